@@ -41,7 +41,6 @@ spec:
     matchLabels:
       app.kubernetes.io/name: bookshop-host
       app.kubernetes.io/instance: shop
-
 ---
 # By these names the hosts find one another, also before they are ready.
 apiVersion: v1
@@ -62,7 +61,6 @@ spec:
       port: 7101
     - name: api
       port: 7201
-
 ---
 # For customers: an Ingress or a Gateway comes before it.
 apiVersion: v1
@@ -104,8 +102,8 @@ spec:
         app.kubernetes.io/name: bookshop-host
         app.kubernetes.io/instance: shop
     spec:
-      # Longer than cluster.drain-timeout, within which calls under way finish.
-      terminationGracePeriodSeconds: 30
+      # Longer than preStop and cluster.drain-timeout together, within which calls under way finish.
+      terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -154,6 +152,11 @@ spec:
               containerPort: 7101
             - name: api
               containerPort: 7201
+          # Until every node knows that the pod ends, customers are still sent to it.
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: 5
           # The first start compiles the components.
           startupProbe:
             tcpSocket:

@@ -6,6 +6,9 @@ image: registry.example.org/bookshop-host:0.1.0
 #   bookshop-host push bookshop.tar registry.example.org/bookshop:1.0
 application: registry.example.org/bookshop:1.0
 
+# A config map with the file ca.crt, if an authority of your own has signed the certificate of that registry.
+authority: ""
+
 # As many as the application has hosts.
 replicas: 3
 

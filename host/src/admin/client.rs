@@ -19,6 +19,8 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 
+/// Whether a host can serve.
+pub const READY_PATH: &str = "/readyz";
 /// Where components are handed over, and what they are then.
 pub const COMPONENTS_PATH: &str = "/v1/control/components";
 /// Media type of a component.
@@ -251,7 +253,11 @@ async fn exchange(
         }
     }
     .map_err(protocol)?;
-    let value = serde_json::from_slice(&body).map_err(|error| protocol(error.to_string()))?;
+    let value = match path {
+        // Made for orchestrators, and a text.
+        READY_PATH => Value::String(String::from_utf8_lossy(&body).into_owned()),
+        _ => serde_json::from_slice(&body).map_err(|error| protocol(error.to_string()))?,
+    };
     let offered = match ends {
         (Ok(theirs), Ok(ours)) if status == StatusCode::FORBIDDEN && token.is_none() => {
             offered(os, &value, theirs, ours)

@@ -18,9 +18,9 @@ use std::time::Duration;
 /// Which host to talk to.
 #[derive(Debug, Clone, Args)]
 pub struct Admin {
-    /// Admin address of the host to ask, or HOST@FILE for one of a cluster file, also on another machine
-    #[arg(long = "admin", value_name = "ADDR", default_value = "127.0.0.1:9101", value_parser = target)]
-    target: Target,
+    /// Admin address of the host to ask, or HOST@FILE for one of a cluster file, also on another machine [env: BOOKSHOP_ADMIN] [default: 127.0.0.1:9101]
+    #[arg(long = "admin", value_name = "ADDR", value_parser = target)]
+    target: Option<Target>,
     /// Client whose certificate to show on another machine: one of cluster.operators or cluster.readers
     #[arg(long = "admin-as", value_name = "NAME", value_parser = str::parse::<HostName>)]
     client: Option<HostName>,
@@ -72,6 +72,10 @@ fn target(text: &str) -> Result<Target, String> {
     Ok(Target::Host { name, file })
 }
 
+/// The host to ask where nothing else is said.
+const DEFAULT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9101);
+/// Names another one, where [`Admin`] does not.
+const VARIABLE: &str = "BOOKSHOP_ADMIN";
 /// Names the file where [`Admin`] does not.
 const TOKEN_VARIABLE: &str = "BOOKSHOP_ADMIN_TOKEN_FILE";
 
@@ -101,9 +105,22 @@ impl Admin {
 
     fn to(target: Target) -> Self {
         Self {
-            target,
+            target: Some(target),
             client: None,
             token_file: None,
+        }
+    }
+
+    /// The host that is meant.
+    fn target(&self) -> Result<Target, Failure> {
+        if let Some(target) = &self.target {
+            return Ok(target.clone());
+        }
+        match process::variable(VARIABLE) {
+            Some(text) => {
+                target(&text).map_err(|error| Failure::usage(format!("{VARIABLE}: {error}")))
+            }
+            None => Ok(Target::Address(DEFAULT)),
         }
     }
 
@@ -112,12 +129,12 @@ impl Admin {
     /// # Errors
     /// The cluster file is wrong, or does not have that host.
     pub fn another(&self, name: &str, address: SocketAddr, os: &Os) -> Result<Self, Failure> {
-        let target = match &self.target {
+        let target = match self.target()? {
             Target::Host { file, .. } => Target::Host {
                 name: name
                     .parse()
                     .map_err(|error: InvalidValue| Failure::failed(error.to_string()))?,
-                file: file.clone(),
+                file,
             },
             Target::Address(_) | Target::Known(_) => Target::Address(address),
         };
@@ -130,18 +147,18 @@ impl Admin {
 
     /// Where the host is, and how to speak to it.
     fn place(&self, os: &Os) -> Result<(SocketAddr, Place), Failure> {
-        let known = match &self.target {
+        let known = match self.target()? {
             Target::Address(address) if address.ip().is_loopback() => {
-                return Ok((*address, (*address).into()));
+                return Ok((address, address.into()));
             }
             Target::Address(address) => {
                 return Err(Failure::usage(format!(
                     "{address} is on another machine, whose certificate has to be known: write HOST@FILE, with the cluster file"
                 )));
             }
-            Target::Known(known) => Known::clone(known),
+            Target::Known(known) => *known,
             Target::Host { name, file } => {
-                let config = check::read(file, os)?;
+                let config = check::read(&file, os)?;
                 let index = config.host_index(name.as_str());
                 let index = index.map_err(|error| Failure::usage(error.to_string()))?;
                 Known::of(&config, &config.hosts[index])
@@ -206,6 +223,28 @@ impl Admin {
         let token = token.as_deref();
         let answered = client::request_with(token, os, place, path, body, within).await?;
         read(address, path, answered)
+    }
+
+    /// Asks whether the host can serve.
+    ///
+    /// # Errors
+    /// It cannot, or does not answer.
+    pub async fn ready(&self, os: &Os, within: Duration) -> Result<(), Failure> {
+        let token = self.token(os)?;
+        let (_, place) = self.place(os)?;
+        let asked = client::request_with(
+            token.as_deref(),
+            os,
+            place,
+            client::READY_PATH,
+            None,
+            within,
+        );
+        let (status, answer) = asked.await?;
+        match status.is_success() {
+            true => Ok(()),
+            false => Err(Failure::failed(answer.as_str().unwrap_or_default().trim())),
+        }
     }
 
     /// Hands a component over.

@@ -25,6 +25,9 @@ pub struct Arguments {
     /// Print only this value of the JSON, for example hosts.beta.pid
     #[arg(long, value_name = "PATH", conflicts_with = "json")]
     field: Option<String>,
+    /// Say only whether the host that is asked can serve: exit code 0 if so, for probes of orchestrators
+    #[arg(long, conflicts_with_all = ["json", "field"])]
+    ready: bool,
     #[command(flatten)]
     admin: Admin,
 }
@@ -111,6 +114,10 @@ struct Version {
 /// # Errors
 /// No host answers.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+    if arguments.ready {
+        arguments.admin.ready(os, WITHIN).await?;
+        return Ok(output::line("ready")?);
+    }
     let answer: Value = arguments.admin.get(os, "/v1/status", WITHIN).await?;
     if arguments.json {
         return Ok(output::json(&answer)?);

@@ -32,6 +32,13 @@ impl Host {
             None => self.peer.to_string(),
         }
     }
+
+    /// Whether it has a machine of its own, and its admin address answers there only.
+    #[must_use]
+    pub fn is_secluded(&self) -> bool {
+        let is_elsewhere = self.machine.is_some() || !self.peer.ip().is_loopback();
+        is_elsewhere && self.admin.ip().is_loopback()
+    }
 }
 
 /// Names of the folders and files that lie beside those of the hosts, in the data folder and among the certificates.

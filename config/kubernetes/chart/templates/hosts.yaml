@@ -17,8 +17,8 @@ spec:
       labels:
         {{- include "labels" . | nindent 8 }}
     spec:
-      # Longer than cluster.drain-timeout, within which calls under way finish.
-      terminationGracePeriodSeconds: 30
+      # Longer than preStop and cluster.drain-timeout together, within which calls under way finish.
+      terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -47,9 +47,19 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+          {{- if .Values.authority }}
+          env:
+            - name: SSL_CERT_FILE
+              value: /authority/ca.crt
+          {{- end }}
           volumeMounts:
             - name: data
               mountPath: /data
+            {{- if .Values.authority }}
+            - name: authority
+              mountPath: /authority
+              readOnly: true
+            {{- end }}
       containers:
         - name: host
           image: {{ .Values.image }}
@@ -59,6 +69,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # Whom its commands ask, here and by kubectl exec.
+            - name: BOOKSHOP_ADMIN
+              value: $(HOST)@/data/application.tar
           ports:
             - name: http
               containerPort: {{ .Values.ports.http }}
@@ -66,16 +79,23 @@ spec:
               containerPort: {{ .Values.ports.peer }}
             - name: api
               containerPort: {{ .Values.ports.api }}
+          # Until every node knows that the pod ends, customers are still sent to it.
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: 5
           # The first start compiles the components.
           startupProbe:
             tcpSocket:
               port: http
             periodSeconds: 2
             failureThreshold: 300
+          # A host that the others do not know yet has to wait for them.
           readinessProbe:
-            tcpSocket:
-              port: http
-            periodSeconds: 2
+            exec:
+              command: [/bookshop-host, status, --ready]
+            periodSeconds: 3
+            timeoutSeconds: 5
           livenessProbe:
             tcpSocket:
               port: peer
@@ -91,6 +111,11 @@ spec:
               mountPath: /data/certs
               readOnly: true
       volumes:
+        {{- with .Values.authority }}
+        - name: authority
+          configMap:
+            name: {{ . }}
+        {{- end }}
         - name: certificates
           secret:
             secretName: {{ .Values.certificates }}

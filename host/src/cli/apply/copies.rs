@@ -1,9 +1,10 @@
 //! Waits until services that a file gives further hosts have their state there too: a file with three replicas is not what it says while there is one.
 
 use crate::admin::groups::GroupPart;
+use crate::admin::parent::HostStatus;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::config::{Config, ServiceConfig};
+use crate::config::{Config, Host, ServiceConfig};
 use crate::os::clock::sleep;
 use crate::os::{Os, console};
 use serde::Deserialize;
@@ -16,10 +17,21 @@ const SAY_EVERY: Duration = Duration::from_secs(5);
 /// They ask each other, and one that has just restarted may not answer yet.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct Status {
+    hosts: Vec<HostStatus>,
     #[serde(default)]
     groups: Vec<GroupPart>,
+}
+
+impl Status {
+    /// Whether hosts do not answer because their admin addresses are for their own machines. Nobody sees their copies from here.
+    fn is_blind(&self, config: &Config) -> bool {
+        self.hosts.iter().any(|host| {
+            let known = config.host(&host.name);
+            host.state == "unknown" && known.is_some_and(Host::is_secluded)
+        })
+    }
 }
 
 /// Groups whose state is to be on more hosts than before.
@@ -53,7 +65,15 @@ pub async fn wait(
     while !services.is_empty() {
         let now = os.clock.monotonic();
         let mut lines = Vec::new();
-        for group in groups(config, admin, os).await {
+        let status = status(config, admin, os).await;
+        if status.is_blind(config) {
+            console::line(&format!(
+                "copies of {} are made by themselves; `bookshop-host group members SERVICE` shows how far they are on the machine of a host that has one",
+                services.join(", ")
+            ));
+            return Ok(());
+        }
+        for group in status.groups {
             if !services.contains(&group.service) {
                 continue;
             }
@@ -91,16 +111,16 @@ pub async fn wait(
     Ok(())
 }
 
-/// The groups, as any host shows them; none if nobody answers.
-async fn groups(config: &Config, admin: &Admin, os: &Os) -> Vec<GroupPart> {
+/// What any host shows; nothing if nobody answers.
+async fn status(config: &Config, admin: &Admin, os: &Os) -> Status {
     let own = config.hosts.iter().map(|host| Admin::of(config, host));
     for admin in std::iter::once(admin.clone()).chain(own) {
         let status: Result<Status, Failure> = admin.get(os, "/v1/status", ANSWER_WITHIN).await;
         if let Ok(status) = status {
-            return status.groups;
+            return status;
         }
     }
-    Vec::new()
+    Status::default()
 }
 
 #[cfg(test)]
