@@ -3,6 +3,7 @@
 //! Each parcel that is on its way has a timer, by the name of its order, that takes it one leg further. In bounded room: the oldest parcels go, but none
 //! that is on its way.
 
+use crate::bindings::bookshop::shop::shipping_rates::Postage;
 use crate::bindings::exports::bookshop::shop::fulfilment::{Leg, Shipment, ShippingError, State};
 use crate::courier::Courier;
 use crate::form::{Parcel, Said};
@@ -51,6 +52,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
                 tracking_number: format!("BK{:010}", self.ledger.next_number() + 1),
                 shipping_method,
                 legs: vec![self.leg(State::Announced)],
+                postage: None,
             })
         } else {
             Said::Refused("The courier does not take the parcel.".into())
@@ -68,6 +70,31 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
             Some(Said::Taken(parcel)) => Some(shipment(order_id, parcel)),
             Some(Said::Refused(_)) | None => None,
         })
+    }
+
+    /// What it costs to send an order; none if that is not known.
+    ///
+    /// # Errors
+    /// Something else wrote it.
+    pub fn cost(&self, order_id: &str) -> Result<Option<Postage>, Unreadable> {
+        Ok(match self.find(order_id)? {
+            Some(Said::Taken(parcel)) => parcel.postage,
+            Some(Said::Refused(_)) | None => None,
+        })
+    }
+
+    /// Notes what it costs to send an order.
+    ///
+    /// # Errors
+    /// Something else wrote the parcel.
+    pub fn note_cost(&self, order_id: &str, postage: Postage) -> Result<(), Unreadable> {
+        // By now it may be so old that it has made room for others.
+        if let Some(Said::Taken(mut parcel)) = self.find(order_id)? {
+            parcel.postage = Some(postage);
+            let said = Said::Taken(parcel);
+            self.ledger.replace(&key(order_id), &said.to_bytes());
+        }
+        Ok(())
     }
 
     /// A leg of an order's parcel is over. Returns where it got to; none if it is not on its way.

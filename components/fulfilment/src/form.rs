@@ -1,11 +1,15 @@
 //! The form in which it is kept what the courier said to an order. The order is in its key.
 
+use crate::bindings::bookshop::shop::shipping_rates::Postage;
 use crate::bindings::exports::bookshop::shop::fulfilment::{Leg, State};
 use checkout::bindings::bookshop::shop::types::ShippingMethod;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The only form so far.
-const FORM: u64 = 1;
+/// The form that is written.
+const FORM: u64 = 2;
+
+/// The one before, which did not know what sending costs.
+const WITHOUT_POSTAGE: u64 = 1;
 
 /// What the courier said.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,6 +29,8 @@ pub struct Parcel {
     pub shipping_method: ShippingMethod,
     /// Its steps so far, the oldest first.
     pub legs: Vec<Leg>,
+    /// What it costs to send it, as far as that is known.
+    pub postage: Option<Postage>,
 }
 
 impl Parcel {
@@ -53,6 +59,10 @@ impl Said {
                     writer.number(leg.state as u64);
                     writer.number(leg.at_ms);
                 });
+                writer.option(parcel.postage, |writer, postage| {
+                    writer.number(postage.parcels.into());
+                    writer.number(postage.cents.into());
+                });
             }
             Self::Refused(reason) => {
                 writer.flag(false);
@@ -68,7 +78,8 @@ impl Said {
     /// Something else wrote it.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
-        if reader.number()? != FORM {
+        let form = reader.number()?;
+        if ![WITHOUT_POSTAGE, FORM].contains(&form) {
             return Err(Unreadable);
         }
         if !reader.flag()? {
@@ -94,6 +105,15 @@ impl Said {
                     at_ms: reader.number()?,
                 })
             })?,
+            postage: match form {
+                WITHOUT_POSTAGE => None,
+                _ => reader.option(|reader| {
+                    Ok(Postage {
+                        parcels: reader.small()?,
+                        cents: reader.small()?,
+                    })
+                })?,
+            },
         }))
     }
 }
@@ -110,17 +130,22 @@ mod tests {
             State::OutForDelivery,
             State::Delivered,
         ];
-        let parcel = |shipping_method| {
+        let parcel = |shipping_method, postage| {
             Said::Taken(Parcel {
                 tracking_number: "BK0000000001".into(),
                 shipping_method,
                 legs: states.map(|state| Leg { state, at_ms: 300 }).into(),
+                postage,
             })
         };
+        let postage = Postage {
+            parcels: 2,
+            cents: u32::MAX,
+        };
         for said in [
-            parcel(ShippingMethod::Standard),
-            parcel(ShippingMethod::Express),
-            parcel(ShippingMethod::NextDay),
+            parcel(ShippingMethod::Standard, None),
+            parcel(ShippingMethod::Express, None),
+            parcel(ShippingMethod::NextDay, Some(postage)),
             Said::Refused("No.".into()),
         ] {
             let bytes = said.to_bytes();
@@ -129,5 +154,28 @@ mod tests {
                 assert!(Said::from_bytes(&bytes[..length]).is_err());
             }
         }
+    }
+
+    #[test]
+    fn a_parcel_from_before_postage_was_known_is_read() {
+        let mut writer = Writer::with_capacity(64);
+        writer.number(WITHOUT_POSTAGE);
+        writer.flag(true);
+        writer.text("BK0000000001");
+        writer.number(2);
+        writer.list(&[300], |writer, at_ms| {
+            writer.number(3);
+            writer.number(*at_ms);
+        });
+        let parcel = Parcel {
+            tracking_number: "BK0000000001".into(),
+            shipping_method: ShippingMethod::NextDay,
+            legs: vec![Leg {
+                state: State::Delivered,
+                at_ms: 300,
+            }],
+            postage: None,
+        };
+        assert_eq!(Said::from_bytes(&writer.finish()), Ok(Said::Taken(parcel)));
     }
 }

@@ -12,10 +12,12 @@ mod bindings;
 mod courier;
 mod depot;
 mod form;
+mod postage;
 mod refusal;
 
 use bindings::bookshop::platform::context;
-use bindings::exports::bookshop::platform::timer_handler;
+use bindings::bookshop::shop::shipping_rates::Postage;
+use bindings::exports::bookshop::platform::{outbox_handler, timer_handler};
 use bindings::exports::bookshop::shop::fulfilment::{Guest, Shipment, ShippingError, State};
 use bindings::wasi::config::store as config;
 use bindings::wasi::logging::logging::{Level, log};
@@ -38,12 +40,44 @@ impl Guest for Fulfilment {
         check_order_id(&order_id)?;
         check_items(&items)?;
         let courier = courier().map_err(ShippingError::Misconfigured)?;
-        open().ship(&courier, &order_id, shipping_method)
+        let depot = open();
+        let is_new = depot.track(&order_id)?.is_none();
+        let shipment = depot.ship(&courier, &order_id, shipping_method)?;
+        if is_new {
+            postage::ask(&order_id, &items, shipping_method);
+        }
+        Ok(shipment)
     }
 
     async fn track(order_id: String) -> Result<Option<Shipment>, CallError> {
         check_order_id(&order_id)?;
         open().track(&order_id).map_err(unreadable)
+    }
+
+    async fn cost(order_id: String) -> Result<Option<Postage>, CallError> {
+        check_order_id(&order_id)?;
+        open().cost(&order_id).map_err(unreadable)
+    }
+}
+
+impl outbox_handler::Guest for Fulfilment {
+    /// Traps where the parcel cannot be read, so that the host calls it again once a version runs that can.
+    fn on_reply(order_id: String, reply: Result<String, CallError>) {
+        let noted = match postage::answer(reply) {
+            Ok(postage) => open().note_cost(&order_id, postage),
+            Err(reason) => {
+                let message =
+                    format!("order {order_id}: nobody knows what it costs to send it: {reason}");
+                log(Level::Warn, "fulfilment", &message);
+                return;
+            }
+        };
+        if let Err(error) = noted {
+            panic!(
+                "order {order_id}: {}",
+                checkout::InWords(&unreadable(error))
+            );
+        }
     }
 }
 

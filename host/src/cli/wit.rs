@@ -8,6 +8,7 @@ use clap::Subcommand;
 use std::io;
 use std::path::{Path, PathBuf};
 
+mod bindings;
 mod component;
 pub mod packages;
 mod show;
@@ -24,6 +25,11 @@ pub enum Command {
         after_help = "The module imports and exports functions by the names and in the form that the component model gives them, as compilers of C, Go and others make it.\n\nExample:\n  bookshop-host wit component core.wasm --out greeter.wasm"
     )]
     Component(component::Arguments),
+    /// Write the code by which a service in Go or C exchanges values of any type
+    #[command(
+        after_help = "In Go, import the package wit_exports for its side effects, and fill in the functions in export_*/service.go: they are written once and stay as you edit them.\n\nExamples:\n  bookshop-host wit bindings go\n  bookshop-host wit bindings c --out ."
+    )]
+    Bindings(bindings::Arguments),
     /// Write the packages without `async` to wit/sync, for toolchains that do not know it
     #[command(after_help = "Examples:\n  bookshop-host wit sync\n  bookshop-host wit sync --check")]
     Sync {
@@ -47,6 +53,7 @@ pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Packages(arguments) => show::run(arguments, os),
         Command::Component(arguments) => component::run(arguments, os),
+        Command::Bindings(arguments) => bindings::run(arguments, os),
         Command::Sync { root, check } => sync(root, *check, os),
     }
 }

@@ -20,8 +20,8 @@ const BUILD_PATIENCE: Duration = Duration::from_secs(600);
 /// Folders in which tools are installed: they know their own path, so they stay where they are.
 const TOOLS: [&str; 3] = [".venv", "node_modules", "target"];
 /// Languages with a service that does what those of every language have to.
-const TRIED: [&str; 2] = ["python", "javascript"];
-const LANGUAGES: [&str; 4] = ["python", "javascript", "typescript", "rust"];
+const TRIED: [&str; 3] = ["python", "javascript", "go"];
+const LANGUAGES: [&str; 5] = ["python", "javascript", "typescript", "rust", "go"];
 
 fn new(folder: &Path, arguments: &[&str]) {
     let made = Command::new(paths::program())
@@ -56,16 +56,43 @@ fn clear(folder: &Path) {
 fn add_trials(service: &Path, language: &str) {
     let name = trials_in(language);
     new(service, &["--lang", language, "--export", &name]);
-    let app = match language {
-        "python" => "app.py",
-        _ => "app.js",
+    let files: &[(&str, &str)] = match language {
+        "python" => &[("app.py", "app.py")],
+        "go" => &[
+            ("go/go.mod", "go.mod"),
+            ("go/component.go", "component.go"),
+            (
+                "go/export_fixture_trials_echo/service.go",
+                "export_fixture_trials_echo/service.go",
+            ),
+            (
+                "go/export_fixture_trials_faults/service.go",
+                "export_fixture_trials_faults/service.go",
+            ),
+        ],
+        _ => &[("app.js", "app.js")],
     };
     let world = "package fixture:tried;\n\nworld service {\n  export fixture:trials/echo@0.1.0;\n  export fixture:trials/faults@0.1.0;\n}\n";
     std::fs::write(service.join("wit/world.wit"), world).expect("it can be written");
-    std::fs::create_dir_all(service.join("wit/deps")).expect("the folder can be made");
     let fixture = paths::repository().join("tests/fixtures/trials");
-    for (from, to) in [(app, app), ("wit/trials.wit", "wit/deps/trials.wit")] {
-        std::fs::copy(fixture.join(from), service.join(to)).expect("it can be copied");
+    for (from, to) in files
+        .iter()
+        .chain(&[("wit/trials.wit", "wit/deps/trials.wit")])
+    {
+        let to = service.join(to);
+        let folder = to.parent().expect("it is in a folder");
+        std::fs::create_dir_all(folder).expect("the folder can be made");
+        std::fs::copy(fixture.join(from), to).expect("it can be copied");
+    }
+    if language == "go" {
+        std::fs::remove_file(service.join("memory.go")).expect("the bindings have their own");
+        let written = Command::new(paths::program())
+            .args(["wit", "bindings", "go"])
+            .current_dir(service)
+            .output();
+        let written = written.expect("the program starts");
+        let said = String::from_utf8_lossy(&written.stderr);
+        assert!(written.status.success(), "{said}");
     }
 }
 

@@ -51,6 +51,24 @@ fn a_parcel_gets_there_by_itself_and_is_sent_once() {
 }
 
 #[test]
+fn the_cost_of_a_parcel_is_kept_while_it_travels() {
+    let (keys, alarms) = (Memory::default(), Alarms::default());
+    let depot = Depot::open(&keys, &alarms, 0);
+    let shipped = depot.ship(&Courier::default(), "1", ShippingMethod::Standard);
+    assert!(shipped.is_ok());
+    assert_eq!(depot.cost("1"), Ok(None));
+    let postage = Postage {
+        parcels: 1,
+        cents: 395,
+    };
+    assert_eq!(depot.note_cost("1", postage), Ok(()));
+    pass(&keys, &alarms, 60_000);
+    assert_eq!(depot.cost("1"), Ok(Some(postage)));
+    assert_eq!(depot.note_cost("2", postage), Ok(()));
+    assert_eq!(depot.cost("2"), Ok(None));
+}
+
+#[test]
 fn a_refusal_stands_also_if_the_courier_has_changed_his_mind() {
     let (keys, alarms) = (Memory::default(), Alarms::default());
     let depot = Depot::open(&keys, &alarms, 0);

@@ -130,7 +130,7 @@ impl Language {
                 ),
             ],
             Self::Go => {
-                files!["go/http": "service.go" "service_test.go" "http.go"; "go": "go.mod";]
+                files!["go/http": "service.go" "service_test.go" "http.go"; "go": "memory.go" "go.mod";]
             }
             Self::C => &[
                 (
@@ -183,7 +183,7 @@ impl Language {
                 ),
             ],
             Self::Go => {
-                files!["go/export": "service.go" "service_test.go" "component.go"; "go": "go.mod";]
+                files!["go/export": "service.go" "service_test.go" "component.go"; "go": "memory.go" "go.mod";]
             }
             Self::C => &[
                 (
@@ -245,7 +245,7 @@ impl Language {
                 ..recipe
             },
             Self::Go => Recipe {
-                command: "GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags='-s -w' -o core.wasm . && bookshop-host wit component core.wasm --out {{name}}.wasm",
+                command: "GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags='-s -w -checklinkname=0' -o core.wasm . && bookshop-host wit component core.wasm --out {{name}}.wasm",
                 test: "go test",
                 ..recipe
             },

@@ -25,7 +25,7 @@ const WASI: &[(&str, &str)] = files![
 /// The package of what the host offers beyond that.
 const PLATFORM: &[(&str, &str)] = files![
     "platform/call-error.wit" "platform/changes.wit" "platform/context.wit" "platform/lifecycle.wit" "platform/migration.wit"
-    "platform/outbox.wit" "platform/scratch.wit" "platform/storage.wit" "platform/telemetry.wit"
+    "platform/outbox.wit" "platform/postgres.wit" "platform/scratch.wit" "platform/storage.wit" "platform/telemetry.wit"
     "platform/timers.wit"
 ];
 

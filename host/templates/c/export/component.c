@@ -1,4 +1,4 @@
-/* The functions of wit/world.wit: other services call them. A text is its address and its length, here and there; `wit-bindgen c`
+/* The functions of wit/world.wit: other services call them. A text is its address and its length, here and there; `bookshop-host wit bindings c`
    writes such code for interfaces with types of their own. */
 
 #include "service.h"

@@ -79,25 +79,9 @@ func streamWrite(stream int32, from unsafe.Pointer, bytes uint32, to *returned)
 //go:wasmimport wasi:io/streams@0.2.12 [resource-drop]output-stream
 func outputDrop(stream int32)
 
-// What the host asked for when it hands something over, until it is read.
-var handed = map[uintptr][]uint64{}
-
-//go:wasmexport cabi_import_realloc
-func reserve(_ unsafe.Pointer, _, _, bytes uint32) unsafe.Pointer {
-	room := make([]uint64, bytes/8+1)
-	at := unsafe.Pointer(&room[0])
-	handed[uintptr(at)] = room
-	return at
-}
-
 // The bytes that the host has handed over.
 func (it *returned) bytes() []byte {
-	room := handed[uintptr(it.first)]
-	delete(handed, uintptr(it.first))
-	if it.count == 0 {
-		return nil
-	}
-	return unsafe.Slice((*byte)(unsafe.Pointer(&room[0])), it.count)
+	return take(it.first, it.count)
 }
 
 func readBody(request int32) []byte {
@@ -134,7 +118,9 @@ func handle(request, out int32) {
 	sent := readBody(request)
 	requestDrop(request)
 
+	stop := freeing()
 	status, text := answer(method, url, sent)
+	stop()
 
 	fields := fieldsNew()
 	name, kind := "content-type", "text/plain; charset=utf-8"

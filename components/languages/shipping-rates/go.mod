@@ -1,0 +1,3 @@
+module shipping-rates
+
+go 1.24

@@ -1,0 +1,234 @@
+//! `bookshop-host wit bindings`: the code by which a service in Go or C exchanges values of any type, written from its world.
+//!
+//! The generators are those of [wit-bindgen](https://github.com/bytecodealliance/wit-bindgen). What its code for Go needs at run time is written beside it, so that
+//! a build fetches nothing.
+
+use super::packages;
+use crate::cli::failure::Failure;
+use crate::cli::output;
+use crate::os::{Disk, Os};
+use clap::{Args, ValueEnum};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use wit_bindgen_core::{Files, WorldGenerator};
+use wit_parser::{Resolve, WorldId};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Language {
+    /// Packages below the folder, and one beside it for each interface that the service offers
+    Go,
+    /// A header and a source file
+    C,
+}
+
+#[derive(Debug, Args)]
+pub struct Arguments {
+    /// What the service is written in
+    language: Language,
+    /// The folder for what is generated
+    #[arg(long, value_name = "DIR", default_value = "bindings")]
+    out: PathBuf,
+    /// The folder with the package of its world, and what that uses in `deps`
+    #[arg(long, value_name = "DIR", default_value = "wit")]
+    wit: PathBuf,
+    /// Its world
+    #[arg(long, value_name = "NAME", default_value = "service")]
+    world: String,
+}
+
+/// What the generated Go imports, and where it is instead.
+const GO_RUNTIME: &str = "go.bytecodealliance.org/pkg/wit/";
+
+macro_rules! runtime {
+    ($($file:literal)*) => {
+        &[$(($file, include_str!(concat!("../../../templates/go/", $file)))),*]
+    };
+}
+
+const GO_RUNTIME_FILES: &[(&str, &str)] = runtime![
+    "wit/types/option.go" "wit/types/result.go" "wit/types/tuple.go" "wit/types/unit.go" "wit/runtime/runtime.go"
+];
+
+/// Carries out the command.
+///
+/// # Errors
+/// The world cannot be read, or has what the language cannot offer; a file cannot be written.
+pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+    let disk = os.disk.as_ref();
+    let (resolve, package) = packages::read(disk, &arguments.wit).map_err(Failure::usage)?;
+    let world = resolve.select_world(&[package], Some(&arguments.world));
+    let world =
+        world.map_err(|error| Failure::usage(format!("{}: {error:#}", arguments.wit.display())))?;
+    let files = match arguments.language {
+        Language::Go => go(resolve, world, &arguments.out, disk)?,
+        Language::C => c(resolve, world, &arguments.out)?,
+    };
+    for (path, text) in files {
+        let written = disk.write_atomic(&path, text.as_bytes());
+        written.map_err(|error| {
+            Failure::failed(format!("cannot write {}: {error}", path.display()))
+        })?;
+        output::line(&format!("write {}", path.display()))?;
+    }
+    Ok(())
+}
+
+/// What a generator writes, by the names that it gives.
+fn generate(
+    mut generator: Box<dyn WorldGenerator>,
+    mut resolve: Resolve,
+    world: WorldId,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let mut files = Files::default();
+    let generated = generator.generate(&mut resolve, world, &mut files);
+    generated.map_err(|error| Failure::usage(format!("{error:#}")))?;
+    let texts = files.iter().filter_map(|(name, bytes)| {
+        // Beside sources there is a compiled form of the types, which `wit component` adds.
+        let text = String::from_utf8(bytes.to_vec()).ok()?;
+        (!name.ends_with(".o")).then(|| (name.to_owned(), text))
+    });
+    Ok(texts.collect())
+}
+
+/// Bindings for Go: all below `out`, but for a package of stubs for each interface that the service offers. Those are the author's, and written once.
+fn go(
+    resolve: Resolve,
+    world: WorldId,
+    out: &Path,
+    disk: &dyn Disk,
+) -> Result<BTreeMap<PathBuf, String>, Failure> {
+    let module = disk.read(Path::new("go.mod")).ok();
+    let module = module.and_then(|text| module_of(&String::from_utf8_lossy(&text)));
+    let module = module.ok_or_else(|| {
+        Failure::usage("there is no Go module here: `go mod init NAME` makes one; or go to the folder of the service")
+    })?;
+    let below = out.components().map(|part| match part {
+        std::path::Component::Normal(name) => name.to_str(),
+        _ => None,
+    });
+    let below: Option<Vec<&str>> = below.collect();
+    let below = below.filter(|parts| !parts.is_empty()).ok_or_else(|| {
+        Failure::usage(format!(
+            "--out: {} is no folder below that of the module; write --out bindings",
+            out.display()
+        ))
+    })?;
+    let package = format!("{module}/{}", below.join("/"));
+    let options = wit_bindgen_go::Opts {
+        format: wit_bindgen_go::Format::False,
+        generate_stubs: true,
+        pkg_name: Some(package.clone()),
+        export_pkg_name: Some(module),
+        ..wit_bindgen_go::Opts::default()
+    };
+    let generated = generate(options.build(), resolve, world)?;
+    let mut files = BTreeMap::new();
+    for (name, text) in generated {
+        if text.contains("go.bytecodealliance.org/pkg/wit/async") {
+            return Err(Failure::usage(
+                "the world has functions that are `async`, which Go cannot offer: leave `async` out, and write packages of others with `bookshop-host wit packages NAME --sync --out wit/deps`",
+            ));
+        }
+        let text = text.replace(GO_RUNTIME, &format!("{package}/wit/"));
+        let text = freeing(&text, &package);
+        let Some(interface) = name
+            .strip_prefix("export_")
+            .and_then(|name| name.split('/').next())
+        else {
+            files.insert(out.join(&name), text);
+            continue;
+        };
+        let own = PathBuf::from(format!("export_{interface}"));
+        let is_begun = disk.list(&own).is_ok_and(|files| !files.is_empty());
+        if !is_begun && name.ends_with(".go") {
+            files.insert(own.join("service.go"), stubs(&text));
+        }
+    }
+    for (name, text) in GO_RUNTIME_FILES {
+        files.insert(out.join(name), (*text).to_owned());
+    }
+    Ok(files)
+}
+
+/// Has Go free memory while a function of the service runs, and not while one of another service does: `wit/runtime/runtime.go` explains it.
+fn freeing(text: &str, package: &str) -> String {
+    let mut parts = text.split("\nfunc ");
+    let mut freeing = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let is_on =
+            part.starts_with("wasm_export_") && !part.starts_with("wasm_export_post_return_");
+        let body = part.find("{\n").map(|at| at + 2);
+        let calls_others = body.is_some_and(|body| part[body..].contains("wasm_import_"));
+        freeing += "\nfunc ";
+        match body.filter(|_| is_on || calls_others) {
+            Some(body) => {
+                let (head, rest) = part.split_at(body);
+                freeing += &format!("{head}        defer witRuntime.Freeing({is_on})()\n{rest}");
+            }
+            None => freeing += part,
+        }
+    }
+    let is_imported = freeing.contains("witRuntime \"") || !freeing.contains("witRuntime.");
+    match is_imported {
+        true => freeing,
+        false => {
+            let import = format!("import (\nwitRuntime \"{package}/wit/runtime\"\n");
+            freeing.replacen("import (\n", &import, 1)
+        }
+    }
+}
+
+/// The name of a module, from its `go.mod`.
+fn module_of(text: &str) -> Option<String> {
+    let line = text
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("module "))?;
+    Some(line.trim().trim_matches('"').to_owned())
+}
+
+/// Stubs that somebody is about to edit do not say that nobody may.
+fn stubs(text: &str) -> String {
+    let code = text.find("\npackage ").map_or(0, |at| at + 1);
+    text[code..].to_owned()
+}
+
+fn c(resolve: Resolve, world: WorldId, out: &Path) -> Result<BTreeMap<PathBuf, String>, Failure> {
+    let generated = generate(wit_bindgen_c::Opts::default().build(), resolve, world)?;
+    let files = generated.into_iter();
+    Ok(files.map(|(name, text)| (out.join(name), text)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn memory_is_freed_in_functions_that_are_called_and_not_in_those_that_call() {
+        let text = "package x\n\nimport (\n)\n\nfunc wasm_import_c(at uintptr)\n\nfunc wasm_export_a_b(at uintptr) uintptr {\nx\n}\n\nfunc wasm_export_post_return_a_b(at uintptr) {\n}\n\nfunc C(name string) {\nwasm_import_c(0)\n}\n";
+        let expected = text
+            .replace(
+                "import (\n",
+                "import (\nwitRuntime \"shop/bindings/wit/runtime\"\n",
+            )
+            .replace("\nx\n", "\n        defer witRuntime.Freeing(true)()\nx\n")
+            .replace(
+                "\nwasm_import_c(0)",
+                "\n        defer witRuntime.Freeing(false)()\nwasm_import_c(0)",
+            );
+        assert_eq!(freeing(text, "shop/bindings"), expected);
+        assert_eq!(freeing("package y\n", "shop/bindings"), "package y\n");
+    }
+
+    #[test]
+    fn a_module_is_named_by_its_first_line() {
+        assert_eq!(
+            module_of("module prices\n\ngo 1.24\n").as_deref(),
+            Some("prices")
+        );
+        assert_eq!(
+            module_of("// mine\r\nmodule \"shop.example/prices\"\r\n").as_deref(),
+            Some("shop.example/prices")
+        );
+        assert_eq!(module_of("go 1.24\n"), None);
+    }
+}
