@@ -191,7 +191,8 @@ impl Builder {
     )]
     fn build(&self, package: &str, target: &str, file: &str) {
         add_target(&self.rustc, target, &self.root);
-        let folder = self.output.join("embedded");
+        // Beside the output folders: clippy and each set of features have one of their own, and would compile the same again.
+        let folder = self.output.join("../../bookshop-embedded");
         let mut cargo = Command::new(&self.cargo);
         for (name, _) in std::env::vars_os() {
             let is_outer = |outer: &&str| name.to_string_lossy().starts_with(*outer);

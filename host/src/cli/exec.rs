@@ -7,6 +7,7 @@ use crate::cli::failure::Failure;
 use crate::component::compile::Compiler;
 use crate::component::engine::{self, Room, Ticker};
 use crate::component::files::Files;
+use crate::component::imports::HasCallState;
 use crate::component::imports::postgres::Pools;
 use crate::component::imports::sockets::udp::Strangers;
 use crate::component::limits::{CpuMeter, Metered};
@@ -112,7 +113,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let envelope = Envelope::enter(os.entropy.as_ref(), &"exec".into(), deadline, 1);
     let budget = arguments.cpu.map(|cpu| (cpu, Arc::clone(&meter)));
     let mut store = instance::store(&version, envelope, Arc::new(Nobody), budget);
-    store.data_mut().attach(&arguments.program[0]);
+    store.data_mut().state_mut().attach(&arguments.program[0]);
     let ran = program::run(&version, &mut store, &meter);
     let ran = Metered::new(Arc::clone(&meter), &service.figures.counters, ran);
     let ended = timeout(

@@ -3,7 +3,7 @@
 use crate::call::dispatch::ServiceId;
 use crate::call::signature::Signature;
 use crate::component::compat;
-use crate::component::imports::{self, CallState, offered};
+use crate::component::imports::{self, StoreData, offered};
 use crate::component::{Functions, Loaded};
 use crate::config::{Callers, ServiceConfig};
 use crate::values::codec::FunctionTypes;
@@ -71,7 +71,7 @@ pub type Exporters = BTreeMap<ServiceId, Exporter>;
 /// Links components for one engine.
 pub struct ServiceLinker {
     engine: Engine,
-    base: Linker<CallState>,
+    base: Linker<StoreData>,
 }
 
 impl ServiceLinker {
@@ -97,7 +97,7 @@ impl ServiceLinker {
         service: &ServiceConfig,
         loaded: &Loaded,
         exporters: &Exporters,
-    ) -> Result<InstancePre<CallState>, LinkError> {
+    ) -> Result<InstancePre<StoreData>, LinkError> {
         let name = service.name.to_string();
         let exports = loaded.exports(&self.engine);
         check_exports(&name, &exports)?;

@@ -3,7 +3,7 @@
 //! One of 0.2 hands its answer to the host and goes on (`component::imports::answer` sees to what takes effect when). One of 0.3 returns its answer,
 //! and its tasks go on with the body, whose end is asked for here.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{HasCallState, StoreData};
 use crate::component::linker::HANDLERS;
 use crate::services::instance::HttpReply;
 use crate::values::interface::FunctionName;
@@ -45,7 +45,7 @@ impl HandlerIndices {
     /// The handler among these functions; that of 0.2 where there are both, since it was there first.
     #[must_use]
     pub fn find<'a>(
-        pre: &InstancePre<CallState>,
+        pre: &InstancePre<StoreData>,
         functions: impl Iterator<Item = &'a FunctionName> + Clone,
     ) -> Option<Self> {
         let exports = |interface| functions.clone().any(|name| name.interface == interface);
@@ -63,7 +63,7 @@ impl HandlerIndices {
     /// What the engine says.
     pub fn load(
         &self,
-        store: &mut Store<CallState>,
+        store: &mut Store<StoreData>,
         instance: &Instance,
     ) -> wasmtime::Result<Handler> {
         Ok(match self {
@@ -80,13 +80,13 @@ impl Handler {
     /// What ended it.
     pub async fn serve(
         &self,
-        store: &mut Store<CallState>,
+        store: &mut Store<StoreData>,
         request: Request<Body>,
         reply: &HttpReply,
     ) -> wasmtime::Result<()> {
         match self {
             Self::Old(proxy) => {
-                let mut http = store.data_mut().http();
+                let mut http = store.data_mut().state_mut().http();
                 let request = http.new_incoming_request(P2Scheme::Http, request)?;
                 let send = reply.callback();
                 let out = http.new_response_outparam_from_callback(move |answer| {
@@ -96,7 +96,7 @@ impl Handler {
                 handler.call_handle(store, request, out).await
             }
             Self::New(service) => {
-                let serve = async |accessor: &Accessor<CallState>| {
+                let serve = async |accessor: &Accessor<StoreData>| {
                     returning(service, accessor, request, reply).await
                 };
                 store.run_concurrent(serve).await.flatten()
@@ -108,14 +108,15 @@ impl Handler {
 /// One call of a handler that returns its answer.
 async fn returning(
     service: &Service,
-    accessor: &Accessor<CallState>,
+    accessor: &Accessor<StoreData>,
     request: Request<Body>,
     reply: &HttpReply,
 ) -> wasmtime::Result<()> {
     let is_head = request.method() == http::Method::HEAD;
     let request = addressed(request)?;
     let request = accessor.with(|mut access| {
-        let (request, _processed) = p3::Request::from_http(access.data_mut().http().hooks, request);
+        let (request, _processed) =
+            p3::Request::from_http(access.data_mut().state_mut().http().hooks, request);
         request
     });
     let send = reply.callback();
@@ -125,7 +126,7 @@ async fn returning(
             let (sent, is_sent) = oneshot::channel();
             let is_sent = async move { is_sent.await.map_err(|_| Error::HttpResponseIncomplete) };
             let response = accessor.with(|mut access| {
-                access.data_mut().return_answer()?;
+                access.data_mut().state_mut().return_answer()?;
                 response.into_http(&mut access, is_sent)
             })?;
             send(Ok(response.map(|body| {
@@ -133,7 +134,7 @@ async fn returning(
             })));
         }
         Err(code) => {
-            accessor.with(|mut access| access.data_mut().commit())?;
+            accessor.with(|mut access| access.data_mut().state_mut().commit())?;
             drop(ends);
             send(Err(code.to_string()));
         }
@@ -143,7 +144,7 @@ async fn returning(
 
 /// Waits for the end of the answer, which makes what was done until then take effect, and for that of the handler's tasks.
 async fn finish(
-    accessor: &Accessor<CallState>,
+    accessor: &Accessor<StoreData>,
     mut ended: oneshot::Receiver<oneshot::Sender<()>>,
 ) -> wasmtime::Result<()> {
     let mut is_ended = false;
@@ -152,7 +153,7 @@ async fn finish(
             is_ended = true;
             // Nobody asks for the end of an answer that broke off.
             if let Ok(took_effect) = asked {
-                accessor.with(|mut access| access.data_mut().end_answer())?;
+                accessor.with(|mut access| access.data_mut().state_mut().end_answer())?;
                 let _ = took_effect.send(());
             }
         }

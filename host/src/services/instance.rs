@@ -7,7 +7,7 @@ use crate::call::pace::Pace;
 use crate::call::scope::Scope;
 use crate::component::imports::answer::{Answering, RestLost};
 use crate::component::imports::service::FailedCall;
-use crate::component::imports::{CallState, Kept};
+use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
 use crate::component::limits::{CpuExceeded, CpuMeter, MemoryMeter};
 use crate::os::task;
 use crate::replica::published::Snapshot;
@@ -82,7 +82,7 @@ impl Drop for HttpReply {
 
 /// An instance and its store.
 pub struct Instance {
-    store: Store<CallState>,
+    store: Store<StoreData>,
     instance: Instantiated,
     /// None if it answers no HTTP.
     handler: Option<Handler>,
@@ -118,13 +118,13 @@ impl Instance {
                 meter,
                 calls_left: 1,
             }),
-            Err(error) => Err(explain(&error, store.data(), &meter)),
+            Err(error) => Err(explain(&error, store.data().state(), &meter)),
         }
     }
 
     /// Prepares a used instance for its next call.
     pub fn renew(&mut self, envelope: Envelope, dispatch: Arc<dyn Dispatch>) {
-        let state = self.store.data_mut();
+        let state = self.store.data_mut().state_mut();
         state.serve_next(envelope);
         state.dispatch = dispatch;
         state.children = 0;
@@ -138,33 +138,33 @@ impl Instance {
 
     /// Lets go of the request that it served: whoever keeps it for that request would otherwise keep the request too.
     pub fn rest(&mut self) {
-        self.store.data_mut().envelope.scope = Scope::default();
+        self.store.data_mut().state_mut().envelope.scope = Scope::default();
     }
 
     /// Lets the next call work on this state, as a command.
     pub fn give(&mut self, work: Work) {
-        self.store.data_mut().kept = Kept::Replicated(Box::new(work));
+        self.store.data_mut().state_mut().kept = Kept::Replicated(Box::new(work));
     }
 
     /// Lets the next call see this state, as a query.
     pub fn show(&mut self, snapshot: Option<Arc<Snapshot>>) {
-        self.store.data_mut().snapshot = snapshot;
+        self.store.data_mut().state_mut().snapshot = snapshot;
     }
 
     /// The last call is over, and the next one writes lines of its own.
     pub fn end_lines(&self) {
-        self.store.data().end_lines();
+        self.store.data().state().end_lines();
     }
 
     /// What the last call changed, if it was a command and succeeded.
     pub fn take_effects(&mut self) -> Option<Effects> {
-        self.store.data_mut().effects.take()
+        self.store.data_mut().state_mut().effects.take()
     }
 
     /// What its memories take, of which it may not have touched all.
     #[must_use]
     pub fn memory_bytes(&self) -> u64 {
-        self.store.data().memory.used_bytes() as u64
+        self.store.data().state().memory.used_bytes() as u64
     }
 
     /// The meter that measures this instance's calls.
@@ -184,7 +184,7 @@ impl Instance {
         arguments: &[Val],
         reply: &mut Option<CallReply>,
     ) -> Result<(), Failure> {
-        let limits = &self.store.data().service.config.limits;
+        let limits = &self.store.data().state().service.config.limits;
         let bytes = values_bytes(arguments) as u64;
         if bytes > limits.arguments_bytes {
             return Err(self
@@ -199,13 +199,14 @@ impl Instance {
         };
         let mut results = vec![Val::Bool(false); export.ty.results().len()];
         let called = if export.ty.async_() {
-            let call = async |accessor: &Accessor<CallState>| {
+            let call = async |accessor: &Accessor<StoreData>| {
                 function
                     .call_concurrent(accessor, arguments, &mut results)
                     .await?;
-                accessor.with(|mut access| answer(access.data_mut(), results, reply))?;
+                accessor
+                    .with(|mut access| answer(access.data_mut().state_mut(), results, reply))?;
                 poll_fn(|context| accessor.poll_no_interesting_tasks(context)).await;
-                accessor.with(|mut access| access.data_mut().commit_rest())?;
+                accessor.with(|mut access| access.data_mut().state_mut().commit_rest())?;
                 Ok(())
             };
             self.store.run_concurrent(call).await.flatten()
@@ -213,15 +214,15 @@ impl Instance {
             function
                 .call_async(&mut self.store, arguments, &mut results)
                 .await
-                .and_then(|()| answer(self.store.data_mut(), results, reply))
+                .and_then(|()| answer(self.store.data_mut().state_mut(), results, reply))
         };
         if called.is_ok() {
-            self.store.data_mut().added.keep();
+            self.store.data_mut().state_mut().added.keep();
         }
         called.map_err(|error| match error.downcast_ref::<CommitError>() {
             Some(CommitError::Conflict) => Failure::Conflict,
             Some(CommitError::Full(_)) | None => {
-                explain(&error, self.store.data(), &self.meter).into()
+                explain(&error, self.store.data().state(), &self.meter).into()
             }
         })
     }
@@ -241,30 +242,33 @@ impl Instance {
             return Err(self.incompatible("it does not serve HTTP".into()).into());
         };
         let is_head = request.method() == http::Method::HEAD;
-        let state = self.store.data_mut();
+        let state = self.store.data_mut().state_mut();
         state.answering = Some(Answering::new(Arc::clone(pace), is_head));
         let served = handler.serve(&mut self.store, request, reply).await;
         // A handler that returns without an answer has failed, and has no effect.
         let served = match served {
-            Ok(()) if pace.latency().is_some() => {
-                self.store.data_mut().commit_rest().map_err(Into::into)
-            }
+            Ok(()) if pace.latency().is_some() => self
+                .store
+                .data_mut()
+                .state_mut()
+                .commit_rest()
+                .map_err(Into::into),
             served => served,
         };
         if served.is_ok() {
-            self.store.data_mut().added.keep();
+            self.store.data_mut().state_mut().added.keep();
         }
         served.map_err(|error| match error.downcast_ref::<CommitError>() {
             Some(CommitError::Conflict) => Failure::Conflict,
             Some(CommitError::Full(_)) | None => {
-                explain(&error, self.store.data(), &self.meter).into()
+                explain(&error, self.store.data().state(), &self.meter).into()
             }
         })
     }
 
     fn incompatible(&self, message: String) -> CallError {
         CallError::Incompatible {
-            service: self.store.data().service.name.to_string(),
+            service: self.store.data().state().service.name.to_string(),
             message,
         }
     }
@@ -276,15 +280,13 @@ pub(crate) fn store(
     envelope: Envelope,
     dispatch: Arc<dyn Dispatch>,
     budget: Option<(Duration, Arc<CpuMeter>)>,
-) -> Store<CallState> {
+) -> Store<StoreData> {
     let service = &version.service;
     let limits = &service.config.limits;
-    let mut store = Store::new(
-        version.pre.engine(),
-        CallState::new(Arc::clone(service), envelope, dispatch),
-    );
-    store.data_mut().version = version.ordinal;
-    store.limiter(|state| state);
+    let mut state = CallState::new(Arc::clone(service), envelope, dispatch);
+    state.version = version.ordinal;
+    let mut store = Store::new(version.pre.engine(), StoreData::new(state));
+    store.limiter(|data| data.state_mut());
     let values_max =
         usize::try_from(limits.arguments_bytes.max(limits.result_bytes)).unwrap_or(usize::MAX);
     store.set_hostcall_fuel(

@@ -1,7 +1,7 @@
 //! One run of a program: a component that exports `wasi:cli/run`, from its beginning to its end. Daemons are programs that a host runs.
 
 use crate::call::call_error::CallError;
-use crate::component::imports::CallState;
+use crate::component::imports::{HasCallState, StoreData};
 use crate::component::limits::CpuMeter;
 use crate::services::instance;
 use crate::services::version::Version;
@@ -20,7 +20,7 @@ pub enum Ended {
 }
 
 /// Runs the program of `version`, which has one, in `store`. Dropping this ends it at once.
-pub async fn run(version: &Version, store: &mut Store<CallState>, meter: &CpuMeter) -> Ended {
+pub async fn run(version: &Version, store: &mut Store<StoreData>, meter: &CpuMeter) -> Ended {
     let ran = async {
         let instance = version.pre.instantiate_async(&mut *store).await?;
         let index = version.run.ok_or_else(|| {
@@ -34,7 +34,7 @@ pub async fn run(version: &Version, store: &mut Store<CallState>, meter: &CpuMet
         Ok(result) => Ended::Returned(result),
         Err(error) => match error.downcast_ref::<I32Exit>() {
             Some(I32Exit(code)) => Ended::Exited(*code),
-            None => Ended::Failed(instance::explain(&error, store.data(), meter)),
+            None => Ended::Failed(instance::explain(&error, store.data().state(), meter)),
         },
     }
 }

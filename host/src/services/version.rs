@@ -4,7 +4,7 @@ use crate::call::call_error::CallError;
 use crate::call::signature::Signature;
 use crate::component::Functions;
 use crate::component::compat::Fit;
-use crate::component::imports::CallState;
+use crate::component::imports::StoreData;
 use crate::component::linker;
 use crate::component::service::Service;
 use crate::replica::keyspace::Meta;
@@ -51,7 +51,7 @@ pub struct Version {
     /// The service it is a version of.
     pub service: Arc<Service>,
     /// Ready to be instantiated.
-    pub pre: InstancePre<CallState>,
+    pub pre: InstancePre<StoreData>,
     /// The same, if it serves HTTP.
     pub http: Option<HandlerIndices>,
     /// Where the engine finds what a daemon does with its life, if it is one.
@@ -73,7 +73,7 @@ impl Version {
         service: Arc<Service>,
         digest: String,
         ordinal: u32,
-        pre: InstancePre<CallState>,
+        pre: InstancePre<StoreData>,
         functions: &Functions,
     ) -> Self {
         let exports = functions.iter().filter_map(|(name, ty)| {

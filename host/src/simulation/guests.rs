@@ -6,7 +6,7 @@ use crate::call::signature::Signature;
 use crate::component::compile::Compiler;
 use crate::component::engine::{self, Room};
 use crate::component::files::Files;
-use crate::component::imports::CallState;
+use crate::component::imports::StoreData;
 use crate::component::imports::sockets::udp::Strangers;
 use crate::component::linker::{Exporter, Exporters, LinkError, ServiceLinker};
 use crate::component::names::Names;
@@ -69,7 +69,7 @@ pub struct Guests {
 struct Guest {
     config: ServiceConfig,
     digest: String,
-    pre: InstancePre<CallState>,
+    pre: InstancePre<StoreData>,
     functions: Functions,
     types: Arc<ServiceTypes>,
 }

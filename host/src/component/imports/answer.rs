@@ -9,7 +9,7 @@
 //! three functions of `wasi:http/types`, which otherwise do what the engine's own do; for 0.3, `services::handler` says when it is time.
 
 use crate::call::pace::Pace;
-use crate::component::imports::{CallState, Kept};
+use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
 use crate::storage::volatile::CommitError;
 use std::sync::Arc;
 use wasmtime::StoreContextMut;
@@ -118,22 +118,22 @@ impl CallState {
 }
 
 fn begin(
-    mut store: StoreContextMut<'_, CallState>,
+    mut store: StoreContextMut<'_, StoreData>,
     (out, answer): (
         Resource<HostResponseOutparam>,
         Result<Resource<HostOutgoingResponse>, ErrorCode>,
     ),
 ) -> wasmtime::Result<()> {
-    let state = store.data_mut();
+    let state = store.data_mut().state_mut();
     state.begin_answer(answer.as_ref().ok().map(Resource::rep))?;
     state.http().set(out, answer)
 }
 
 fn body(
-    mut store: StoreContextMut<'_, CallState>,
+    mut store: StoreContextMut<'_, StoreData>,
     (response,): (Resource<HostOutgoingResponse>,),
 ) -> wasmtime::Result<(Result<Resource<HostOutgoingBody>, ()>,)> {
-    let (state, number) = (store.data_mut(), response.rep());
+    let (state, number) = (store.data_mut().state_mut(), response.rep());
     let body = state.http().body(response)?;
     if let (Some(answering), Ok(body)) = (&mut state.answering, &body) {
         // The number may have been that of a response that is gone.
@@ -144,10 +144,10 @@ fn body(
 }
 
 fn finish(
-    mut store: StoreContextMut<'_, CallState>,
+    mut store: StoreContextMut<'_, StoreData>,
     (body, trailers): (Resource<HostOutgoingBody>, Option<Resource<FieldMap>>),
 ) -> wasmtime::Result<(Result<(), ErrorCode>,)> {
-    let state = store.data_mut();
+    let state = store.data_mut().state_mut();
     let number = body.rep();
     let is_answer = state.is_answer(number);
     if is_answer {
@@ -177,7 +177,7 @@ fn finish(
 ///
 /// # Errors
 /// A bug: they are not functions of an interface.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     let mut types = linker.instance(TYPES)?;
     types.func_wrap("[static]response-outparam.set", begin)?;

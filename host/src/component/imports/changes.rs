@@ -2,7 +2,7 @@
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Position, Wait};
-use crate::component::imports::{CallState, lifecycle};
+use crate::component::imports::{CallState, HasCallState, StoreData, lifecycle};
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::types::ComponentFunc;
@@ -39,22 +39,23 @@ type Waited = (Result<u64, wit::CallError>,);
 /// # Errors
 /// A bug: it was defined twice.
 pub fn define(
-    linker: &mut LinkerInstance<'_, CallState>,
+    linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
     ty: &ComponentFunc,
 ) -> wasmtime::Result<()> {
     match (function, ty.async_()) {
         (WAIT, true) => linker.func_wrap_concurrent(
             function,
-            |accessor: &Accessor<CallState>, arguments: Arguments| {
+            |accessor: &Accessor<StoreData>, arguments: Arguments| {
                 Box::pin(async move {
-                    let position = accessor.with(|mut access| start(access.data_mut(), arguments));
+                    let position =
+                        accessor.with(|mut access| start(access.data_mut().state_mut(), arguments));
                     Ok(finish(position.await))
                 })
             },
         ),
         (WAIT, false) => linker.func_wrap_async(function, |mut store, arguments: Arguments| {
-            let position = start(store.data_mut(), arguments);
+            let position = start(store.data_mut().state_mut(), arguments);
             Box::new(async move { Ok(finish(position.await)) })
         }),
         (_, _) => Ok(()),

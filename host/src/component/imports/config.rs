@@ -1,6 +1,6 @@
 //! `wasi:config/store`: the `config` table of the service's section, with the secrets of this host that it names.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {
@@ -37,6 +37,6 @@ impl store::Host for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    store::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,6 +1,6 @@
 //! `bookshop:platform/context`: what a component may know about the call it is in.
 
-use crate::component::imports::{CallState, Kept};
+use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {
@@ -61,6 +61,6 @@ fn milliseconds(duration: std::time::Duration) -> u64 {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    context::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    context::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -3,7 +3,7 @@
 //! Everything is in memory, so nothing here waits or takes a file descriptor.
 
 use crate::component::files::{Folder, Node};
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use std::sync::Arc;
 use std::time::SystemTime;
 use wasmtime::component::{HasSelf, Linker, Resource};
@@ -396,10 +396,10 @@ impl types::HostDirectoryEntryStream for CallState {
 ///
 /// # Errors
 /// A bug of the host.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
-    types::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
-    preopens::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
+    types::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
+    preopens::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     linker.allow_shadowing(false);
     Ok(())
 }

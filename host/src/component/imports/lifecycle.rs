@@ -1,6 +1,6 @@
 //! `bookshop:platform/lifecycle`: how a daemon learns that its host wants it to finish.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{HasCallState, StoreData};
 use tokio::sync::watch;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance};
@@ -15,29 +15,30 @@ const IS_STOPPING: &str = "is-stopping";
 /// # Errors
 /// A bug: it was defined twice.
 pub fn define(
-    linker: &mut LinkerInstance<'_, CallState>,
+    linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
     ty: &ComponentFunc,
 ) -> wasmtime::Result<()> {
     match (function, ty.async_()) {
         (STOPPING, true) => {
-            linker.func_wrap_concurrent(function, |accessor: &Accessor<CallState>, (): ()| {
+            linker.func_wrap_concurrent(function, |accessor: &Accessor<StoreData>, (): ()| {
                 Box::pin(async move {
-                    let signal = accessor.with(|mut access| access.data_mut().lifecycle.clone());
+                    let signal =
+                        accessor.with(|mut access| access.data_mut().state_mut().lifecycle.clone());
                     stopping(signal).await;
                     Ok(())
                 })
             })
         }
         (STOPPING, false) => linker.func_wrap_async(function, |store, (): ()| {
-            let signal = store.data().lifecycle.clone();
+            let signal = store.data().state().lifecycle.clone();
             Box::new(async move {
                 stopping(signal).await;
                 Ok(())
             })
         }),
         (IS_STOPPING, _) => linker.func_wrap(function, |store, (): ()| {
-            let signal = store.data().lifecycle.as_ref();
+            let signal = store.data().state().lifecycle.as_ref();
             Ok((signal.is_some_and(|signal| *signal.borrow()),))
         }),
         (_, _) => Ok(()),

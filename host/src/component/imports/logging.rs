@@ -1,6 +1,6 @@
 //! `wasi:logging`, standard output and standard error of a guest: lines of the service's log, which bounds their length and rate.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::component::service::Service;
 use crate::telemetry::output::Output;
 use crate::telemetry::{Call, Fields, Level};
@@ -51,8 +51,8 @@ impl logging::Host for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    logging::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    logging::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }
 
 /// Bytes a guest may write at once.

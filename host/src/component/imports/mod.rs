@@ -23,6 +23,8 @@ use wasmtime::component::{Linker, ResourceTable};
 use wasmtime_wasi::{WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
+pub use bookshop_wasi::StoreData;
+
 pub mod answer;
 pub mod changes;
 pub mod config;
@@ -132,6 +134,24 @@ impl CallState {
             wasi: None,
             http: WasiHttpCtx::new(),
         }
+    }
+}
+
+/// The way from a store to its call.
+pub trait HasCallState {
+    /// The state of the call.
+    fn state(&self) -> &CallState;
+    /// The same, to change it.
+    fn state_mut(&mut self) -> &mut CallState;
+}
+
+impl HasCallState for StoreData {
+    fn state(&self) -> &CallState {
+        self.get().expect("stores are made with a CallState")
+    }
+
+    fn state_mut(&mut self) -> &mut CallState {
+        self.get_mut().expect("stores are made with a CallState")
     }
 }
 
@@ -319,12 +339,9 @@ impl WasiHttpView for CallState {
 ///
 /// # Errors
 /// A bug: an interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    wasmtime_wasi::p2::add_to_linker_async(linker)?;
-    wasmtime_wasi::p3::add_to_linker(linker)?;
-    wasmtime_wasi_http::p2::add_only_http_to_linker_async(linker)?;
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    bookshop_wasi::add_to_linker(linker)?;
     answer::add_to_linker(linker)?;
-    wasmtime_wasi_http::p3::add_to_linker(linker)?;
     sockets::add_to_linker(linker)?;
     files::add_to_linker(linker)?;
     config::add_to_linker(linker)?;
@@ -345,7 +362,7 @@ pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
 /// # Errors
 /// A bug: an interface was added twice.
 pub fn define(
-    linker: &mut Linker<CallState>,
+    linker: &mut Linker<StoreData>,
     interface: &str,
     functions: &[(FunctionName, ComponentFunc)],
 ) -> wasmtime::Result<()> {

@@ -1,6 +1,6 @@
 //! `bookshop:platform/outbox`: calls that leave with what a command wrote.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::replica::work::Message;
 use wasmtime::component::{HasSelf, Linker};
 
@@ -49,6 +49,6 @@ impl outbox::Host for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    outbox::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    outbox::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

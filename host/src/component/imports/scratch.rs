@@ -1,6 +1,6 @@
 //! `bookshop:platform/scratch`: values that the calls of one service leave for one another on this host, for a while.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::storage::scratch::ScratchError;
 use std::time::Duration;
 use wasmtime::component::{HasSelf, Linker};
@@ -63,6 +63,6 @@ impl scratch::Host for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    scratch::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    scratch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

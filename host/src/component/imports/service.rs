@@ -6,7 +6,7 @@
 use crate::call::call_error::{CallError, ErrorPlace};
 use crate::call::dispatch::{Answer, Invocation, Reach, ServiceId};
 use crate::call::signature::Signature;
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::values::payload::Payload;
 use std::sync::Arc;
 use wasmtime::component::types::ComponentFunc;
@@ -38,7 +38,7 @@ pub struct FailedCall {
 /// # Errors
 /// A bug: the function was defined twice.
 pub fn define(
-    linker: &mut LinkerInstance<'_, CallState>,
+    linker: &mut LinkerInstance<'_, StoreData>,
     callee: ServiceId,
     types: Arc<Signature>,
     ty: &ComponentFunc,
@@ -53,10 +53,11 @@ pub fn define(
     if ty.async_() {
         linker.func_new_concurrent(
             &name,
-            move |accessor: &Accessor<CallState>, _ty, params, results| {
+            move |accessor: &Accessor<StoreData>, _ty, params, results| {
                 let link = Arc::clone(&link);
                 Box::pin(async move {
-                    let answer = accessor.with(|mut access| link.start(access.data_mut(), params));
+                    let answer = accessor
+                        .with(|mut access| link.start(access.data_mut().state_mut(), params));
                     link.finish(answer.await, results)
                 })
             },
@@ -65,7 +66,7 @@ pub fn define(
         linker.func_new_async(&name, move |mut store, _ty, params, results| {
             let link = Arc::clone(&link);
             Box::new(async move {
-                let answer = link.start(store.data_mut(), params);
+                let answer = link.start(store.data_mut().state_mut(), params);
                 link.finish(answer.await, results)
             })
         })

@@ -1,7 +1,7 @@
 //! `wasi:sockets`: which addresses a component may use and which names it may look up, by its grants. What is refused is in its log, with the grant
 //! that would allow it.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::component::service::Service;
 use crate::config::Grant;
 use crate::os::task::{self, Task};
@@ -137,12 +137,12 @@ pub fn refused(service: &Service, what: &str, grant: Option<&str>) {
 ///
 /// # Errors
 /// A bug of the host.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
-    ip_name_lookup::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
-    tcp_create_socket::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
-    udp_create_socket::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
-    p3::add_to_linker::<CallState, Lookups>(linker, |state| state)?;
+    ip_name_lookup::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
+    tcp_create_socket::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
+    udp_create_socket::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
+    p3::add_to_linker::<_, Lookups>(linker, StoreData::state_mut)?;
     next::add_to_linker(linker)?;
     linker.allow_shadowing(false);
     Ok(())

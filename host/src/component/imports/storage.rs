@@ -1,6 +1,6 @@
 //! `bookshop:platform/storage`: the ordered keys of the service. A call's writes take effect together when it succeeds.
 
-use crate::component::imports::{CallState, Kept, NoState};
+use crate::component::imports::{CallState, HasCallState, Kept, NoState, StoreData};
 use crate::replica::work::{Work, WorkError};
 use crate::storage::volatile::{Full, Transaction};
 use wasmtime::component::{HasSelf, Linker};
@@ -162,6 +162,6 @@ impl storage::Host for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    storage::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    storage::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

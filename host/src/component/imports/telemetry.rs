@@ -2,7 +2,7 @@
 //!
 //! A command of a replicated service runs once, where it is decided, so it counts there like any other call. A span costs nothing unless the call's trace is recorded.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::telemetry::metrics::{Change, Labels};
 use crate::telemetry::traces::Part;
 use std::collections::BTreeMap;
@@ -114,6 +114,6 @@ impl telemetry::HostSpan for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    telemetry::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    telemetry::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,6 +1,6 @@
 //! `bookshop:platform/timers`: alarms that last as the service's state does.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {
@@ -32,6 +32,6 @@ impl timers::Host for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    timers::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    timers::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -2,6 +2,7 @@
 
 use crate::call::dispatch::Dispatch;
 use crate::call::envelope::Envelope;
+use crate::component::imports::HasCallState;
 use crate::component::limits::{CpuMeter, Metered};
 use crate::services::instance;
 use crate::services::program::{self, Ended};
@@ -27,7 +28,7 @@ pub async fn live(
     // Its calls get deadlines of their own; it has none.
     let envelope = Envelope::enter(os.entropy.as_ref(), &CALLER.into(), Duration::MAX, hops_max);
     let mut store = instance::store(version, envelope, dispatch, None);
-    store.data_mut().lifecycle = Some(stopping);
+    store.data_mut().state_mut().lifecycle = Some(stopping);
     let meter = CpuMeter::new(Arc::clone(&os.clock));
     let counters = &version.service.figures.counters;
     let life = program::run(version, &mut store, &meter);

@@ -3,7 +3,7 @@
 use super::{Owner, chain};
 use crate::call::dispatch::ServiceId;
 use crate::component::Loaded;
-use crate::component::imports::CallState;
+use crate::component::imports::StoreData;
 use crate::component::linker::{Exporter, Exporters};
 use crate::services::version::Version;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ impl Owner {
     pub(super) fn linked(
         &self,
         id: ServiceId,
-    ) -> Result<(&Loaded, InstancePre<CallState>), String> {
+    ) -> Result<(&Loaded, InstancePre<StoreData>), String> {
         self.linked_to(id, &self.exporters())
     }
 
@@ -23,7 +23,7 @@ impl Owner {
         &self,
         id: ServiceId,
         exporters: &Exporters,
-    ) -> Result<(&Loaded, InstancePre<CallState>), String> {
+    ) -> Result<(&Loaded, InstancePre<StoreData>), String> {
         let loaded = self.loaded.get(&id).ok_or("it is not loaded")?;
         let pre = self
             .linker

@@ -1,4 +1,4 @@
-//! The packages for cargo: the program with its components already built, since their sources are packages of their own, and the command `load`.
+//! The packages for cargo: the program with its components already built, since their sources are packages of their own, and its libraries.
 
 use super::program::Program;
 use super::{copy, empty};
@@ -7,10 +7,10 @@ use crate::workspace::PROGRAM;
 use anyhow::{Result, bail};
 use std::path::PathBuf;
 
-/// The library that the program needs and that no registry has.
-const LOAD: &str = "shop-load";
+/// The libraries that the program needs and that no registry has, and the program.
+const PACKAGES: [&str; 3] = ["bookshop-wasi", "shop-load", PROGRAM];
 
-/// Makes them, and builds them as whoever installs them would.
+/// Makes them.
 ///
 /// # Errors
 /// Cargo cannot be run, or refuses them.
@@ -26,15 +26,8 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
         }
     }
     // Not verified: that compiles the engine again. Those who install it do so.
-    let arguments = [
-        "package",
-        "--allow-dirty",
-        "--no-verify",
-        "--package",
-        LOAD,
-        "--package",
-        PROGRAM,
-    ];
+    let mut arguments = vec!["package", "--allow-dirty", "--no-verify"];
+    arguments.extend(PACKAGES.iter().flat_map(|name| ["--package", name]));
     let is_packed = succeeds(cargo(&built.root, &arguments));
     // In a clone they would only be old.
     std::fs::remove_dir_all(folder)?;
@@ -43,5 +36,5 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     }
     let packed = built.folder.with_file_name("package");
     let file = |name: &str| packed.join(format!("{name}-{}.crate", built.version));
-    Ok(vec![file(LOAD), file(PROGRAM)])
+    Ok(PACKAGES.map(file).into())
 }

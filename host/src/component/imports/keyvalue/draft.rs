@@ -3,7 +3,7 @@
 use super::number::sum;
 use super::own::mark;
 use super::{Bucket, Fault, Place, only};
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
 mod generated {
@@ -166,8 +166,8 @@ impl batch::Host for CallState {
 ///
 /// # Errors
 /// A bug: one was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    store::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
-    atomics::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)?;
-    batch::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
+    atomics::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
+    batch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -4,7 +4,7 @@
 //! values: a component that goes on after one has written nothing by it.
 
 use crate::call::dispatch::ServiceId;
-use crate::component::imports::{CallState, NoState};
+use crate::component::imports::{CallState, NoState, StoreData};
 use wasmtime::component::{Linker, Resource, ResourceTableError};
 
 mod draft;
@@ -166,7 +166,7 @@ impl CallState {
 ///
 /// # Errors
 /// A bug: one was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     draft::add_to_linker(linker)?;
     draft2::add_to_linker(linker)
 }

@@ -3,7 +3,7 @@
 //! The host has the connections and the passwords, and components the names that the configuration gives their databases. [`pool`] lends a connection to
 //! each call that wants one, [`connection`] runs statements on it, and [`value`] converts what goes there and comes back.
 
-use crate::component::imports::CallState;
+use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::component::service::Service;
 use wasmtime::component::{HasSelf, Linker, Resource};
 
@@ -98,6 +98,6 @@ impl postgres::HostTransaction for CallState {
 ///
 /// # Errors
 /// A bug: it was added twice.
-pub fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
-    postgres::add_to_linker::<CallState, HasSelf<CallState>>(linker, |state| state)
+pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    postgres::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,7 +1,7 @@
 //! New sockets of WASI 0.3: none for a component that could not use them, since each takes a file descriptor of the host.
 
 use super::{is_tcp_granted, refused, udp};
-use crate::component::imports::CallState;
+use crate::component::imports::{HasCallState, StoreData};
 use wasmtime::StoreContextMut;
 use wasmtime::component::{Linker, Resource};
 use wasmtime_wasi::p3::bindings::sockets::types::{
@@ -24,10 +24,10 @@ fn told<T>(created: SocketResult<Resource<T>>) -> Created<T> {
 }
 
 fn tcp(
-    mut store: StoreContextMut<'_, CallState>,
+    mut store: StoreContextMut<'_, StoreData>,
     (family,): (IpAddressFamily,),
 ) -> Created<TcpSocket> {
-    let state = store.data_mut();
+    let state = store.data_mut().state_mut();
     if !is_tcp_granted(&state.service) {
         refused(&state.service, "a TCP socket", Some("tcp:HOST:PORT"));
         return Ok((Err(ErrorCode::AccessDenied),));
@@ -39,14 +39,14 @@ fn tcp(
 ///
 /// # Errors
 /// A bug: they are not functions of an interface.
-pub(super) fn add_to_linker(linker: &mut Linker<CallState>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     let mut types = linker.instance(TYPES)?;
     types.func_wrap("[static]tcp-socket.create", tcp)?;
     types.func_wrap_async(
         "[static]udp-socket.create",
         |mut store, (family,): (IpAddressFamily,)| {
             Box::new(async move {
-                let state = store.data_mut();
+                let state = store.data_mut().state_mut();
                 if !udp::is_granted(&state.service) {
                     refused(&state.service, "a UDP socket", Some("udp:HOST:PORT"));
                     return Ok((Err(ErrorCode::AccessDenied),));
