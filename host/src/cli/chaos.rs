@@ -5,8 +5,8 @@
 
 use crate::admin::chaos::{Healing, Injection, Link, Place};
 use crate::cli::admin::Admin;
-use crate::cli::control::DRAIN_WAIT;
 use crate::cli::failure::Failure;
+use crate::cli::lifecycle::DRAIN_WAIT;
 use crate::cli::output;
 use crate::config::{HostName, ServiceName, duration};
 use crate::os::Os;

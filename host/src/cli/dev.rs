@@ -6,8 +6,8 @@
 use crate::cli::admin::Admin;
 use crate::cli::apply::{Proposal, Waiting, lines};
 use crate::cli::cluster_state::active;
-use crate::cli::control::DRAIN_WAIT;
 use crate::cli::failure::Failure;
+use crate::cli::lifecycle::DRAIN_WAIT;
 use crate::cli::output::Style;
 use crate::cli::progress::Console;
 use crate::cli::{build, check, run};

@@ -4,7 +4,7 @@ use crate::admin::parent::Parent;
 use crate::cli::pack::given;
 use crate::cli::{build, check};
 use crate::config::{Config, ConfigError};
-use crate::control::taken::{self, TakenError};
+use crate::control::host_revision::{self, TakenError};
 use crate::host::{self, Ending, Host, Restart, StartError};
 use crate::os::clock::sleep;
 use crate::os::listeners::Listeners;
@@ -220,7 +220,7 @@ fn give_up_trial(config: &Config, name: &str, error: StartError, os: &Os) -> Res
     );
     let folder = config.cluster.data.join(name);
     let reason = chain(&error);
-    if !config.cluster.control || !is_ours || !taken::give_up_trial(&folder, &reason, os)? {
+    if !config.cluster.control || !is_ours || !host_revision::give_up_trial(&folder, &reason, os)? {
         return Err(error.into());
     }
     console::line(&format!(

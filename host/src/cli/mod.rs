@@ -27,10 +27,10 @@ pub(crate) mod check;
 mod cluster_state;
 mod compile;
 mod config_keys;
-mod control;
 mod group;
 mod inspect;
 mod launcher;
+mod lifecycle;
 mod load;
 mod logs;
 mod moving;
@@ -39,8 +39,8 @@ mod oci;
 mod output;
 mod pack;
 mod progress;
-mod registry;
 mod restore;
+mod revisions;
 mod run;
 mod status;
 mod storage;
@@ -155,23 +155,23 @@ enum Command {
     Trace(trace::Arguments),
     /// Let a service finish its calls and take no more
     #[command(after_help = "Example:\n  bookshop-host stop fraud-detection")]
-    Stop(control::Service),
+    Stop(lifecycle::Service),
     /// Load a stopped service and let it take calls again
     #[command(
         after_help = "A service that runs reads its files, standard input and secrets again.\n\nExample:\n  bookshop-host start fraud-detection"
     )]
-    Start(control::Service),
+    Start(lifecycle::Service),
     /// Let a whole host finish its calls and end
     #[command(after_help = "Example:\n  bookshop-host stop-host beta")]
-    StopHost(control::Host),
+    StopHost(lifecycle::Host),
     /// Start a host that was stopped
     #[command(after_help = "Example:\n  bookshop-host start-host beta")]
-    StartHost(control::Host),
+    StartHost(lifecycle::Host),
     /// Let a host finish its calls and restart in place, without refusing a connection
     #[command(
         after_help = "Connections that come meanwhile wait, and are answered by the new one.\n\nExample:\n  bookshop-host restart-host beta"
     )]
-    RestartHost(control::Host),
+    RestartHost(lifecycle::Host),
     /// Compare a cluster file with the active one, and put it in its place while the cluster runs
     #[command(
         after_help = "The cluster has to keep its own state: `control = true` below `[cluster]`. The file is rolled out one host at a time: each fetches the components, restarts in place, and goes back if it cannot run them, which leaves the others as they are.\nIf the file is active and copies of state are still being made when --wait is over, the exit code is 4.\nWithout a terminal to ask on, --yes is needed.\n\nExamples:\n  bookshop-host apply config/cluster.toml\n  bookshop-host apply --revision 3\n  bookshop-host apply config/cluster.toml --dry-run --json\n  bookshop-host apply config/cluster.toml --yes --admin 127.0.0.1:9102"
@@ -200,7 +200,7 @@ enum Command {
         visible_alias = "control",
         after_help = "Examples:\n  bookshop-host revisions\n  bookshop-host revisions --json\n  bookshop-host revisions --file 3 > before.toml"
     )]
-    Revisions(registry::Arguments),
+    Revisions(revisions::Arguments),
     /// Show and change the replicas of a service, and which of them leads
     #[command(subcommand)]
     Group(group::Command),
@@ -305,7 +305,7 @@ impl Cli {
             Command::Rollback(rollback) => rollback.run(os).await,
             Command::Move(arguments) => moving::run(&arguments, os).await,
             Command::Versions(versions) => versions.run(os).await,
-            Command::Revisions(arguments) => registry::run(&arguments, os).await,
+            Command::Revisions(arguments) => revisions::run(&arguments, os).await,
             Command::Group(command) => group::run(command, os).await,
             Command::Store(command) => store::run(command, os).await,
             Command::Backup(arguments) => backup::run(&arguments, os).await,

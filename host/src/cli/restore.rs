@@ -11,7 +11,7 @@ use crate::cli::progress::{Console, Progress};
 use crate::cli::storage::{self, Place};
 use crate::config::builtin::CONTROL;
 use crate::config::{Config, GroupName, HostName, ServiceName};
-use crate::control::taken;
+use crate::control::host_revision;
 use crate::groups::backup::{Reader, Section, Total};
 use crate::groups::offline::{self, Beginner, OfflineError};
 use crate::os::Os;
@@ -85,7 +85,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         })?;
         locks.push(lock(&beginner.folder, &beginner.host, os)?);
         // Before anything is written: a host must never begin with the backup and a cluster file of before.
-        taken::forget(&beginner.folder, os).map_err(|error| Failure::operation(&error))?;
+        host_revision::forget(&beginner.folder, os).map_err(|error| Failure::operation(&error))?;
     }
     let mut written = Vec::new();
     let mut tell = |section: &Section, total: &Total| {

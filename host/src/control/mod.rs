@@ -8,8 +8,8 @@
 pub mod code;
 pub mod components;
 pub mod difference;
+pub mod host_revision;
 pub mod registry;
-pub mod taken;
 
 mod first;
 

@@ -3,7 +3,7 @@
 //!
 //! | thread | does |
 //! |---|---|
-//! | state, state-1 … | a task for each group ([`owner`]): carries out what [`Group::step`](crate::replica::group::Group::step) decides, and runs its guests; checkpoints' turns |
+//! | state, state-1 … | a task for each group ([`replica_task`]): carries out what [`Group::step`](crate::replica::group::Group::step) decides, and runs its guests; checkpoints' turns |
 //! | log | appends and syncs, for all groups at once ([`journal`]) |
 //! | checkpoint | for the time of a checkpoint: folds what was applied into the state store ([`checkpoint`]) |
 //!
@@ -12,16 +12,16 @@
 
 pub mod backlog;
 pub mod backup;
-pub mod birth;
+pub mod bootstrap;
 pub mod causes;
 pub mod checkpoint;
 pub mod consensus;
 pub mod delivery;
-pub mod hello;
+pub mod discovery;
 pub mod journal;
 pub mod offline;
-pub mod owner;
 pub mod recovery;
+pub mod replica_task;
 pub mod run;
 pub mod snapshots;
 pub mod threads;

@@ -1,7 +1,7 @@
 //! Brings all replicas of a host back to what they were; [`running`] starts them.
 
-use super::birth::Origin;
-use super::hello::Registry;
+use super::bootstrap::Origin;
+use super::discovery::Registry;
 use super::snapshots::Pins;
 use super::threads;
 use crate::config::{Config, GroupName, HostName, ServiceConfig};

@@ -1,7 +1,7 @@
 //! Why a host does not start.
 
 use crate::control::code::CodeError;
-use crate::control::taken::TakenError;
+use crate::control::host_revision::TakenError;
 use crate::groups::RecoveryError;
 use crate::transport::certificates::CertificateError;
 use std::io;

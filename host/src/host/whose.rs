@@ -5,7 +5,7 @@
 
 use super::StartError;
 use crate::config::{Config, Host};
-use crate::control::taken::TakenFile;
+use crate::control::host_revision::TakenFile;
 use crate::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
 use crate::os::Os;
 use serde::{Deserialize, Serialize};

@@ -22,7 +22,6 @@ pub mod admission;
 pub mod ahead;
 pub mod canary;
 pub mod daemon;
-pub mod foreign;
 pub mod group;
 pub mod handler;
 pub mod instance;
@@ -30,6 +29,7 @@ mod kept;
 pub mod partitions;
 pub mod pool;
 pub mod program;
+pub mod remote_types;
 pub mod requests;
 pub mod supervisor;
 pub mod types;
@@ -37,7 +37,7 @@ pub mod version;
 pub mod waits;
 
 use canary::Canary;
-use foreign::Foreign;
+use remote_types::Foreign;
 pub use types::{FunctionType, ServiceTypes};
 use waits::Waits;
 

@@ -8,7 +8,7 @@ use super::node::{From, Pending, Query, Sender};
 use super::workload::{Heard, Looked, Request};
 use super::world::{Step, Stop, World, violated};
 use crate::call::call_error::CallError;
-use crate::groups::{owner, run};
+use crate::groups::{replica_task, run};
 use crate::replica::event::{Answer, CommandId, Delivery, Event, Outgoing, Refusal};
 use crate::replica::keyspace::MessageId;
 use crate::replica::member::Input;
@@ -285,7 +285,7 @@ impl World<'_> {
             Answer::Refused(refusal) => {
                 let is_full = refusal == Refusal::DiskFull;
                 self.report.refusals += u64::from(is_full);
-                Err(owner::refused(types.name.interface.clone(), refusal))
+                Err(replica_task::refused(types.name.interface.clone(), refusal))
             }
             Answer::Unsure(_) => {
                 self.reply(host, pending.from, Reply::Unsure);

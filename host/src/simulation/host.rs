@@ -8,7 +8,7 @@ use super::outside::{self, SimClock};
 use super::random::Random;
 use super::swarm::Swarm;
 use crate::config::HostName;
-use crate::groups::owner;
+use crate::groups::replica_task;
 use crate::os::Os;
 use crate::replica::time::Now;
 use crate::services::Services;
@@ -94,7 +94,7 @@ impl SimHost {
 
     /// Its clocks now.
     pub fn now(&self) -> Now {
-        owner::now(self.clock.as_ref())
+        replica_task::now(self.clock.as_ref())
     }
 
     /// Its replica of a group, if it runs.

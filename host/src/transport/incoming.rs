@@ -44,8 +44,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 mod components;
+mod remote_types;
 mod replicas;
-mod told;
 
 /// A peer that has shown who it is has this long for its first message.
 const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);

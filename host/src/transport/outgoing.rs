@@ -9,7 +9,7 @@ use crate::call::signature::{CALL_PATH, Signature};
 use crate::config::Limits;
 use crate::os::Os;
 use crate::os::clock::{Elapsed, sleep, timeout_at};
-use crate::services::foreign::Told;
+use crate::services::remote_types::Told;
 use crate::services::{Slot, State};
 use crate::transport::lane::Lane;
 use crate::transport::message::{self, TYPE, TYPES_PATH, UNKNOWN_TYPES, VALUES};

@@ -1,7 +1,7 @@
 //! Which replicas of a service have its state, and how far the others are: a service that is to have three copies and has one is a disk away from losing it.
 
 use super::{GroupPart, Replica};
-use crate::groups::owner::BEHIND_MAX;
+use crate::groups::replica_task::BEHIND_MAX;
 
 impl GroupPart {
     /// Counts the copies that others can rely on.

@@ -8,7 +8,7 @@ use crate::cli::launcher::readiness::until_up;
 use crate::cli::launcher::{Options, RunError};
 use crate::cli::output;
 use crate::config::{self, Config};
-use crate::control::taken::{TakenFile, effective};
+use crate::control::host_revision::{TakenFile, effective};
 use crate::os::process::{self, Program};
 use crate::os::service_manager::{self, State};
 use crate::os::signal::StopSignals;

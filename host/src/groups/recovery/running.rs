@@ -4,9 +4,9 @@ use super::{Recovered, RecoveryError};
 use crate::call::dispatch::{Dispatch, ServiceId};
 use crate::groups::checkpoint::{self, Checkpoints};
 use crate::groups::delivery::Courier;
-use crate::groups::hello;
+use crate::groups::discovery;
 use crate::groups::journal::{Journal, Progress};
-use crate::groups::owner::{self, Parts};
+use crate::groups::replica_task::{self, Parts};
 use crate::groups::threads::Others;
 use crate::os::executor::Tasks;
 use crate::os::task::{self, Lane};
@@ -128,7 +128,7 @@ impl Recovered {
                 }
                 let network = connect.map(|connect| connect(receive(routes)));
                 let hearing = network.as_ref().map(|network| {
-                    task::spawn(hello::run(
+                    task::spawn(discovery::run(
                         registry.clone(),
                         partners.into_iter().collect(),
                         Arc::clone(&network.asking),
@@ -181,7 +181,7 @@ impl Recovered {
                         compared,
                         fetching,
                     } = found.ends;
-                    let owner = owner::run(Parts {
+                    let owner = replica_task::run(Parts {
                         origin: found.origin,
                         id: found.id,
                         name: found.name.as_str().into(),

@@ -5,7 +5,7 @@ use crate::admin::Door;
 use crate::admin::client::TOKEN_FILE;
 use crate::config::{Config, HostName};
 use crate::control::code;
-use crate::control::taken::{TakenFile, effective};
+use crate::control::host_revision::{TakenFile, effective};
 use crate::host::StartError;
 use crate::os::Os;
 use crate::os::disk::FolderLock;

@@ -1,17 +1,17 @@
 //! The host's own affairs: its admin interface, probes of other hosts, certificates, and following the cluster's state.
 
 use super::super::exporter::Exporter;
-use super::super::follower::Follower;
 use super::super::leaders::Leaders;
 use super::super::migration::Migrator;
+use super::super::rollout::Follower;
 use super::loaded::Loaded;
 use super::opened::{Opened, Operation};
 use super::wired::Wired;
 use crate::admin;
 use crate::admin::parent::Parent;
 use crate::admin::restart_request::Restart;
+use crate::control::host_revision::TakenFile;
 use crate::control::registry::Registry;
-use crate::control::taken::TakenFile;
 use crate::os::network::TcpListener;
 use crate::os::process;
 use crate::os::task::{self, Task};

@@ -1,6 +1,6 @@
 //! Takes up what is in force: one task of each host, which compares what the host runs with what the cluster's state says.
 //!
-//! For a new value it fetches the components, compiles, loads and links them without running any, asks for the turn of its host, and writes the value down as [on trial](crate::control::taken). If one component is all that changed, it takes the place of the other at once; for anything else the task
+//! For a new value it fetches the components, compiles, loads and links them without running any, asks for the turn of its host, and writes the value down as [on trial](crate::control::host_revision). If one component is all that changed, it takes the place of the other at once; for anything else the task
 //! has the host restart in place. The next process settles on it once its services run and its groups know their leaders, and says so, which
 //! gives the turn to the next host; or it goes back, and says why, and the other hosts stay as they are. Where the state cannot be asked, the host runs on
 //! with what it has.
@@ -9,8 +9,8 @@ use crate::component::Digest;
 use crate::component::compile::Compiler;
 use crate::config::{Config, HostName, Pinned};
 use crate::control::first_value;
+use crate::control::host_revision::{Before, TakenFile, effective};
 use crate::control::registry::{Component, Outcome, Registry, Value};
-use crate::control::taken::{Before, TakenFile, effective};
 use crate::host::Restart;
 use crate::os::Os;
 use crate::services::Services;
@@ -26,12 +26,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-mod back;
 mod canary;
 mod comparison;
 mod error;
-mod own;
+mod local_file;
 mod rehearsal;
+mod rollback;
 mod trial;
 mod turn;
 mod watch;

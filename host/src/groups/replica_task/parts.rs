@@ -2,7 +2,7 @@
 
 use crate::call::dispatch::{Dispatch, ServiceId};
 use crate::config::HostName;
-use crate::groups::birth;
+use crate::groups::bootstrap;
 use crate::groups::delivery::Courier;
 use crate::groups::journal::{Journal, Progress};
 use crate::groups::snapshots::Pins;
@@ -23,7 +23,7 @@ use tokio::sync::{mpsc, watch};
 /// Everything a group's task works with.
 pub struct Parts {
     /// How the replica comes into being, or what it was.
-    pub origin: birth::Origin,
+    pub origin: bootstrap::Origin,
     /// Its number in the log and the state store.
     pub id: GroupId,
     /// The service's name.
@@ -55,7 +55,7 @@ pub struct Parts {
     /// What others may fetch.
     pub pins: Pins,
     /// What others are told of this replica.
-    pub told: crate::groups::hello::Registry,
+    pub told: crate::groups::discovery::Registry,
     /// Where its committed state is shown.
     pub published: Published,
     /// Where its part in the group is shown.

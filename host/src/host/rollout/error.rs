@@ -1,8 +1,8 @@
 //! What keeps a host from following the cluster's state.
 
 use crate::control::components::ComponentsError;
+use crate::control::host_revision::TakenError;
 use crate::control::registry::{ApplyError, RegistryError, TurnError};
-use crate::control::taken::TakenError;
 use crate::host::{RestartError, StartError};
 use crate::os::task::TaskError;
 use crate::services::supervisor::SupervisorError;

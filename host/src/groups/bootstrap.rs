@@ -4,9 +4,9 @@
 //! it has forgotten. So the first members get ready first ([`Birth::Prepared`]), when each has heard of every other that it has nothing, and take part only when each has heard
 //! that every other is ready. A host that has nothing although others take part has lost its disk, or is new: it asks the leader for a new number.
 
-use super::hello::{Question, Reply};
+use super::discovery::{Question, Reply};
 use super::journal::Order;
-use super::owner::Parts;
+use super::replica_task::Parts;
 use crate::call::call_error::CallError;
 use crate::config::HostName;
 use crate::os::clock::{sleep, timeout};

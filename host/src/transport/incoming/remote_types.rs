@@ -3,7 +3,7 @@
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
 use crate::call::call_error::CallError;
 use crate::os::clock::{Elapsed, timeout};
-use crate::services::foreign::Told;
+use crate::services::remote_types::Told;
 use crate::transport::message::{self, TYPES_PATH};
 use crate::values::payload::Body;
 use bytes::Bytes;

@@ -3,7 +3,7 @@
 //! Everything that is ready is told to the replica first, then comes one turn of its engine for all of it: so proposals, messages and what became durable
 //! share one crossing.
 
-use super::birth;
+use super::bootstrap;
 use super::journal::{Order, Progress};
 use super::snapshots::Staged;
 use crate::call::call_error::CallError;
@@ -32,15 +32,15 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use wasmtime::component::Val;
 
+mod answer_budget;
 mod comparing;
 mod hashing;
 mod install;
 mod jobs;
-mod leaving;
 mod members;
 mod parts;
+mod removal;
 mod requests;
-mod room;
 mod upkeep;
 
 pub use jobs::refused;
@@ -83,7 +83,7 @@ pub struct Owner {
     outputs: Vec<Output>,
     commands: BTreeMap<CommandId, Waiting>,
     next_command: u64,
-    room: room::Room,
+    room: answer_budget::Room,
     /// Answers of messages, until their handler has taken effect.
     replies: BTreeMap<MessageId, Result<String, CallError>>,
     running: Option<Running>,
@@ -144,7 +144,7 @@ pub async fn run(mut parts: Parts) {
         fatal.report(&format!("the state of a service: {}", chain(error)));
     };
     loop {
-        let boot = match birth::boot(&mut parts).await {
+        let boot = match bootstrap::boot(&mut parts).await {
             Ok(Some(boot)) => boot,
             Ok(None) => return,
             Err(error) => return failed(&error),
@@ -178,7 +178,7 @@ impl Owner {
             outputs,
             commands: BTreeMap::new(),
             next_command: 0,
-            room: room::Room::default(),
+            room: answer_budget::Room::default(),
             replies: BTreeMap::new(),
             running: None,
             seen,

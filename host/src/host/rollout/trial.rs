@@ -1,7 +1,7 @@
 //! A value on trial: whether the host serves with it.
 
 use super::Follower;
-use crate::control::taken::{Before, Trial};
+use crate::control::host_revision::{Before, Trial};
 use crate::os::clock::sleep;
 use crate::services::group::GroupHandle;
 use crate::services::{Slot, State};
