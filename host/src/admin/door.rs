@@ -1,4 +1,4 @@
-//! Who may use the admin interface of a host, and for what: root, the user who runs the host, and whoever shows one of its tokens.
+//! Who may use the admin interface of a host, and for what: root, the user who runs the host, and a client that shows one of its tokens.
 //!
 //! The first two are known by the socket at their end of the connection, so their programs need nothing. The tokens are in files of the host's folder
 //! that only they may read; they can give them to others: one for operators, one for who may only look, as Prometheus. Where the system does not say whose a

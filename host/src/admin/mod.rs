@@ -130,7 +130,7 @@ pub enum AdminError {
     /// It does as much of this as it may: 503.
     #[error("{0}")]
     Busy(String),
-    /// Whoever asks may only read: 403.
+    /// The caller may only read: 403.
     #[error("{who} may only read, and this changes something or shows what services keep; it needs the token in {}", .token_file.display())]
     ReadOnly {
         /// How they are known.
@@ -138,7 +138,7 @@ pub enum AdminError {
         /// Where the token is that allows more.
         token_file: PathBuf,
     },
-    /// Whoever asks is not known to be an operator: 403.
+    /// The caller is not known to be an operator: 403.
     #[error(
         "this host answers root and the user who runs it; anybody else needs its token: ask one of them for {}, and name your copy by --admin-token or BOOKSHOP_ADMIN_TOKEN_FILE", .token_file.display()
     )]

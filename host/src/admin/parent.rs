@@ -203,7 +203,7 @@ async fn read(
                     .unwrap_or_else(PoisonError::into_inner)
                     .remove(&number)
                 {
-                    // Whoever asked may have gone.
+                    // The caller may have gone.
                     let _ = reply.send(answer);
                 }
             }

@@ -1,6 +1,6 @@
-//! `/v1/control`: the cluster file in force, those before it, and another in its place, for which the components come first.
+//! `/v1/control`: the active cluster file, those before it, and another in its place, for which the components come first.
 //!
-//! Any host answers for all: what is in force is asked of the service `control`, wherever it is led.
+//! Any host answers for all: what is active is asked of the service `control`, wherever it is led.
 
 use crate::admin::{Admin, AdminError};
 use crate::component::depot::{COMPONENT_BYTES_MAX, DepotError};
@@ -36,7 +36,7 @@ const HISTORY_MAX: u32 = 50;
 /// The state of the cluster as `GET /v1/control` shows it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ControlPart {
-    /// What is in force; none before the first file.
+    /// What is active; none before the first file.
     pub current: Option<Value>,
     /// How far hosts are.
     pub standings: Vec<Standing>,
@@ -101,7 +101,7 @@ pub struct Kept {
     pub digest: Digest,
 }
 
-/// What is in force, what was, and how far the hosts are.
+/// What is active, what was, and how far the hosts are.
 ///
 /// # Errors
 /// [`AdminError::Refused`]: the cluster keeps no state of its own, or there is no majority to say so.

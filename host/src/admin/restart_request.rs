@@ -1,6 +1,6 @@
 //! What ends a host's serving, and the wish for a restart in place: a new image of the program in the same process.
 //!
-//! Whoever runs the host drains it and replaces the process; this only carries the wish there.
+//! The host's user drains it and replaces the process; this only carries the wish there.
 
 use std::future::pending;
 use tokio::sync::watch;
@@ -12,7 +12,7 @@ pub enum Ending {
     Failed(String),
     /// It was told to stop.
     Stopped,
-    /// It is to begin anew in the same process.
+    /// It is to start over in the same process.
     RestartInPlace,
 }
 
@@ -43,7 +43,7 @@ impl Restart {
         Self(None)
     }
 
-    /// Asks the host to drain and to begin anew. Returns at once; asking twice is asking once.
+    /// Asks the host to drain and to start over. Returns at once; asking twice is asking once.
     ///
     /// # Errors
     /// See [`RestartError`].

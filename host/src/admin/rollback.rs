@@ -14,7 +14,7 @@ const BY: &str = "console";
 /// Puts the file of an earlier revision in force, with the components of then.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: it is not kept. [`AdminError::Refused`]: it is in force, or cannot be applied as things are.
+/// [`AdminError::NotFound`]: it is not kept. [`AdminError::Refused`]: it is active, or cannot be applied as things are.
 pub async fn to_revision(admin: &Admin, revision: &str) -> Result<Done, AdminError> {
     let earlier = registry::at(admin, revision).await?;
     let current = current(admin).await?;

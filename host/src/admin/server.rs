@@ -113,7 +113,7 @@ async fn plain(
     connection(admin, stream, coming, stopped).await;
 }
 
-/// A connection that may be from another machine. Whoever shows a certificate is known by it.
+/// A connection that may be from another machine. A client that shows a certificate is known by it.
 async fn secured(
     admin: Arc<Admin>,
     stream: TcpStream,
@@ -163,7 +163,7 @@ async fn connection<S>(
         None => STRANGERS_HEADER_TIMEOUT,
     };
     let service = service_fn(move |request| {
-        arriving.came();
+        arriving.mark_first_request();
         let (admin, coming, until) = (Arc::clone(&admin), coming.clone(), until.clone());
         async move { Ok::<_, Infallible>(answer(&admin, request, coming, until).await) }
     });

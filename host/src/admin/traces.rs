@@ -1,6 +1,6 @@
 //! `GET /v1/traces` and `GET /v1/traces/ID`: what became of requests, from what all hosts remember of their calls.
 //!
-//! No host sends spans to another while they serve. Whoever asks has the hosts asked, and [`way`] puts together what they say.
+//! No host sends spans to another while they serve. The caller has the hosts asked, and [`way`] puts together what they say.
 
 use crate::admin::{Admin, AdminError, client, logs};
 use crate::os::clock::sleep;

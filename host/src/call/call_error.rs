@@ -54,7 +54,7 @@ pub enum CallError {
         /// Which time was exceeded.
         message: String,
     },
-    /// Whoever asked no longer wants the answer.
+    /// The caller no longer wants the answer.
     #[error("the call was cancelled")]
     Cancelled,
     /// The callee failed in the middle of the call: report it to its author.

@@ -1,4 +1,4 @@
-//! `bookshop-host apply`: a cluster file takes the place of the one in force, after a look at what that changes.
+//! `bookshop-host apply`: a cluster file takes the place of the active one, after a look at what that changes.
 
 use crate::cli::admin::Admin;
 use crate::cli::cluster_state::{self, WITHIN};
@@ -52,7 +52,7 @@ struct Applied<'a> {
     /// The revision that was compared with; 0 if there was none.
     base: u64,
     changes: &'a [Change],
-    /// The revision that is in force now; none if nothing was applied.
+    /// The revision that is active now; none if nothing was applied.
     revision: Option<u64>,
 }
 
@@ -163,7 +163,7 @@ pub fn lines(
     changes.iter().map(line).collect()
 }
 
-/// Whoever runs the command agrees.
+/// The user agrees.
 fn agree(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.yes {
         return Ok(());

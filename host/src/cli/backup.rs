@@ -95,7 +95,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     }
     if !is_stream && os.blocks.open_to_read(&arguments.file).is_ok() {
         return Err(Failure::usage(format!(
-            "{} is there already; name another file",
+            "{} already exists; name another file",
             arguments.file.display()
         )));
     }

@@ -4,7 +4,7 @@ use crate::admin::parent::Parent;
 use crate::cli::pack::given;
 use crate::cli::{build, check};
 use crate::config::{Config, ConfigError};
-use crate::control::host_revision::{self, TakenError};
+use crate::control::host_revision::{self, RevisionError};
 use crate::host::{self, Ending, Host, Restart, StartError};
 use crate::os::clock::sleep;
 use crate::os::listeners::Listeners;
@@ -62,7 +62,7 @@ pub enum RunError {
     Start(#[from] StartError),
     /// What the host has taken up of the cluster's state cannot be changed.
     #[error(transparent)]
-    Taken(#[from] TakenError),
+    Taken(#[from] RevisionError),
     /// The host stopped by itself, because what it keeps was not safe any more. What it had promised is kept.
     #[error("the host stopped: {0}")]
     Failed(String),

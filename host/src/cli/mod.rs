@@ -69,7 +69,7 @@ struct Cli {
 enum Command {
     /// Run the bookshop on three hosts of this machine, from what is inside this program
     #[command(
-        after_help = "Nothing else has to be there: no sources, no compiler and no network. What the shop keeps is in ~/.local/share/bookshop-host, and the next demo goes on with it; remove the folder to begin anew.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop"
+        after_help = "Nothing else has to be there: no sources, no compiler and no network. What the shop keeps is in ~/.local/share/bookshop-host, and the next demo goes on with it; remove the folder to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop"
     )]
     Demo(demo::Arguments),
     /// Make an application, or add a service to the one around it, in any of several languages
@@ -119,7 +119,7 @@ enum Command {
     Call(call::Arguments),
     /// Show values that cover every type of an interface, or check that a service returns them as they went
     #[command(
-        after_help = "For whoever writes a service in another language, or tries another toolchain: the ends of all numbers, NaN, texts in every script, empty and long lists, each case and each flag. A line is one call.\nWith --check each function that returns what it is given is called with all its values, through the host at --api. The exit code is 1 if one came back otherwise.\n\nExamples:\n  bookshop-host vectors shop:greeter/greeter\n  bookshop-host vectors greeter --json > vectors.json\n  bookshop-host vectors echo --check"
+        after_help = "For a service in another language, or another toolchain: the ends of all numbers, NaN, texts in every script, empty and long lists, each case and each flag. A line is one call.\nWith --check each function that returns what it is given is called with all its values, through the host at --api. The exit code is 1 if one came back otherwise.\n\nExamples:\n  bookshop-host vectors shop:greeter/greeter\n  bookshop-host vectors greeter --json > vectors.json\n  bookshop-host vectors echo --check"
     )]
     Vectors(vectors::Arguments),
     /// Run a program once, with the standard streams and the exit code of this command

@@ -264,7 +264,7 @@ fn services(services: &[Service]) -> Table {
     table
 }
 
-/// What gets a share of the calls of services, beside what is in force.
+/// What gets a share of the calls of services, beside what is active.
 fn canaries(services: &[Service]) -> Table {
     let mut table = Table::new(&[
         "CANARY OF",

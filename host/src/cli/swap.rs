@@ -151,7 +151,7 @@ impl Rollback {
         let (state, current) = active(&self.how.admin, os).await?;
         let in_force = of(&current, self.service.as_str())?.clone();
         let component = if in_force.canary.is_some() {
-            // The one in force is the one before.
+            // The active one is the one before.
             Component {
                 canary: None,
                 ..in_force

@@ -29,7 +29,7 @@ pub struct Cluster {
     pub probe_interval: Duration,
     /// How long another host may take to answer a probe before it is left out: 10 ms to 1 min, 1 s unless set.
     pub probe_timeout: Duration,
-    /// How often a leader tells the other replicas that it is there: 1 ms to 10 s, 20 ms unless set.
+    /// How often a leader tells the other replicas that it is alive: 1 ms to 10 s, 20 ms unless set.
     pub heartbeat_interval: Duration,
     /// How long replicas hear nothing of their leader before they elect another: 10 ms to 1 min, 200 ms unless set, and at least
     /// [`HEARTBEATS_MIN`] heartbeats.

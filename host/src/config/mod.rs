@@ -242,7 +242,7 @@ impl Config {
     }
 }
 
-/// Whether somebody can correct the text before it counts. What was in force already has to be read by later versions too, which refuse more.
+/// Whether somebody can correct the text before it counts. What was active already has to be read by later versions too, which refuse more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Written {
     Now,

@@ -73,7 +73,7 @@ const KEYS: &[KeyDoc] = &[
         "cluster.probe-interval",
         Kind::Duration,
         "250ms",
-        "How often a host asks each of the others whether it is there, and what runs on it.",
+        "How often a host asks each of the others whether it is alive, and what runs on it.",
     )
     .within("10ms", "1min"),
     KeyDoc::default(
@@ -87,7 +87,7 @@ const KEYS: &[KeyDoc] = &[
         "cluster.heartbeat-interval",
         Kind::Duration,
         "20ms",
-        "How often the leader of a replicated service tells the other replicas that it is there, when nothing else does.",
+        "How often the leader of a replicated service tells the other replicas that it is alive, when nothing else does.",
     )
     .within("1ms", "10s"),
     KeyDoc::default(
@@ -128,7 +128,7 @@ const KEYS: &[KeyDoc] = &[
     KeyDoc::optional(
         "cluster.operators",
         Kind::Arguments,
-        "Clients whose certificates (certs issue FILE NAME --client) let them do everything at admin addresses that other machines reach. Unless set, only hosts and whoever shows a host's token.",
+        "Clients whose certificates (certs issue FILE NAME --client) let them do everything at admin addresses that other machines reach. Unless set, only hosts and a client that shows a host's token.",
     ),
     KeyDoc::optional(
         "cluster.readers",
@@ -165,7 +165,7 @@ const KEYS: &[KeyDoc] = &[
         "host.admin",
         Kind::Address,
         "127.0.0.1:9101",
-        "Where status, logs, metrics and commands are served: to root and the user who runs the host, and to whoever shows a token of the host's folder: admin-token may do everything, read-token may look. At an address that other machines reach over TLS only, and also to hosts, cluster.operators and cluster.readers by their certificates.",
+        "Where status, logs, metrics and commands are served: to root and the user who runs the host, and to a client that shows a token of the host's folder: admin-token may do everything, read-token may look. At an address that other machines reach over TLS only, and also to hosts, cluster.operators and cluster.readers by their certificates.",
     ),
     KeyDoc::optional(
         "service.NAME",
@@ -438,7 +438,7 @@ const KEYS: &[KeyDoc] = &[
         "store.NAME.replicas",
         Kind::Count,
         "3",
-        "Hosts that keep it: 1, 3, 5 or 7. hosts has to name exactly so many, or the file to have so many. It is there as long as more than half of them are.",
+        "Hosts that keep it: 1, 3, 5 or 7. hosts has to name exactly so many, or the file to have so many. It is available while more than half of them run.",
     ),
     KeyDoc::default("store.NAME.hosts", Kind::Hosts, "all", "Hosts that keep it."),
     KeyDoc::optional(

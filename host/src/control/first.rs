@@ -3,7 +3,7 @@
 use crate::config::HostName;
 use crate::control::registry::{Application, ApplyError, Component, Registry};
 
-/// Makes the file that `host` was started with the first value. Every host may do so: where a value is in force it stays, and its revision is returned.
+/// Makes the file that `host` was started with the first value. Every host may do so: where a value is active it stays, and its revision is returned.
 ///
 /// # Errors
 /// See [`ApplyError`].

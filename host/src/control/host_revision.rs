@@ -19,7 +19,7 @@ const BEGINNINGS_MAX: u32 = 3;
 
 /// Why a host does not know what to run.
 #[derive(Debug, thiserror::Error)]
-pub enum TakenError {
+pub enum RevisionError {
     /// The disk does not do it.
     #[error("cannot read or write {}, which says what of the cluster's state this host has taken up", .path.display())]
     Disk {
@@ -155,27 +155,29 @@ impl Taken {
 }
 
 /// What a host has taken up, and where it is written.
-pub struct TakenFile {
+pub struct RevisionFile {
     path: PathBuf,
     os: Os,
     /// What is in it.
     pub taken: Taken,
 }
 
-impl TakenFile {
+impl RevisionFile {
     /// Reads what the host with this folder has taken up; nothing if there is no file.
     ///
     /// # Errors
-    /// [`TakenError::Disk`], [`TakenError::Damaged`].
-    pub fn read(host_folder: &Path, os: &Os) -> Result<Self, TakenError> {
+    /// [`RevisionError::Disk`], [`RevisionError::Damaged`].
+    pub fn read(host_folder: &Path, os: &Os) -> Result<Self, RevisionError> {
         let path = host_folder.join(FILE);
         let taken = match os.disk.read(&path) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| TakenError::Damaged {
-                path: path.clone(),
-                reason: error.to_string(),
-            })?,
+            Ok(bytes) => {
+                serde_json::from_slice(&bytes).map_err(|error| RevisionError::Damaged {
+                    path: path.clone(),
+                    reason: error.to_string(),
+                })?
+            }
             Err(error) if error.kind() == io::ErrorKind::NotFound => Taken::default(),
-            Err(source) => return Err(TakenError::Disk { path, source }),
+            Err(source) => return Err(RevisionError::Disk { path, source }),
         };
         Ok(Self {
             path,
@@ -187,8 +189,8 @@ impl TakenFile {
     /// The same, for the process that runs the host from now on.
     ///
     /// # Errors
-    /// See [`TakenError`].
-    pub fn begin(host_folder: &Path, os: &Os) -> Result<Self, TakenError> {
+    /// See [`RevisionError`].
+    pub fn begin(host_folder: &Path, os: &Os) -> Result<Self, RevisionError> {
         let mut file = Self::read(host_folder, os)?;
         if file.taken.begin() {
             file.write()?;
@@ -196,14 +198,14 @@ impl TakenFile {
         Ok(file)
     }
 
-    /// Makes [`TakenFile::taken`] last.
+    /// Makes [`RevisionFile::taken`] last.
     ///
     /// # Errors
-    /// [`TakenError::Disk`]: what was in the file before is still there.
-    pub fn write(&self) -> Result<(), TakenError> {
+    /// [`RevisionError::Disk`]: what was in the file before is still there.
+    pub fn write(&self) -> Result<(), RevisionError> {
         let bytes = serde_json::to_vec(&self.taken).expect("it is made of texts and numbers");
         let written = self.os.disk.write_private(&self.path, &bytes);
-        written.map_err(|source| TakenError::Disk {
+        written.map_err(|source| RevisionError::Disk {
             path: self.path.clone(),
             source,
         })
@@ -213,12 +215,12 @@ impl TakenFile {
 /// Has the host with this folder, which does not run, begin with the file that it is started with, whatever it ran before.
 ///
 /// # Errors
-/// [`TakenError::Disk`].
-pub fn forget(host_folder: &Path, os: &Os) -> Result<(), TakenError> {
+/// [`RevisionError::Disk`].
+pub fn forget(host_folder: &Path, os: &Os) -> Result<(), RevisionError> {
     let path = host_folder.join(FILE);
     match os.disk.remove(&path) {
         Err(source) if source.kind() != io::ErrorKind::NotFound => {
-            Err(TakenError::Disk { path, source })
+            Err(RevisionError::Disk { path, source })
         }
         Ok(()) | Err(_) => Ok(()),
     }
@@ -227,9 +229,9 @@ pub fn forget(host_folder: &Path, os: &Os) -> Result<(), TakenError> {
 /// Ends the trial of the host with this folder, if it has one, since it cannot start; returns whether it had one, and may be started again.
 ///
 /// # Errors
-/// [`TakenError::Disk`], [`TakenError::Damaged`].
-pub fn give_up_trial(host_folder: &Path, reason: &str, os: &Os) -> Result<bool, TakenError> {
-    let mut file = TakenFile::read(host_folder, os)?;
+/// [`RevisionError::Disk`], [`RevisionError::Damaged`].
+pub fn give_up_trial(host_folder: &Path, reason: &str, os: &Os) -> Result<bool, RevisionError> {
+    let mut file = RevisionFile::read(host_folder, os)?;
     if file.taken.trial.is_none() {
         return Ok(false);
     }
@@ -241,14 +243,14 @@ pub fn give_up_trial(host_folder: &Path, reason: &str, os: &Os) -> Result<bool, 
 /// The configuration of the host called `host`, which was started with `file`: that of the value it has taken up, or else the file itself.
 ///
 /// # Errors
-/// [`TakenError::Config`].
-pub fn effective(file: &Config, host: &str, taken: &Taken) -> Result<Config, TakenError> {
+/// [`RevisionError::Config`].
+pub fn effective(file: &Config, host: &str, taken: &Taken) -> Result<Config, RevisionError> {
     let Some(value) = taken.running() else {
         return Ok(file.clone());
     };
     // Read as if it were in the file, so that relative paths mean the same.
     let config = Config::parse(&file.path, &value.config);
-    let mut config = config.map_err(|source| TakenError::Config {
+    let mut config = config.map_err(|source| RevisionError::Config {
         revision: value.revision,
         source,
     })?;

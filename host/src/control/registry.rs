@@ -83,7 +83,7 @@ impl Component {
         std::iter::once(stable).chain(canary)
     }
 
-    /// What follows when the canary has held its share for long enough: the next share, or the place of the one in force. None if it stays as it is.
+    /// What follows when the canary has held its share for long enough: the next share, or the place of the active one. None if it stays as it is.
     #[must_use]
     pub fn next(&self) -> Option<Self> {
         let canary = self.canary.as_ref()?;
@@ -141,7 +141,7 @@ pub struct RevisionEntry {
     pub applied_by: String,
     /// When, in milliseconds since 1970.
     pub applied_at_ms: u64,
-    /// What it changed, in the words of whoever applied it.
+    /// What it changed, in the words of its author.
     pub summary: String,
     /// Whether its file is kept.
     pub has_config: bool,
@@ -199,7 +199,7 @@ pub struct Turn {
     pub until_ms: u64,
 }
 
-/// A file that is to be in force.
+/// A file that is to be active.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Application {
     /// The revision that it replaces; 0 for none.
@@ -263,7 +263,7 @@ impl Registry {
         }
     }
 
-    /// What is in force; none before the first value.
+    /// What is active; none before the first value.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -311,7 +311,7 @@ impl Registry {
     /// Puts a file in force, and returns its revision.
     ///
     /// # Errors
-    /// See [`ApplyError`]. After [`ApplyError::Registry`] it may be in force all the same; to apply it again then is safe.
+    /// See [`ApplyError`]. After [`ApplyError::Registry`] it may be active all the same; to apply it again then is safe.
     pub async fn apply(&self, application: &Application) -> Result<u64, ApplyError> {
         let Application {
             base,

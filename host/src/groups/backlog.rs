@@ -77,7 +77,7 @@ impl Backlog {
         self.0.push_front(rest);
     }
 
-    /// Whether the log is about to begin anew: until it does, it has nothing that a checkpoint could let go of.
+    /// Whether the log is about to start over: until it does, it has nothing that a checkpoint could let go of.
     #[must_use]
     pub fn begins_anew(&self) -> bool {
         self.0.iter().any(|save| save.restart.is_some())

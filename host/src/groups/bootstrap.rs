@@ -11,7 +11,7 @@ use crate::call::call_error::CallError;
 use crate::config::HostName;
 use crate::os::clock::{sleep, timeout};
 use crate::os::task;
-use crate::replica::discovery::{Born, Told};
+use crate::replica::discovery::{Born, ReplicaReport};
 use crate::replica::group;
 use crate::replica::identity::{Birth, Identity};
 use crate::replica::member::{Boot, MemberError, Record, Timing};
@@ -66,7 +66,7 @@ pub async fn boot(parts: &mut Parts) -> Result<Option<Boot>, MemberError> {
     let identity = loop {
         let known = parts.origin.identity.clone();
         if let Some(identity) = &known {
-            parts.told.is_born(&parts.name, identity);
+            parts.discovery.is_born(&parts.name, identity);
         }
         let is_removed = known
             .as_ref()
@@ -146,12 +146,13 @@ async fn next(parts: &mut Parts, known: Option<Identity>) -> Option<Identity> {
     for other in &others {
         answers.push(ask(parts, other).await);
     }
-    let all = |accepts: fn(&Told) -> bool| {
+    let all = |accepts: fn(&ReplicaReport) -> bool| {
         answers
             .iter()
             .all(|answer| answer.as_ref().is_some_and(accepts))
     };
-    let is_taking_part = |told: &Told| matches!(told.birth, Some(Born::Started | Born::Removed));
+    let is_taking_part =
+        |told: &ReplicaReport| matches!(told.birth, Some(Born::Started | Born::Removed));
     match known {
         Some(identity) if identity.birth == Birth::Prepared => all(|told| told.birth.is_some())
             .then_some(Identity {
@@ -170,7 +171,7 @@ async fn next(parts: &mut Parts, known: Option<Identity>) -> Option<Identity> {
         }
         None | Some(_) => {
             // Of a group that went on without some of its members both may lead for a moment.
-            let leads = |told: &&Told| {
+            let leads = |told: &&ReplicaReport| {
                 told.leader
                     .as_ref()
                     .is_some_and(|leader| others.iter().any(|other| other.as_str() == leader))
@@ -195,7 +196,7 @@ async fn next(parts: &mut Parts, known: Option<Identity>) -> Option<Identity> {
     }
 }
 
-async fn ask(parts: &Parts, host: &HostName) -> Option<Told> {
+async fn ask(parts: &Parts, host: &HostName) -> Option<ReplicaReport> {
     match question(parts, host, &Question::Hello).await? {
         Reply::Known(known) => Some(known.get(&*parts.name).cloned().unwrap_or_default()),
         Reply::Joined(_) => None,
@@ -323,7 +324,7 @@ async fn pause(parts: &mut Parts, is_removed: bool) -> bool {
             biased;
             () = &mut over => return true,
             // Others have the state; whoever waits here would wait for ever.
-            () = parts.readers.came(), if is_removed => drop(parts.readers.take()),
+            () = parts.readers.wait(), if is_removed => drop(parts.readers.take()),
             request = parts.requests.recv() => match request {
                 Some(request) => turn_away(parts, request),
                 None => return false,
@@ -341,7 +342,7 @@ fn turn_away(parts: &mut Parts, request: Request) {
                 message: REASON.into(),
                 maybe_executed: false,
             };
-            // Whoever asked may have gone; so below.
+            // The caller may have gone; so below.
             let _ = command.reply.send(Err(error));
         }
         Request::Freeze(reply) => {

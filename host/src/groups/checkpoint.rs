@@ -58,7 +58,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
         last = clock.monotonic();
         let made = checkpoints.make().await;
         if let Some(asked) = asked {
-            // Whoever asked may have gone.
+            // The caller may have gone.
             let _ = asked.send(match &made {
                 Ok(()) => Ok(()),
                 Err(Failed::Later(reason) | Failed::Broken(reason)) => Err(reason.clone()),

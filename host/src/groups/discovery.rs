@@ -3,7 +3,7 @@
 use crate::config::HostName;
 use crate::os::Os;
 use crate::os::clock::sleep;
-use crate::replica::discovery::Told;
+use crate::replica::discovery::ReplicaReport;
 use crate::replica::identity::Identity;
 use crate::replica::network::{Answering, HelloSource, ReplicaRequests};
 use crate::replica::roster::Roster;
@@ -34,7 +34,7 @@ pub enum Question {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     /// To [`Question::Hello`]: by service.
-    Known(BTreeMap<String, Told>),
+    Known(BTreeMap<String, ReplicaReport>),
     /// To [`Question::Join`]: the number of the new replica, or why there is none.
     Joined(Result<u64, String>),
 }
@@ -45,7 +45,7 @@ pub struct Registry(Arc<Mutex<BTreeMap<String, Entry>>>);
 
 #[derive(Default)]
 struct Entry {
-    told: Told,
+    told: ReplicaReport,
     requests: Option<mpsc::WeakSender<Request>>,
 }
 
@@ -58,11 +58,11 @@ impl Registry {
     /// How far a replica is.
     pub fn is_born(&self, service: &str, identity: &Identity) {
         self.with(service, |entry| {
-            entry.told = Told {
+            entry.told = ReplicaReport {
                 birth: Some(identity.birth.into()),
                 hosts: names(&identity.first),
                 id: identity.id,
-                ..Told::default()
+                ..ReplicaReport::default()
             };
         });
     }
@@ -106,7 +106,7 @@ impl Registry {
         change(entries.entry(service.to_owned()).or_default());
     }
 
-    fn known(&self) -> BTreeMap<String, Told> {
+    fn known(&self) -> BTreeMap<String, ReplicaReport> {
         let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let told = entries.iter();
         told.map(|(service, entry)| (service.clone(), entry.told.clone()))

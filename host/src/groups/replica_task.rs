@@ -51,7 +51,7 @@ pub use parts::Parts;
 const TAKEN_MAX: usize = 64;
 
 /// How soon the newest state is shown although nobody asked for it.
-const SHOWN_WITHIN: Duration = Duration::from_millis(100);
+const PUBLISHED_WITHIN: Duration = Duration::from_millis(100);
 
 /// A command that waits, runs, or waits for the disk.
 struct Waiting {
@@ -77,13 +77,13 @@ struct Ran {
 type Reply<T> = oneshot::Sender<Result<T, String>>;
 
 /// The task.
-pub struct Owner {
+pub struct ReplicaTask {
     parts: Parts,
     member: Member<Engine>,
     outputs: Vec<Output>,
     commands: BTreeMap<CommandId, Waiting>,
     next_command: u64,
-    room: answer_budget::Room,
+    answer_budget: answer_budget::AnswerBudget,
     /// Answers of messages, until their handler has taken effect.
     replies: BTreeMap<MessageId, Result<String, CallError>>,
     running: Option<Running>,
@@ -116,7 +116,7 @@ pub struct Owner {
     /// It takes part no more, as soon as nothing of it is being written.
     is_leaving: bool,
     /// When the newest state is shown at the latest, if it is not.
-    shows_at: Option<Duration>,
+    publish_at: Option<Duration>,
     was_asked_to_hand_over: bool,
     next_upkeep: Duration,
 }
@@ -158,7 +158,7 @@ pub async fn run(mut parts: Parts) {
             Ok(member) => member,
             Err(error) => return failed(&error),
         };
-        parts = match Owner::new(parts, member, outputs).work().await {
+        parts = match ReplicaTask::new(parts, member, outputs).work().await {
             (Ended::Alone, _) => return,
             (Ended::Failed(error), _) => return failed(&error),
             (Ended::Removed, parts) => parts,
@@ -166,7 +166,7 @@ pub async fn run(mut parts: Parts) {
     }
 }
 
-impl Owner {
+impl ReplicaTask {
     fn new(mut parts: Parts, member: Member<Engine>, outputs: Vec<Output>) -> Self {
         // What was saved for a replica that was here before is none of this one's.
         let seen = *parts.progress.borrow_and_update();
@@ -178,7 +178,7 @@ impl Owner {
             outputs,
             commands: BTreeMap::new(),
             next_command: 0,
-            room: answer_budget::Room::default(),
+            answer_budget: answer_budget::AnswerBudget::default(),
             replies: BTreeMap::new(),
             running: None,
             seen,
@@ -199,23 +199,23 @@ impl Owner {
             comparing: comparing::Comparing::default(),
             shown: None,
             is_leaving: false,
-            shows_at: None,
+            publish_at: None,
             was_asked_to_hand_over: false,
             next_upkeep: Duration::ZERO,
         }
     }
 
     async fn work(mut self) -> (Ended, Parts) {
-        match self.go_on().await {
+        match self.run_loop().await {
             Ok(never) => match never {},
             Err(ended) => (ended, self.parts),
         }
     }
 
-    async fn go_on(&mut self) -> Result<std::convert::Infallible, Ended> {
+    async fn run_loop(&mut self) -> Result<std::convert::Infallible, Ended> {
         self.publish();
         if self.seen.is_full {
-            self.tell_full(true)?;
+            self.set_disk_full(true)?;
         }
         loop {
             self.take_ready().await?;
@@ -253,7 +253,7 @@ impl Owner {
                 Err(_) => return Err(self.log_ended()),
             }
             while let Ok(incoming) = self.parts.incoming.try_recv() {
-                self.hear(incoming)?;
+                self.on_message(incoming)?;
                 took = true;
             }
             if let Some(running) = &mut self.running {
@@ -272,7 +272,7 @@ impl Owner {
             took |= self.take_readers()?;
             match self.parts.requests.try_recv() {
                 Ok(request) => {
-                    self.take(request)?;
+                    self.handle_request(request)?;
                     took = true;
                 }
                 Err(mpsc::error::TryRecvError::Empty) => {}
@@ -289,7 +289,7 @@ impl Owner {
     async fn wait(&mut self) -> Result<(), Ended> {
         let now = self.now();
         let tick = self.member.next_tick(now).min(self.next_upkeep);
-        let tick = self.shows_at.map_or(tick, |at| tick.min(at));
+        let tick = self.publish_at.map_or(tick, |at| tick.min(at));
         let clock = Arc::clone(&self.parts.os.clock);
         let running = async {
             match &mut self.running {
@@ -303,15 +303,15 @@ impl Owner {
                 Ok(()) => self.progressed()?,
                 Err(_) => return Err(self.log_ended()),
             },
-            Some(incoming) = self.parts.incoming.recv() => self.hear(incoming)?,
+            Some(incoming) = self.parts.incoming.recv() => self.on_message(incoming)?,
             ran = running => {
                 self.running = None;
                 self.ran(ran)?;
             }
             Some(staged) = self.staged_inbox.recv() => self.fetched(staged)?,
-            () = self.parts.readers.came() => drop(self.take_readers()?),
+            () = self.parts.readers.wait() => drop(self.take_readers()?),
             request = self.parts.requests.recv() => match request {
-                Some(request) => self.take(request)?,
+                Some(request) => self.handle_request(request)?,
                 None => return Err(Ended::Alone),
             },
             () = clock.sleep_until(tick) => {}
@@ -330,7 +330,7 @@ impl Owner {
     }
 
     /// Tells the replica what happened, and does what it says at once.
-    fn tell(&mut self, input: Input) -> Result<(), MemberError> {
+    fn step(&mut self, input: Input) -> Result<(), MemberError> {
         let now = self.now();
         self.member.take(now, input, &mut self.outputs)?;
         self.carry_out()
@@ -362,11 +362,11 @@ impl Owner {
             }
             Output::Send { to, message } => self.send(&to, &message),
             Output::ReadReady(number, _) => {
-                if self.shows_at.is_some() {
+                if self.publish_at.is_some() {
                     self.publish();
                 }
                 for reader in self.readers.remove(&number).into_iter().flatten() {
-                    // Whoever asked may have gone.
+                    // The caller may have gone.
                     let _ = reader.send(());
                 }
             }
@@ -375,7 +375,7 @@ impl Owner {
                 self.next_upkeep = self.next_upkeep.min(self.now().monotonic + upkeep::SOON);
             }
             Output::Fetch { from, at } => self.fetch(from, at),
-            Output::Standing(standing) => self.stand(standing),
+            Output::Standing(standing) => self.on_role_change(standing),
             Output::Failed(reason) => self.parts.log.warn(
                 None,
                 &format!(
@@ -400,7 +400,7 @@ impl Owner {
             Action::Abandon => self.running = None,
             Action::Answer { id, answer } => self.answer(id, answer),
             Action::Deliver(outgoing) => self.parts.courier.send(outgoing),
-            Action::Publish => self.show(),
+            Action::Publish => self.publish_lazily(),
         }
         None
     }
@@ -408,24 +408,24 @@ impl Owner {
     fn progressed(&mut self) -> Result<(), MemberError> {
         let progress = *self.parts.progress.borrow_and_update();
         if progress.count != self.seen.count {
-            self.tell(Input::Persisted(progress.durable))?;
+            self.step(Input::Persisted(progress.durable))?;
         }
         if progress.is_full != self.seen.is_full {
-            self.tell_full(progress.is_full)?;
+            self.set_disk_full(progress.is_full)?;
         }
         self.seen = progress;
         Ok(())
     }
 
     /// Whether the disk has no room for what the replica is to keep, also for those who look at it.
-    fn tell_full(&mut self, is_full: bool) -> Result<(), MemberError> {
+    fn set_disk_full(&mut self, is_full: bool) -> Result<(), MemberError> {
         let compared = &self.parts.compared;
         compared.send_modify(|it| it.is_disk_full = is_full);
-        self.tell(Input::Full(is_full))
+        self.step(Input::Full(is_full))
     }
 
-    fn stand(&mut self, standing: Standing) {
-        if self.shows_at.is_some() {
+    fn on_role_change(&mut self, standing: Standing) {
+        if self.publish_at.is_some() {
             // Whoever knows that it is the only replica does not ask.
             self.publish();
         }
@@ -434,7 +434,7 @@ impl Owner {
             self.replies.clear();
         }
         self.parts
-            .told
+            .discovery
             .stand(&self.parts.name, self.member.roster(), &standing);
         if standing.leader.is_some() {
             // There is somebody to ask for those who wait.
@@ -449,13 +449,13 @@ impl Owner {
     }
 
     fn publish(&mut self) {
-        self.shows_at = None;
+        self.publish_at = None;
         self.parts.published.publish(self.member.group().snapshot());
     }
 
     /// There is a newer state. It is shown at once if somebody would see it without asking, and otherwise to the next one who asks: while a state is shown, each
     /// change copies what it touches.
-    fn show(&mut self) {
+    fn publish_lazily(&mut self) {
         let is_seen = self.member.roster().is_alone(self.member.id())
             || self.parts.published.is_watched()
             || self.serves_http();
@@ -466,8 +466,8 @@ impl Owner {
         self.parts
             .published
             .moved(self.member.group().committed().2);
-        if self.shows_at.is_none() {
-            self.shows_at = Some(self.now().monotonic + SHOWN_WITHIN);
+        if self.publish_at.is_none() {
+            self.publish_at = Some(self.now().monotonic + PUBLISHED_WITHIN);
         }
     }
 

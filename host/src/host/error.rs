@@ -1,7 +1,7 @@
 //! Why a host does not start.
 
 use crate::control::code::CodeError;
-use crate::control::host_revision::TakenError;
+use crate::control::host_revision::RevisionError;
 use crate::groups::RecoveryError;
 use crate::transport::certificates::CertificateError;
 use std::io;
@@ -51,7 +51,7 @@ pub enum StartError {
     Code(#[from] CodeError),
     /// What it has taken up of the cluster's state cannot be read.
     #[error(transparent)]
-    Taken(#[from] TakenError),
+    Taken(#[from] RevisionError),
     /// A port is taken.
     #[error(
         "host {host} cannot listen on {address} (its {key}): the port is in use; stop the other program, or change {key} in the configuration"

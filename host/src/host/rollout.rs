@@ -1,4 +1,4 @@
-//! Takes up what is in force: one task of each host, which compares what the host runs with what the cluster's state says.
+//! Takes up what is active: one task of each host, which compares what the host runs with what the cluster's state says.
 //!
 //! For a new value it fetches the components, compiles, loads and links them without running any, asks for the turn of its host, and writes the value down as [on trial](crate::control::host_revision). If one component is all that changed, it takes the place of the other at once; for anything else the task
 //! has the host restart in place. The next process settles on it once its services run and its groups know their leaders, and says so, which
@@ -9,7 +9,7 @@ use crate::component::Digest;
 use crate::component::compile::Compiler;
 use crate::config::{Config, HostName, Pinned};
 use crate::control::first_value;
-use crate::control::host_revision::{Before, TakenFile, effective};
+use crate::control::host_revision::{Before, RevisionFile, effective};
 use crate::control::registry::{Component, Outcome, Registry, Value};
 use crate::host::Restart;
 use crate::os::Os;
@@ -37,7 +37,7 @@ mod turn;
 mod watch;
 
 use comparison::Comparison;
-use error::{FollowError, Unfit};
+use error::{RolloutError, Unfit};
 
 /// How often the state is asked whether it is newer: what a person waits who applies a file.
 const POLL: Duration = Duration::from_millis(500);
@@ -69,7 +69,7 @@ enum Step {
 }
 
 /// What the task works with.
-pub struct Follower {
+pub struct Rollout {
     /// The file that the host was started with.
     pub file: Arc<Config>,
     /// What it runs.
@@ -77,7 +77,7 @@ pub struct Follower {
     /// The host.
     pub host: HostName,
     /// What it has taken up.
-    pub taken: TakenFile,
+    pub taken: RevisionFile,
     /// The cluster's state.
     pub registry: Registry,
     /// The components of all hosts.
@@ -100,7 +100,7 @@ pub struct Follower {
     pub os: Os,
 }
 
-impl Follower {
+impl Rollout {
     /// Follows for as long as the host runs.
     pub async fn run(mut self) {
         self.compare_with_file().await;
@@ -109,10 +109,10 @@ impl Follower {
         }
         self.restore_canaries().await;
         let clock = Arc::clone(&self.os.clock);
-        let mut follows = Follows::default();
+        let mut progress = Progress::default();
         let (mut well_since, mut said) = (clock.monotonic(), String::new());
         loop {
-            match self.follow(&mut follows).await {
+            match self.follow(&mut progress).await {
                 Ok(()) => {
                     well_since = clock.monotonic();
                     said.clear();
@@ -130,7 +130,7 @@ impl Follower {
                     }
                 }
             }
-            self.pause(&mut follows).await;
+            self.pause(&mut progress).await;
         }
     }
 
@@ -149,12 +149,12 @@ impl Follower {
         }
     }
 
-    /// One look at what is in force, and all that follows from it.
-    async fn follow(&mut self, follows: &mut Follows) -> Result<(), FollowError> {
-        self.report(follows).await?;
-        if !follows.is_complete {
+    /// One look at what is active, and all that follows from it.
+    async fn follow(&mut self, progress: &mut Progress) -> Result<(), RolloutError> {
+        self.report(progress).await?;
+        if !progress.is_complete {
             self.complete().await?;
-            follows.is_complete = true;
+            progress.is_complete = true;
         }
         let newest = self.registry.history(1).await?;
         let Some(newest) = newest.first() else {
@@ -168,28 +168,28 @@ impl Follower {
             .filter(|failed| failed.revision == revision);
         if let Some(failed) = failed {
             return match failed.goes_back {
-                true => self.go_back(revision, &failed.reason).await,
+                true => self.roll_back(revision, &failed.reason).await,
                 false => Ok(()),
             };
         }
-        if follows.left_out == Some(revision) {
+        if progress.left_out == Some(revision) {
             return Ok(());
         }
         if taken.revision() == revision {
-            if !follows.is_tidy {
+            if !progress.is_tidy {
                 self.tidy().await?;
-                follows.is_tidy = true;
+                progress.is_tidy = true;
             }
-            return self.look_after_canaries(follows).await;
+            return self.look_after_canaries(progress).await;
         }
         match self.registry.current().await? {
-            Some(value) => self.take_up(value, follows).await,
+            Some(value) => self.switch_to(value, progress).await,
             None => Ok(()),
         }
     }
 
     /// Fetches again what is missing or damaged of what this host runs; the supervisor finds it when it tries again.
-    async fn complete(&self) -> Result<(), FollowError> {
+    async fn complete(&self) -> Result<(), RolloutError> {
         if let Some(running) = self.taken.taken.running() {
             for component in running.named() {
                 self.obtain(&component).await?;
@@ -199,22 +199,22 @@ impl Follower {
     }
 
     /// Says how this host is with what it has taken up, once.
-    async fn report(&self, follows: &mut Follows) -> Result<(), FollowError> {
+    async fn report(&self, progress: &mut Progress) -> Result<(), RolloutError> {
         let taken = &self.taken.taken;
         let (revision, outcome) = match (&taken.failed, &taken.value) {
             (Some(failed), _) => (failed.revision, Outcome::Failed(failed.reason.clone())),
             (None, Some(value)) => (value.revision, Outcome::Running),
             (None, None) => return Ok(()),
         };
-        if follows.reported != Some(revision) {
+        if progress.reported != Some(revision) {
             self.registry.report(&self.host, revision, &outcome).await?;
-            follows.reported = Some(revision);
+            progress.reported = Some(revision);
         }
         Ok(())
     }
 
     /// Makes the file that this host was started with the first value.
-    async fn propose_own(&self) -> Result<(), FollowError> {
+    async fn propose_own(&self) -> Result<(), RolloutError> {
         let (config, components) = self.own().await?;
         for component in &components {
             self.obtain(component).await?;
@@ -222,11 +222,15 @@ impl Follower {
             spread.map_err(|source| with_service(component, source))?;
         }
         let first = first_value(config, components, &self.host, &self.registry).await;
-        first.map(drop).map_err(FollowError::First)
+        first.map(drop).map_err(RolloutError::First)
     }
 
     /// Takes a new value up, which ends this process if the host has to run something else then.
-    async fn take_up(&mut self, value: Value, follows: &mut Follows) -> Result<(), FollowError> {
+    async fn switch_to(
+        &mut self,
+        value: Value,
+        progress: &mut Progress,
+    ) -> Result<(), RolloutError> {
         let revision = value.revision;
         let mut next = self.taken.taken.clone();
         next.try_out(value.clone(), Before::default());
@@ -235,7 +239,7 @@ impl Follower {
             Err(error) => return self.refuse(value, chain(&error)).await,
         };
         if config.host(self.host.as_str()).is_none() {
-            follows.left_out = Some(revision);
+            progress.left_out = Some(revision);
             let line = format!(
                 "revision {revision} of the cluster file has no host {0} any more: stop this host (`bookshop-host stop-host {0}`)",
                 self.host
@@ -251,7 +255,7 @@ impl Follower {
         if step == Step::Nothing {
             self.taken.taken.settle(value);
             self.taken.write()?;
-            return self.report(follows).await;
+            return self.report(progress).await;
         }
         let rehearsed = match &step {
             Step::Nothing => Ok(()),
@@ -276,7 +280,7 @@ impl Follower {
             return self.refuse(value, chain(&unfit)).await;
         }
         if matches!(step, Step::Restart) {
-            follows.is_withdrawn.clear();
+            progress.is_withdrawn.clear();
         }
         let services = Arc::clone(&self.services);
         self.registry
@@ -296,10 +300,10 @@ impl Follower {
         expect(next_form);
         if !self.all_ready(&hosts, swapped, revision).await? || !self.turn(revision).await? {
             expect(0);
-            follows.left_out = Some(revision);
+            progress.left_out = Some(revision);
             // It is ready for nothing any more.
-            follows.reported = None;
-            return self.report(follows).await;
+            progress.reported = None;
+            return self.report(progress).await;
         }
         let before = self.before();
         self.taken.taken.try_out(value.clone(), before);
@@ -334,16 +338,16 @@ impl Follower {
                 if let (Some(failed), true) = (&mut self.taken.taken.failed, goes_back) {
                     failed.goes_back = true;
                     self.taken.write()?;
-                    self.go_back(revision, &reason).await?;
+                    self.roll_back(revision, &reason).await?;
                 }
             }
         }
         // The next host waits for it.
-        self.report(follows).await
+        self.report(progress).await
     }
 
     /// What makes this host run a value.
-    async fn step(&self, config: &Config, components: &[Component]) -> Result<Step, FollowError> {
+    async fn step(&self, config: &Config, components: &[Component]) -> Result<Step, RolloutError> {
         let unpinned = |config: &Config| {
             let mut config = config.clone();
             for service in &mut config.services {
@@ -385,7 +389,7 @@ impl Follower {
     }
 
     /// This host cannot run a value; the next report says so.
-    async fn refuse(&mut self, value: Value, reason: String) -> Result<(), FollowError> {
+    async fn refuse(&mut self, value: Value, reason: String) -> Result<(), RolloutError> {
         let line = format!(
             "cannot run revision {} of the cluster file: {reason}",
             value.revision
@@ -397,7 +401,7 @@ impl Follower {
     }
 
     /// Removes components that no revision names which can be gone back to.
-    async fn tidy(&self) -> Result<(), FollowError> {
+    async fn tidy(&self) -> Result<(), RolloutError> {
         let mut wanted: BTreeSet<Digest> = BTreeSet::new();
         let mut add = |value: &Value| {
             wanted.extend(value.named().map(|it| it.digest));
@@ -419,7 +423,7 @@ impl Follower {
         Ok(())
     }
 
-    async fn obtain(&self, component: &Component) -> Result<(), FollowError> {
+    async fn obtain(&self, component: &Component) -> Result<(), RolloutError> {
         let service = self.file.service(&component.service);
         let file = service.map(|service| service.wasm_path(&self.target));
         let obtained = self.spread.obtain(component, file).await;
@@ -429,7 +433,7 @@ impl Follower {
 
 /// What one process remembers of following.
 #[derive(Default)]
-struct Follows {
+struct Progress {
     /// The revision that it reported on.
     reported: Option<u64>,
     /// The newest revision, if this host is not to take it up.
@@ -446,8 +450,8 @@ struct Follows {
     compared: BTreeMap<String, Comparison>,
 }
 
-fn with_service(component: &Component, source: SpreadError) -> FollowError {
-    FollowError::Spread {
+fn with_service(component: &Component, source: SpreadError) -> RolloutError {
+    RolloutError::Spread {
         service: component.service.clone(),
         source,
     }

@@ -5,7 +5,7 @@
 
 use super::StartError;
 use crate::config::{Config, Host};
-use crate::control::host_revision::TakenFile;
+use crate::control::host_revision::RevisionFile;
 use crate::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
 use crate::os::Os;
 use serde::{Deserialize, Serialize};
@@ -40,7 +40,7 @@ impl Whose {
         if let Ok(bytes) = os.disk.read(&folder.join(FILE)) {
             return serde_json::from_slice(&bytes).ok();
         }
-        let taken = TakenFile::read(folder, os).ok()?.taken;
+        let taken = RevisionFile::read(folder, os).ok()?.taken;
         let config = Config::parse(folder, &taken.running()?.config).ok()?;
         Some(Self::of(&config, config.host(name)?))
     }

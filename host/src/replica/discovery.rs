@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// What a host says of its replica of one service.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Told {
+pub struct ReplicaReport {
     /// How far it is with coming into being; none if it has nothing at all.
     pub birth: Option<Born>,
     /// The hosts that it means to begin the group with, or that are in it.
@@ -27,7 +27,7 @@ pub struct Told {
     pub hashes: BTreeMap<u64, String>,
 }
 
-impl Told {
+impl ReplicaReport {
     /// Whether what it says shows that `id` was a member, and is none any more: its word is of what is committed, and no number is used twice.
     #[must_use]
     pub fn has_lost(&self, id: u64) -> bool {

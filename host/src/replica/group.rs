@@ -6,7 +6,7 @@
 //! ran on them runs again; if the replica leads no more, all is dropped, and the callers are told what is known. The others only
 //! [apply](Group::apply) entries.
 //!
-//! Whoever drives it carries out its actions in order, feeds it events, and runs guests. In the simulator that is a loop over virtual time.
+//! Its driver carries out its actions in order, feeds it events, and runs guests. In the simulator that is a loop over virtual time.
 
 use super::draft::DraftError;
 use super::entry::{Entry, EntryError, Write};
@@ -295,7 +295,7 @@ impl Group {
             Event::Refused(index) => self.refuse(index, actions),
             Event::Stuck => self.doubt(Doubt::DiskFull, actions),
             Event::Tick => {}
-            // What was sent when this replica led before. Whoever leads now sends it again.
+            // What was sent when this replica led before. The current leader sends it again.
             Event::Delivered { .. } if !self.leads() => {}
             Event::Delivered { id, delivery } => match delivery {
                 Delivery::Done => self.queue.push_back(Waiting::Reply(id)),

@@ -2,7 +2,7 @@
 //!
 //! [`Member`] joins the [`Group`], which makes and applies entries, with the consensus engine, which gets them into the log of a majority. Like both
 //! it touches nothing outside: [`Member::take`] is told what happened, [`Member::turn`] gives the engine all of that at once, and both say what to do, in
-//! order. Whoever drives it (`groups` in production, `simulation`) has a log, a network and guests.
+//! order. Its driver (`groups` in production, `simulation`) has a log, a network and guests.
 //!
 //! *Persist before speak* is the engine's rule: what must be on the disk first it says only after [`Input::Persisted`].
 

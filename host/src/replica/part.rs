@@ -1,6 +1,6 @@
 //! Parts of a state on their way to another replica: how they are written, and how long they get.
 //!
-//! What a part takes is counted as it is sent, with the lengths of keys and values: whoever asks reads no more than a bound, and a part beyond it would be asked for again
+//! What a part takes is counted as it is sent, with the lengths of keys and values: the caller reads no more than a bound, and a part beyond it would be asked for again
 //! and again. So the bytes that are asked for ([`PART_BYTES`]), those that are sent and those that are read ([`CHUNK_BYTES_MAX`]) are tied together here.
 
 use super::bytes::{Reader, Unreadable, Writer, text_bytes};

@@ -60,7 +60,7 @@ fn choose(
 
 impl Router {
     /// Has a command executed by the replica that leads.
-    pub(super) async fn led(
+    pub(super) async fn run_on_leader(
         self: Arc<Self>,
         slot: &Slot,
         partition: u32,
@@ -80,16 +80,16 @@ impl Router {
         };
         let executed = match invocation.reach {
             Reach::Cluster => {
-                self.led_anywhere((slot, partition), called, types, started)
+                self.find_leader_and_run((slot, partition), called, types, started)
                     .await
             }
-            Reach::Here => self.led_here((slot, partition), called, started).await,
+            Reach::Here => self.run_as_leader((slot, partition), called, started).await,
         };
         executed.map(Payload::Values)
     }
 
     /// Another host takes this one for the leader. If it is not, that host hears who is.
-    async fn led_here(
+    async fn run_as_leader(
         &self,
         (slot, partition): (&Slot, u32),
         called: Called,
@@ -100,7 +100,7 @@ impl Router {
             return Err(not_running(slot));
         };
         let mut standing = group.standing();
-        // Elected, and about to take commands: whoever asked could only ask again.
+        // Elected, and about to take commands: the caller could only ask again.
         let settled = async {
             let settled = standing.wait_for(|it| it.role != Role::Leader || it.serves);
             settled.await.is_ok()
@@ -113,7 +113,7 @@ impl Router {
         Err(elsewhere(slot, &group.standing().borrow()))
     }
 
-    async fn led_anywhere(
+    async fn find_leader_and_run(
         &self,
         (slot, partition): (&Slot, u32),
         called: Called,

@@ -144,7 +144,8 @@ impl Router {
             && is_command(slot, running.as_deref(), &invocation)
         {
             // Counted where it is executed, as any call. Boxed, as below.
-            return Box::pin(Arc::clone(&self).led(slot, partition, invocation, started)).await;
+            return Box::pin(Arc::clone(&self).run_on_leader(slot, partition, invocation, started))
+                .await;
         }
         let called = match (running, invocation.reach) {
             (Some(version), _) => match slot.canary() {

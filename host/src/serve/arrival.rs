@@ -19,7 +19,7 @@ pub struct Arrival(Arc<(AtomicBool, Notify)>);
 
 impl Arrival {
     /// A request is here.
-    pub fn came(&self) {
+    pub fn mark_first_request(&self) {
         let (has_come, waiting) = &*self.0;
         // Of all requests of a connection only the first one wakes anybody.
         if !has_come.swap(true, Ordering::AcqRel) {
@@ -56,7 +56,7 @@ mod tests {
         let comes = async {
             if let Some(after) = comes_after {
                 clock::sleep(&clock, after).await;
-                coming.came();
+                coming.mark_first_request();
             }
         };
         let started = clock.monotonic();
@@ -75,8 +75,8 @@ mod tests {
     #[tokio::test]
     async fn one_that_came_before_is_not_waited_for() {
         let (arrival, clock) = (Arrival::default(), RealClock::start());
-        arrival.came();
-        arrival.came();
+        arrival.mark_first_request();
+        arrival.mark_first_request();
         let started = clock.monotonic();
         arrival.wait(&clock).await;
         assert!(clock.monotonic().saturating_sub(started) < FIRST_REQUEST_WITHIN);

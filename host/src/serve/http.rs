@@ -245,7 +245,7 @@ pub async fn connection(
     });
     let coming = arrival.clone();
     let service = service_fn(move |request: Request<Incoming>| {
-        coming.came();
+        coming.mark_first_request();
         // At once, since the end of the client's input may be the next thing that is read.
         visitor.course.begins(!request.body().is_end_stream());
         let (front, visitor) = (Arc::clone(&front), Arc::clone(&visitor));

@@ -1,4 +1,4 @@
-//! A second version of a service, which gets a share of its calls beside the one in force: one on trial, or the one before, which shows for a while how long
+//! A second version of a service, which gets a share of its calls beside the active one: one on trial, or the one before, which shows for a while how long
 //! calls take now.
 
 use crate::call::call_error::CallError;
@@ -16,7 +16,7 @@ use std::time::Duration;
 pub struct Canary {
     /// The version.
     pub version: Arc<Version>,
-    /// Whether it was in force before the one that is, and is here to be compared with. Otherwise it is on trial.
+    /// Whether it was active before the one that is, and is here to be compared with. Otherwise it is on trial.
     pub is_former: bool,
     /// Its share of the calls, 1 to 99.
     pub percent: u32,
@@ -27,7 +27,7 @@ pub struct Canary {
 /// What came of the calls of the two versions.
 #[derive(Default)]
 pub struct Sides {
-    /// The one in force.
+    /// The active one.
     pub stable: Figures,
     /// The other one.
     pub canary: Figures,

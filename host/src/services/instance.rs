@@ -64,7 +64,7 @@ impl HttpReply {
         let sender = Arc::clone(&self.0);
         move |answer| {
             let sender = sender.lock().unwrap_or_else(PoisonError::into_inner).take();
-            // A client that has gone away is noticed by whoever owns this task.
+            // A client that has gone away is noticed by the owner of this task.
             if let Some(sender) = sender {
                 let _ = sender.send(answer);
             }
@@ -334,7 +334,7 @@ fn answer(
     }
     state.commit()?;
     if let Some(reply) = reply.take() {
-        // A caller that has gone away is noticed by whoever owns this task.
+        // A caller that has gone away is noticed by the owner of this task.
         let _ = reply.send(results);
     }
     Ok(())

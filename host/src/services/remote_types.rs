@@ -14,14 +14,14 @@ const SIGNATURES_MAX: usize = 1_024;
 
 /// The types of a function, as one host tells another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Told {
+pub struct SentTypes {
     /// Name and type of each parameter.
     pub arguments: Vec<(String, Shape)>,
     /// None or one, without a name.
     pub results: Vec<(String, Shape)>,
 }
 
-impl Told {
+impl SentTypes {
     /// What to tell of a function.
     #[must_use]
     pub fn of(types: &FunctionTypes) -> Self {
@@ -51,7 +51,7 @@ impl Foreign {
     }
 
     /// Remembers what a host tells of a function of a service.
-    pub fn learn(&self, service: &str, own: &FunctionType, told: Told) {
+    pub fn learn(&self, service: &str, own: &FunctionType, told: SentTypes) {
         let types = FunctionTypes {
             arguments: MessageType::new(told.arguments),
             results: MessageType::new(told.results),

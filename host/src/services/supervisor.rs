@@ -176,7 +176,7 @@ pub struct Options {
 /// # Errors
 /// A bug of the host: its own interfaces cannot be linked.
 pub async fn start(options: Options) -> wasmtime::Result<(Supervisor, Task<()>)> {
-    let mut owner = Owner::new(options)?;
+    let mut owner = SupervisorTask::new(options)?;
     for (id, result) in owner.load_all().await {
         owner.settle(id, prepared(result).await);
     }
@@ -184,7 +184,7 @@ pub async fn start(options: Options) -> wasmtime::Result<(Supervisor, Task<()>)>
     Ok((Supervisor { commands }, task::spawn(owner.run(receiver))))
 }
 
-struct Owner {
+struct SupervisorTask {
     options: Options,
     linker: ServiceLinker,
     /// The folder in which cargo leaves the components it builds.
@@ -211,7 +211,7 @@ async fn prepared(linked: Result<Option<Version>, String>) -> Result<Option<Vers
     linked
 }
 
-impl Owner {
+impl SupervisorTask {
     fn new(options: Options) -> wasmtime::Result<Self> {
         let target = options
             .config

@@ -1,6 +1,6 @@
 //! Calls on their way to the groups of simulated hosts, and their answers on the way back.
 
-use super::events::{Happening, Local};
+use super::events::{Local, SimEvent};
 use super::history::{Caller, Cause};
 use super::jobs::result;
 use super::look::{find, query, time_ms};
@@ -345,7 +345,7 @@ impl World<'_> {
                 let is_lost =
                     self.plan.faults.network && !self.is_settling && self.random.chance(10);
                 if !is_lost {
-                    self.soon(400, Happening::Heard(client, attempt, reply));
+                    self.soon(400, SimEvent::Heard(client, attempt, reply));
                 }
             }
             From::Message(sender) => self.reply_message(host, sender, None),

@@ -1,7 +1,7 @@
 //! Clients of a simulation: each has one call at a time, and tries again, anywhere, where it may.
 
 use super::calls::Reply;
-use super::events::{Happening, Local};
+use super::events::{Local, SimEvent};
 use super::workload::{Heard, Request};
 use super::world::{Step, Stop, World, violated};
 use crate::call::call_error::CallError;
@@ -34,7 +34,7 @@ impl World<'_> {
                 }
                 self.send(client, Arc::new(request));
             }
-            None => self.soon(50_000, Happening::Client(client)),
+            None => self.soon(50_000, SimEvent::Client(client)),
         }
         Ok(())
     }
@@ -64,7 +64,7 @@ impl World<'_> {
             let host = self.any_host();
             self.soon_on(host, within_us, arrive());
         }
-        self.after(PATIENCE, Happening::Impatient(client, attempt));
+        self.after(PATIENCE, SimEvent::Impatient(client, attempt));
     }
 
     pub(super) fn impatient(&mut self, client: usize, attempt: u64) -> Step {
@@ -108,12 +108,12 @@ impl World<'_> {
                 let any = self.any_host();
                 self.clients[client].host = leader.unwrap_or(any);
                 let within_us = if leader.is_some() { 500 } else { AGAIN_US };
-                self.soon(within_us, Happening::Again(client, attempt));
+                self.soon(within_us, SimEvent::Again(client, attempt));
                 Ok(())
             }
             Reply::Unsure if request.key.is_some() => {
                 self.clients[client].host = self.any_host();
-                self.soon(AGAIN_US, Happening::Again(client, attempt));
+                self.soon(AGAIN_US, SimEvent::Again(client, attempt));
                 Ok(())
             }
             Reply::Unsure => self.hear(client, attempt, &Heard::Nothing),
@@ -172,7 +172,7 @@ impl World<'_> {
         } else {
             30_000
         };
-        self.soon(pause_us, Happening::Client(client));
+        self.soon(pause_us, SimEvent::Client(client));
         Ok(())
     }
 }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Something that happens, not on any host.
-pub(super) enum Happening {
+pub(super) enum SimEvent {
     /// A client begins its next call.
     Client(usize),
     /// A client sends its request once more.
@@ -117,7 +117,7 @@ pub(super) enum Local {
 }
 
 pub(super) enum Scheduled {
-    Anywhere(Happening),
+    Anywhere(SimEvent),
     On {
         host: usize,
         /// In this life of it; 0: in any.
@@ -146,30 +146,30 @@ impl Events {
 }
 
 impl World<'_> {
-    pub(super) fn carry_out(&mut self, happening: Happening) -> Step {
+    pub(super) fn carry_out(&mut self, happening: SimEvent) -> Step {
         match happening {
-            Happening::Client(client) => self.begin(client),
-            Happening::Again(client, attempt) => self.again(client, attempt),
-            Happening::Heard(client, attempt, reply) => self.answered(client, attempt, reply),
-            Happening::Impatient(client, attempt) => self.impatient(client, attempt),
-            Happening::Overdue => self.overdue(),
-            Happening::Promote => self.promote(),
-            Happening::Upgrade => self.upgrade_some(),
-            Happening::Endless if !self.is_settling => self.overdue(),
-            Happening::Endless => Ok(()),
+            SimEvent::Client(client) => self.begin(client),
+            SimEvent::Again(client, attempt) => self.again(client, attempt),
+            SimEvent::Heard(client, attempt, reply) => self.answered(client, attempt, reply),
+            SimEvent::Impatient(client, attempt) => self.impatient(client, attempt),
+            SimEvent::Overdue => self.overdue(),
+            SimEvent::Promote => self.promote(),
+            SimEvent::Upgrade => self.upgrade_some(),
+            SimEvent::Endless if !self.is_settling => self.overdue(),
+            SimEvent::Endless => Ok(()),
             // All others are faults.
             _ if self.is_settling => Ok(()),
-            Happening::End => self.end_some(),
-            Happening::Pause => self.pause_some(),
-            Happening::Skew => self.skew_some(),
-            Happening::Fill => self.fill_some(),
-            Happening::Empty(host) => self.empty(host),
-            Happening::Cut => self.cut_some(),
-            Happening::Alarm => self.alarm_some(),
-            Happening::Forge => self.forge(),
-            Happening::Handover => self.hand_over_some(),
-            Happening::Wipe => self.wipe_some(),
-            Happening::Removal => self.remove_some(),
+            SimEvent::End => self.end_some(),
+            SimEvent::Pause => self.pause_some(),
+            SimEvent::Skew => self.skew_some(),
+            SimEvent::Fill => self.fill_some(),
+            SimEvent::Empty(host) => self.empty(host),
+            SimEvent::Cut => self.cut_some(),
+            SimEvent::Alarm => self.alarm_some(),
+            SimEvent::Forge => self.forge(),
+            SimEvent::Handover => self.hand_over_some(),
+            SimEvent::Wipe => self.wipe_some(),
+            SimEvent::Removal => self.remove_some(),
         }
     }
 

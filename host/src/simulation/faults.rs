@@ -1,6 +1,6 @@
 //! Faults begin, come again and again, and end.
 
-use super::events::{Happening, Local};
+use super::events::{Local, SimEvent};
 use super::world::{Step, Stop, World};
 use crate::replica::member::Input;
 use crate::storage::state::GroupId;
@@ -20,20 +20,20 @@ impl World<'_> {
     pub(super) fn begin_faults(&mut self) {
         let swarm = self.swarm;
         if self.plan.crash_at.is_none() {
-            self.again_after(swarm.end_us.map(|us| us / 3), Happening::End);
+            self.again_after(swarm.end_us.map(|us| us / 3), SimEvent::End);
         }
-        self.again_after(swarm.pause_us, Happening::Pause);
-        self.again_after(swarm.skew_us, Happening::Skew);
-        self.again_after(swarm.fill_us, Happening::Fill);
-        self.again_after(swarm.cut_us, Happening::Cut);
-        self.again_after(swarm.alarm_us, Happening::Alarm);
-        self.again_after(swarm.forgery_us, Happening::Forge);
-        self.again_after(swarm.handover_us, Happening::Handover);
-        self.again_after(swarm.wipe_us, Happening::Wipe);
-        self.again_after(swarm.removal_us, Happening::Removal);
+        self.again_after(swarm.pause_us, SimEvent::Pause);
+        self.again_after(swarm.skew_us, SimEvent::Skew);
+        self.again_after(swarm.fill_us, SimEvent::Fill);
+        self.again_after(swarm.cut_us, SimEvent::Cut);
+        self.again_after(swarm.alarm_us, SimEvent::Alarm);
+        self.again_after(swarm.forgery_us, SimEvent::Forge);
+        self.again_after(swarm.handover_us, SimEvent::Handover);
+        self.again_after(swarm.wipe_us, SimEvent::Wipe);
+        self.again_after(swarm.removal_us, SimEvent::Removal);
         self.begin_upgrades();
         if swarm.wipe_us.or(swarm.removal_us).is_some() {
-            self.soon(100_000, Happening::Promote);
+            self.soon(100_000, SimEvent::Promote);
         }
         if swarm.flaps {
             let what = self.network.flap();
@@ -42,7 +42,7 @@ impl World<'_> {
     }
 
     /// Something happens again after this time on average, if at all.
-    pub(super) fn again_after(&mut self, mean_us: Option<u64>, happening: Happening) {
+    pub(super) fn again_after(&mut self, mean_us: Option<u64>, happening: SimEvent) {
         if let Some(mean_us) = mean_us {
             self.soon(2 * mean_us, happening);
         }
@@ -87,7 +87,7 @@ impl World<'_> {
     }
 
     pub(super) fn end_some(&mut self) -> Step {
-        self.again_after(self.swarm.end_us, Happening::End);
+        self.again_after(self.swarm.end_us, SimEvent::End);
         let host = self.any_host();
         if self.hosts[host].node.is_none() {
             return Ok(());
@@ -103,7 +103,7 @@ impl World<'_> {
     }
 
     pub(super) fn pause_some(&mut self) -> Step {
-        self.again_after(self.swarm.pause_us, Happening::Pause);
+        self.again_after(self.swarm.pause_us, SimEvent::Pause);
         let host = self.any_host();
         let most_us = if self.random.chance(200) {
             PAUSE_LONG_US
@@ -119,7 +119,7 @@ impl World<'_> {
     }
 
     pub(super) fn skew_some(&mut self) -> Step {
-        self.again_after(self.swarm.skew_us, Happening::Skew);
+        self.again_after(self.swarm.skew_us, SimEvent::Skew);
         let host = self.any_host();
         let skew = i64::try_from(self.random.below(2 * SKEW_MS)).unwrap_or(0);
         let skew = skew - i64::try_from(SKEW_MS).unwrap_or(0);
@@ -129,13 +129,13 @@ impl World<'_> {
     }
 
     pub(super) fn fill_some(&mut self) -> Step {
-        self.again_after(self.swarm.fill_us, Happening::Fill);
+        self.again_after(self.swarm.fill_us, SimEvent::Fill);
         let host = self.any_host();
         let room = self.random.below(FULL_BYTES);
         let disk = &self.hosts[host].disk;
         disk.set_capacity(disk.used_bytes() + room);
         self.tell_of(host, || "the disk is full".into());
-        self.soon(FULL_US, Happening::Empty(host));
+        self.soon(FULL_US, SimEvent::Empty(host));
         Ok(())
     }
 
@@ -146,7 +146,7 @@ impl World<'_> {
     }
 
     pub(super) fn cut_some(&mut self) -> Step {
-        self.again_after(self.swarm.cut_us, Happening::Cut);
+        self.again_after(self.swarm.cut_us, SimEvent::Cut);
         let what = if self.random.chance(350) {
             self.network.mend();
             "all links are up".into()
@@ -163,7 +163,7 @@ impl World<'_> {
 
     /// The connection between two hosts breaks, and is there again at once.
     pub(super) fn alarm_some(&mut self) -> Step {
-        self.again_after(self.swarm.alarm_us, Happening::Alarm);
+        self.again_after(self.swarm.alarm_us, SimEvent::Alarm);
         let (one, other) = (self.any_host(), self.any_host());
         if one != other {
             for (host, peer) in [(one, other), (other, one)] {
@@ -176,7 +176,7 @@ impl World<'_> {
 
     /// Somebody orders that another host is to lead a group.
     pub(super) fn hand_over_some(&mut self) -> Step {
-        self.again_after(self.swarm.handover_us, Happening::Handover);
+        self.again_after(self.swarm.handover_us, SimEvent::Handover);
         let (host, to) = (self.any_host(), self.any_host());
         let groups: Vec<GroupId> = self.histories.keys().copied().collect();
         for group in groups {

@@ -181,7 +181,7 @@ impl World<'_> {
                 let read = part::decode(piece);
                 let part = read.map_err(|error| Stop::Violated(error.to_string()))?;
                 if length > request.bytes_max && part.pairs.len() > 1 {
-                    // Whoever asks reads no further than this: as if it had not come.
+                    // The caller reads no further than this: as if it had not come.
                     return Ok(());
                 }
                 let Some(replica) = self.hosts[host].replica_mut(group) else {

@@ -1,6 +1,6 @@
 //! Simulated hosts end, whenever and however, and start again on what their disks have.
 
-use super::events::{Happening, Local};
+use super::events::{Local, SimEvent};
 use super::history::History;
 use super::host::SimHost;
 use super::invariants::durable::Terms;
@@ -65,7 +65,7 @@ impl World<'_> {
         for client in 0..self.clients.len() {
             if self.clients[client].request.is_some() && self.clients[client].host == host {
                 let attempt = self.clients[client].attempt;
-                self.soon(100_000, Happening::Impatient(client, attempt));
+                self.soon(100_000, SimEvent::Impatient(client, attempt));
             }
         }
     }

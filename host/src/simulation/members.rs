@@ -1,7 +1,7 @@
 //! A host loses its replicas and gets others: its disk is lost with everything on it, or a replica is removed from its group. The host joins again, under new
 //! numbers, and gets votes once it has caught up.
 
-use super::events::{Happening, Local};
+use super::events::{Local, SimEvent};
 use super::host::SimHost;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World};
@@ -22,7 +22,7 @@ const BEHIND_MAX: u64 = 8;
 impl World<'_> {
     /// The disk of some host is lost, unless one that was lost before is still missed.
     pub(super) fn wipe_some(&mut self) -> Step {
-        self.again_after(self.swarm.wipe_us, Happening::Wipe);
+        self.again_after(self.swarm.wipe_us, SimEvent::Wipe);
         let host = self.any_host();
         if !self.is_complete() {
             return Ok(());
@@ -93,7 +93,7 @@ impl World<'_> {
 
     /// An operator removes some replica from its group, and lets its host join again as soon as it knows. It may go on for a while in the belief that it is a member.
     pub(super) fn remove_some(&mut self) -> Step {
-        self.again_after(self.swarm.removal_us, Happening::Removal);
+        self.again_after(self.swarm.removal_us, SimEvent::Removal);
         let host = self.any_host();
         let groups: Vec<GroupId> = self.histories.keys().copied().collect();
         let chosen = self.random.below(groups.len() as u64);
@@ -322,7 +322,7 @@ impl World<'_> {
 
     /// Leaders give votes to those who have caught up.
     pub(super) fn promote(&mut self) -> Step {
-        self.after(LOOK, Happening::Promote);
+        self.after(LOOK, SimEvent::Promote);
         let groups: Vec<GroupId> = self.histories.keys().copied().collect();
         for group in groups {
             let Some(leader) = self.leader_of(group) else {

@@ -92,7 +92,7 @@ impl World<'_> {
 
     /// A host says in the name of another one that it has everything and agrees with everybody.
     pub(super) fn forge(&mut self) -> Step {
-        self.again_after(self.swarm.forgery_us, super::events::Happening::Forge);
+        self.again_after(self.swarm.forgery_us, super::events::SimEvent::Forge);
         let (liar, other) = (self.any_host(), self.any_host());
         let to = self.any_host();
         let groups: Vec<GroupId> = self.histories.keys().copied().collect();

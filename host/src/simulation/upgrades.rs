@@ -1,9 +1,9 @@
 //! Simulated hosts take up other versions of their services as hosts do that follow the cluster's state: each says that it could, then one after another does,
-//! whoever leads last; and whoever leads then migrates what the version before wrote.
+//! the leader last; and the next leader migrates what the version before wrote.
 //!
 //! Which of them a host runs is on its disk. A disk that is lost has the one with which everything began.
 
-use super::events::{Happening, Local};
+use super::events::{Local, SimEvent};
 use super::history::Cause;
 use super::host::SimHost;
 use super::node::{From, Pending, Query};
@@ -62,11 +62,11 @@ impl World<'_> {
     /// Upgrades begin, if there are any.
     pub(super) fn begin_upgrades(&mut self) {
         if !self.workload.upgrades().is_empty() {
-            self.soon(2 * STEP_US, Happening::Upgrade);
+            self.soon(2 * STEP_US, SimEvent::Upgrade);
         }
     }
 
-    /// Whether all hosts run what is in force, and every state is in its form.
+    /// Whether all hosts run what is active, and every state is in its form.
     pub(super) fn is_upgraded(&self) -> bool {
         self.workload.upgrades().iter().all(|(service, _)| {
             self.hosts.iter().all(|host| {
@@ -110,7 +110,7 @@ impl World<'_> {
         if !self.upgrading.contains(service) {
             if self.is_settling || self.random.chance(BEGINS) {
                 self.upgrading.insert(service);
-                self.tell(|| format!("another version of {service} is in force"));
+                self.tell(|| format!("another version of {service} is active"));
             }
             return Ok(());
         }

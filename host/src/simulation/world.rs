@@ -3,7 +3,7 @@
 //! Everything that happens is an event at a moment; the next one is taken, carried out, and may make others. Guests run in no time. Two runs
 //! of one plan do the same, which their traces show. First come clients and faults; then the faults end, and everything has to come to rest.
 
-use super::events::{Events, Happening, Local, Scheduled};
+use super::events::{Events, Local, Scheduled, SimEvent};
 use super::guests::Guests;
 use super::history::{Caller, History, Origin};
 use super::host::{self, HOSTS_MAX, SimHost};
@@ -92,7 +92,7 @@ pub struct World<'a> {
     pub(super) effects: BTreeSet<(usize, u64)>,
     pub(super) events: Events,
     pub(super) begun: u64,
-    /// Services of which another version is in force.
+    /// Services of which another version is active.
     pub(super) upgrading: BTreeSet<&'static str>,
     story: VecDeque<String>,
 }
@@ -192,10 +192,10 @@ impl<'a> World<'a> {
             self.soon_on(host, 300_000, Local::Checkpoint);
         }
         for client in 0..self.plan.clients {
-            self.soon(50_000, Happening::Client(client));
+            self.soon(50_000, SimEvent::Client(client));
         }
         self.begin_faults();
-        self.after(WORK_MAX, Happening::Endless);
+        self.after(WORK_MAX, SimEvent::Endless);
     }
 
     fn work(&mut self) -> Step {
@@ -275,7 +275,7 @@ impl<'a> World<'a> {
         self.settled_at = self.now;
         self.tell(|| "faults end".into());
         self.end_faults();
-        self.after(SETTLING_MAX, Happening::Overdue);
+        self.after(SETTLING_MAX, SimEvent::Overdue);
     }
 
     /// Whether nothing is left to be done.
@@ -365,13 +365,13 @@ impl<'a> World<'a> {
     }
 
     /// What happens after a time, whatever becomes of hosts.
-    pub(super) fn after(&mut self, time: Duration, happening: Happening) {
+    pub(super) fn after(&mut self, time: Duration, happening: SimEvent) {
         self.events
             .add(self.now + time, Scheduled::Anywhere(happening));
     }
 
     /// What happens within so many microseconds, whatever becomes of hosts.
-    pub(super) fn soon(&mut self, within_us: u64, happening: Happening) {
+    pub(super) fn soon(&mut self, within_us: u64, happening: SimEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
         self.after(time, happening);
     }

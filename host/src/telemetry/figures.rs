@@ -73,7 +73,7 @@ impl Figures {
         self.errors.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Whoever asked left before the answer was complete, which says nothing about the service.
+    /// The caller left before the answer was complete, which says nothing about the service.
     pub fn abandoned(&self) {
         self.abandoned.fetch_add(1, Ordering::Relaxed);
     }

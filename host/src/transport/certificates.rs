@@ -99,7 +99,7 @@ pub enum CertificateError {
         who: Identity,
     },
     /// Something is there that a command would have overwritten.
-    #[error("{} is there already, and nothing is overwritten; {remedy}", .path.display())]
+    #[error("{} already exists, and nothing is overwritten; {remedy}", .path.display())]
     Exists {
         /// The file.
         path: PathBuf,

@@ -221,7 +221,7 @@ impl Incoming {
             Extent::All => None,
         };
         match (group, called) {
-            // Whoever asked may have asked the wrong one, and learns here which is the right one.
+            // The caller may have asked the wrong one, and learns here which is the right one.
             (Some(group), Err(error)) => {
                 let led = Led::from(&*group.standing().borrow());
                 Ok(message::refusal(&error, Some(&led)))
@@ -367,7 +367,7 @@ impl Incoming {
             Duration::from_millis(timeout_ms),
             clock,
         );
-        // Whoever asked does not read an answer that comes later.
+        // The caller does not read an answer that comes later.
         let position = timeout_at(clock, envelope.deadline, beyond)
             .await
             .unwrap_or(Ok(after))?;

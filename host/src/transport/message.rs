@@ -3,7 +3,7 @@
 //! - A call: `POST /call/SERVICE/INTERFACE.FUNCTION`, `content-type: application/vnd.bookshop.values`, `bookshop-type` = hashes of the types that the
 //!   caller knows the function with, the arguments in the component model's binary value format. The answer: 200 with the results in the same form,
 //!   and of the same types. A host that does not know types of these hashes answers with the header `bookshop-unknown-types` and a failure.
-//! - Types of a function, for such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with [`Told`](crate::services::remote_types::Told) as JSON. The answer: 200.
+//! - Types of a function, for such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with [`SentTypes`](crate::services::remote_types::SentTypes) as JSON. The answer: 200.
 //! - A wait for changes: `POST /changes/SERVICE` with [`Waiting`] as JSON. The answer: 200 with [`Waited`], once there is something to say.
 //! - An HTTP request for a handler: as it came, with `bookshop-service` = the handler's service. The answer: as the handler gave it.
 //! - A failure: a status above 399 with the header `bookshop-error` and `{"error": …, "led": …}`: the error as [`crate::call::call_error::wire`] has it, and

@@ -9,7 +9,7 @@ use crate::call::signature::{CALL_PATH, Signature};
 use crate::config::Limits;
 use crate::os::Os;
 use crate::os::clock::{Elapsed, sleep, timeout_at};
-use crate::services::remote_types::Told;
+use crate::services::remote_types::SentTypes;
 use crate::services::{Slot, State};
 use crate::transport::lane::Lane;
 use crate::transport::message::{self, TYPE, TYPES_PATH, UNKNOWN_TYPES, VALUES};
@@ -203,7 +203,7 @@ impl Outgoing {
 
     /// Tells a peer with which types this host calls a function.
     async fn tell(&self, index: usize, function: &Signature) -> Result<(), ExchangeError> {
-        let told = json!(Told::of(&function.types)).to_string();
+        let told = json!(SentTypes::of(&function.types)).to_string();
         let path = function.uri.path().trim_start_matches(CALL_PATH);
         let mut request = Request::new(message::full(told.into()));
         *request.method_mut() = http::Method::POST;

@@ -123,7 +123,7 @@ impl Wire {
             .await
     }
 
-    /// [`Self::exchange`], where a connection that is not there by `deadline` of the clock is given up: whoever asks hears that nothing was sent.
+    /// [`Self::exchange`], where a connection that is not there by `deadline` of the clock is given up: the caller hears that nothing was sent.
     ///
     /// # Errors
     /// See [`ExchangeError`].

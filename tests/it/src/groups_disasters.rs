@@ -143,7 +143,7 @@ async fn a_backup_under_load_is_restored_as_it_was() {
     assert_eq!(service["service"], QUEUE, "{written}");
     let admin = hosts.address("alpha").admin.to_string();
     let (code, _, said) = run(&["backup", backup, "--admin", &admin]).await;
-    assert!(code == 2 && said.contains("is there already"), "{said}");
+    assert!(code == 2 && said.contains("already exists"), "{said}");
     let file = hosts.file.to_str().expect("text").to_owned();
     let (code, _, said) = run(&["restore", backup, &file]).await;
     assert!(code == 1 && said.contains("is not empty"), "{said}");

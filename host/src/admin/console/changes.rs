@@ -8,7 +8,7 @@ use crate::telemetry::histogram::Snapshot;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// How often the cluster is asked for them. Whoever leads the service `control` has to answer.
+/// How often the cluster is asked for them. The service's leader `control` has to answer.
 const EVERY: Duration = Duration::from_secs(2);
 /// Revisions that are shown.
 const REVISIONS_MAX: usize = 30;

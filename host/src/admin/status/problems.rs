@@ -97,7 +97,7 @@ fn behind(service: &str, copy: &Replica, newest: u64) -> Option<Problem> {
     let host = &copy.host;
     if let Some(how) = &copy.diverged {
         let message = format!("the copy on {host} differs from the others ({how})");
-        let remedy = format!("it is fetched anew; look for a bad disk or memory of {host}");
+        let remedy = format!("it is fetched again; look for a bad disk or memory of {host}");
         return Some(problem(service, message, remedy));
     }
     if let Some(fetching) = &copy.fetching {

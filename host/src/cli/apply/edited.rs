@@ -1,4 +1,4 @@
-//! The file that `run` was given, and what is in force: a file that was edited since is put in force, after showing what that changes.
+//! The file that `run` was given, and what is active: a file that was edited since is put in force, after showing what that changes.
 
 use crate::cli::admin::Admin;
 use crate::cli::apply::{Proposal, lines};

@@ -1,4 +1,4 @@
-//! A cluster file with its components, which may take the place of what is in force.
+//! A cluster file with its components, which may take the place of what is active.
 
 use crate::admin::registry::{Apply, Candidate, Done, Fits, Kept, Missing, Wanted};
 use crate::cli::admin::Admin;
@@ -64,7 +64,7 @@ impl Proposal {
         })
     }
 
-    /// What was in force before, with the components of then, which hosts keep.
+    /// What was active before, with the components of then, which hosts keep.
     ///
     /// # Errors
     /// This version cannot read it.
@@ -79,10 +79,10 @@ impl Proposal {
         })
     }
 
-    /// What is in force with another component of one service, or another canary; `file` has the one with that digest, unless hosts have it.
+    /// What is active with another component of one service, or another canary; `file` has the one with that digest, unless hosts have it.
     ///
     /// # Errors
-    /// This version cannot read what is in force.
+    /// This version cannot read what is active.
     pub fn with_component(
         value: Value,
         component: Component,
@@ -97,7 +97,7 @@ impl Proposal {
         Ok(proposal)
     }
 
-    /// Whether this says the same as what is in force, or was.
+    /// Whether this says the same as what is active, or was.
     #[must_use]
     pub fn is(&self, value: &Value) -> bool {
         self.text == value.config && self.components == value.components

@@ -1,4 +1,4 @@
-//! Watches the hosts take up what is in force, one after another.
+//! Watches the hosts take up what is active, one after another.
 
 use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;

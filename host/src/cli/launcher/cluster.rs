@@ -8,7 +8,7 @@ use crate::cli::launcher::readiness::until_up;
 use crate::cli::launcher::{Options, RunError};
 use crate::cli::output;
 use crate::config::{self, Config};
-use crate::control::host_revision::{TakenFile, effective};
+use crate::control::host_revision::{RevisionFile, effective};
 use crate::os::process::{self, Program};
 use crate::os::service_manager::{self, State};
 use crate::os::signal::StopSignals;
@@ -322,7 +322,7 @@ fn running(file: &Config, os: &Os) -> Vec<config::Host> {
     let running = |host: &config::Host| {
         let folder = file.cluster.data.join(host.name.as_str());
         // Whatever is wrong with it, the host itself says so.
-        let taken = TakenFile::read(&folder, os).ok()?.taken;
+        let taken = RevisionFile::read(&folder, os).ok()?.taken;
         let config = effective(file, host.name.as_str(), &taken).ok()?;
         config.host(host.name.as_str()).cloned()
     };

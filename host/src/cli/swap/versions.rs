@@ -24,7 +24,7 @@ pub struct Version {
     pub by: String,
     /// When, in milliseconds since 1970.
     pub at_ms: u64,
-    /// Whether it is in force.
+    /// Whether it is active.
     pub is_current: bool,
     /// Its share of the calls now, if it is a canary.
     pub percent: Option<u32>,

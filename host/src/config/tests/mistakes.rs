@@ -420,7 +420,7 @@ fn callers_exist_and_secrets_are_somewhere() {
 fn no_grant_leads_to_an_admin_interface() {
     let read = |grants: &str| {
         let text = format!("{BASE}[service.a]\nwasm = \"a.wasm\"\ngrants = [{grants}]");
-        // What was in force before a version that refuses it is still read.
+        // What was active before a version that refuses it is still read.
         assert!(Config::parse(Path::new("c"), &text).is_ok());
         let read = Config::read(Path::new("c"), |_| Ok(text));
         read.err().map(|error| error.to_string())

@@ -51,10 +51,10 @@ pub(super) enum TurnRefusal {
 /// Why a file was not applied.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyError {
-    /// Another revision is in force than the one that was to be replaced: compare with it and decide anew.
+    /// Another revision is active than the one that was to be replaced: compare with it and decide again.
     #[error("conflict: revision {0} was applied first; look at what it changed and apply again")]
     Superseded(u64),
-    /// It is in force already, as this revision.
+    /// It is active already, as this revision.
     #[error("nothing changes: revision {0} is the same")]
     Unchanged(u64),
     /// It can never be applied.
@@ -98,7 +98,7 @@ pub enum TurnError {
     /// This host has it: ask again later.
     #[error("{0} has the turn")]
     Busy(String),
-    /// Another revision is in force: take that one.
+    /// Another revision is active: take that one.
     #[error("revision {0} is active now")]
     Superseded(u64),
     /// This host could not run the revision: wait for a newer one.

@@ -88,7 +88,7 @@ pub enum RecoveryError {
     },
     /// A service has another number of partitions than what it keeps.
     #[error(
-        "service {service} keeps its state in {}, and the cluster file says {}: what is kept lies where that number says; write partitions = {kept}, or begin anew with a service of another name", partitions(*.kept), partitions(*.configured)
+        "service {service} keeps its state in {}, and the cluster file says {}: what is kept lies where that number says; write partitions = {kept}, or start over with a service of another name", partitions(*.kept), partitions(*.configured)
     )]
     Divided {
         /// The service.

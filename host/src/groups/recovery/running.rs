@@ -198,7 +198,7 @@ impl Recovered {
                         network: network.as_ref().map(|it| Arc::clone(&it.messages)),
                         asking: network.as_ref().map(|it| Arc::clone(&it.asking)),
                         pins: pins.clone(),
-                        told: registry.clone(),
+                        discovery: registry.clone(),
                         published: handle.published().clone(),
                         standing,
                         compared,

@@ -15,11 +15,11 @@ const VALUE_BYTES_PER_BYTE: usize = size_of::<Val>();
 
 /// The room of one group.
 #[derive(Default)]
-pub(super) struct Room {
+pub(super) struct AnswerBudget {
     taken: usize,
 }
 
-impl Room {
+impl AnswerBudget {
     /// Takes room for an answer; how much, to be given back. None if there is too little.
     pub fn take(&mut self, results: &[Val]) -> Option<usize> {
         let bytes = values_bytes(results).saturating_mul(VALUE_BYTES_PER_BYTE);
@@ -41,7 +41,7 @@ mod tests {
 
     #[test]
     fn small_answers_are_bounded_by_their_number() {
-        let mut room = Room::default();
+        let mut room = AnswerBudget::default();
         let taken: Vec<usize> = std::iter::from_fn(|| room.take(&[])).collect();
         assert_eq!(taken.len(), ROOM_BYTES / COMMAND_BYTES);
         room.give(taken[0]);
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn a_large_answer_takes_what_its_values_take_in_memory() {
-        let mut room = Room::default();
+        let mut room = AnswerBudget::default();
         let large = [Val::List(vec![Val::U8(0); 300_000])];
         let bytes = room.take(&large).expect("there is room for one");
         assert!(bytes >= 300_000 * size_of::<Val>());

@@ -1,9 +1,9 @@
 //! Replicas that apply the same entries have the same state. One whose state has another hash than that of a majority, as of the same entry, is wrong: it says so, gives up
 //! what it has, and begins anew as another replica. Each looks after itself, so nobody is told by one other that it is wrong.
 
-use super::Owner;
+use super::ReplicaTask;
 use crate::config::HostName;
-use crate::replica::discovery::Told;
+use crate::replica::discovery::ReplicaReport;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -61,9 +61,9 @@ fn judge(hashes: &BTreeMap<u64, String>, own: u64, members: &[u64], voters: &[u6
     }
 }
 
-impl Owner {
+impl ReplicaTask {
     /// Another host has said something of its replica.
-    pub(super) fn heard(&mut self, host: &HostName, told: Told) {
+    pub(super) fn heard(&mut self, host: &HostName, told: ReplicaReport) {
         if told.has_lost(self.member.id()) {
             self.leaves(&format!(
                 "{host} shows that it is no member of the group any more"
@@ -81,7 +81,9 @@ impl Owner {
     pub(super) fn hashed(&mut self, index: u64, hash: [u8; 32]) {
         let hash = hex::encode(hash);
         let short = hash[..hash.len() / 2].to_owned();
-        self.parts.told.has_hash(&self.parts.name, index, &short);
+        self.parts
+            .discovery
+            .has_hash(&self.parts.name, index, &short);
         self.parts.compared.send_if_modified(|compared| {
             let is_newer = compared
                 .hash
@@ -126,7 +128,7 @@ impl Owner {
                 let what = format!("its state as of entry {index} is not that of a majority");
                 self.alarm(Some(&what));
                 let line = format!(
-                    "DIVERGED: the state of {name} on this host as of entry {index} differs from that of a majority of its replicas; it is given up and fetched anew. Look for a bad disk or memory: `bookshop-host logs host` of the time before"
+                    "DIVERGED: the state of {name} on this host as of entry {index} differs from that of a majority of its replicas; it is given up and fetched again. Look for a bad disk or memory: `bookshop-host logs host` of the time before"
                 );
                 self.parts.log.error(None, &line);
                 self.leaves(&what);

@@ -1,7 +1,7 @@
 //! The hash of a replica's state, so that it can be seen whether replicas agree. Made a slice at a time, of the newest entry while nothing else is to be done, and of entries of which
 //! all replicas make one.
 
-use super::Owner;
+use super::ReplicaTask;
 use crate::storage::state::ViewHash;
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub(super) struct Hashing {
     not_before: Duration,
 }
 
-impl Owner {
+impl ReplicaTask {
     /// Makes a slice of a hash, if there is one to be made. Whether there is more to do.
     pub(super) fn hash(&mut self, now: Duration) -> bool {
         let (_, _, index) = self.member.group().committed();

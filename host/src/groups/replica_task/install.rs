@@ -1,6 +1,6 @@
 //! Fetching another replica's state, and putting it in the place of this one's.
 
-use super::{Ended, Owner};
+use super::{Ended, ReplicaTask};
 use crate::config::HostName;
 use crate::groups::journal::Order;
 use crate::groups::snapshots::{self, Fetch, Staged};
@@ -37,7 +37,7 @@ impl Failed {
     }
 }
 
-impl Owner {
+impl ReplicaTask {
     pub(super) fn fetch(&mut self, from: HostName, at: Position) {
         let Some(asking) = self.parts.asking.clone() else {
             return;
@@ -88,7 +88,7 @@ impl Owner {
                     self.parts.name
                 );
                 self.parts.log.warn(None, &line);
-                Ok(self.tell(Input::NotFetched)?)
+                Ok(self.step(Input::NotFetched)?)
             }
         }
     }
@@ -141,7 +141,7 @@ impl Owner {
                     return Err(self.half_installed());
                 }
                 self.has_caught_up();
-                self.tell(Input::NotFetched)?;
+                self.step(Input::NotFetched)?;
                 return Ok(());
             }
         }
@@ -170,7 +170,7 @@ impl Owner {
         match installed.await.map_err(gone)? {
             (_, Ok(base)) => {
                 self.has_caught_up();
-                self.tell(Input::Installed(Box::new(View::new(base))))?;
+                self.step(Input::Installed(Box::new(View::new(base))))?;
                 self.alarm(None);
                 let line = format!(
                     "{} has the state as of entry {}, and follows the log from there",

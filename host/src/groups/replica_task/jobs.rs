@@ -1,6 +1,6 @@
 //! Commands and handlers of a group on their way through its task: what is run, and what its caller is told.
 
-use super::{Owner, Ran, Waiting, refuse};
+use super::{Ran, ReplicaTask, Waiting, refuse};
 use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
 use crate::call::signature::Signature;
@@ -22,7 +22,7 @@ use wasmtime::component::Val;
 /// Who calls a handler, as the handler sees it.
 const HANDLER_CALLER: &str = "host";
 
-impl Owner {
+impl ReplicaTask {
     pub(super) fn admit(&mut self, command: Command) -> Result<(), MemberError> {
         let types = command.types.clone().or_else(|| {
             let types = self.slot().and_then(Slot::types)?;
@@ -63,7 +63,7 @@ impl Owner {
             room: 0,
         };
         self.commands.insert(id, waiting);
-        self.tell(Input::Group(Event::Command { id, key }))
+        self.step(Input::Group(Event::Command { id, key }))
     }
 
     pub(super) fn ran(&mut self, ran: Ran) -> Result<(), MemberError> {
@@ -77,7 +77,7 @@ impl Owner {
                     causes.note(next_index, &waiting.command.envelope, &outcome);
                     if runs_again {
                         waiting.command.arguments = ran.arguments;
-                    } else if let Some(bytes) = self.room.take(&results) {
+                    } else if let Some(bytes) = self.answer_budget.take(&results) {
                         // Another one may run while this one waits for the disks of others.
                         waiting.room = bytes;
                         waiting.command.permit = None;
@@ -94,7 +94,7 @@ impl Owner {
                 Outcome::Failed
             }
         };
-        self.tell(Input::Group(Event::Ran(outcome)))
+        self.step(Input::Group(Event::Ran(outcome)))
     }
 
     /// A handler failed; nobody but the operator hears of it.
@@ -203,7 +203,7 @@ impl Owner {
         let Some(waiting) = self.commands.remove(&id) else {
             return;
         };
-        self.room.give(waiting.room);
+        self.answer_budget.give(waiting.room);
         let service = self.name();
         let answered = match answer {
             Answer::Own => Ok(waiting.results.unwrap_or_default()),
@@ -220,7 +220,7 @@ impl Owner {
         let _ = waiting.command.reply.send(answered);
     }
 
-    /// Nothing was executed here; whoever leads may be asked. While nobody is known to lead, or this replica hands over, that is this one: to be asked
+    /// Nothing was executed here; the leader may be asked. While nobody is known to lead, or this replica hands over, that is this one: to be asked
     /// again, by when it knows more.
     fn elsewhere(&self) -> CallError {
         if self.member.roster().is_alone(self.member.id()) {

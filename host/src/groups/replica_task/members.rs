@@ -1,6 +1,6 @@
 //! Who belongs to the group: changes that are asked for, and those that the leader makes by itself.
 
-use super::Owner;
+use super::ReplicaTask;
 use crate::config::HostName;
 use crate::replica::member::{Change, ChangeError, Input, MemberError};
 use crate::replica::roster::Roster;
@@ -25,7 +25,7 @@ pub(super) struct Changing {
     reply: oneshot::Sender<Result<(), String>>,
 }
 
-impl Owner {
+impl ReplicaTask {
     pub(super) fn begin_change(
         &mut self,
         change: Change,
@@ -46,7 +46,7 @@ impl Owner {
             Change::Promote(_) | Change::Remove(_) | Change::KeepOut(_) => None,
         };
         if let Some(refusal) = refusal {
-            // Whoever asked may have gone.
+            // The caller may have gone.
             let _ = reply.send(Err(refusal));
             return Ok(());
         }
@@ -85,7 +85,7 @@ impl Owner {
                 match self.member.check_change(&changing.change) {
                     Ok(()) => {
                         changing.id = Some(id);
-                        self.tell(Input::Change(changing.change.clone()))?;
+                        self.step(Input::Change(changing.change.clone()))?;
                     }
                     Err(ChangeError::Busy) => {}
                     Err(
@@ -102,7 +102,7 @@ impl Owner {
                 continue;
             }
             if now >= changing.until {
-                let late = "the change was not made in time: a majority of the members has to be there; it may still be made later";
+                let late = "the change was not made in time: a majority of the members has to be reachable; it may still be made later";
                 let _ = changing.reply.send(Err(late.into()));
                 continue;
             }
@@ -154,7 +154,7 @@ impl Owner {
         self.joining
             .push((host, self.member.roster().next_id, reply));
         self.next_upkeep = Duration::ZERO;
-        self.tell(Input::Change(change))
+        self.step(Input::Change(change))
     }
 
     /// The number that an operator has given a host, or that it did not hear of: a learner that has nothing has promised nothing.
@@ -198,7 +198,7 @@ impl Owner {
         };
         let change = Change::Promote(host);
         if self.member.check_change(&change).is_ok() {
-            self.tell(Input::Change(change))?;
+            self.step(Input::Change(change))?;
         }
         Ok(())
     }
@@ -218,8 +218,8 @@ impl Owner {
         let could_lead = |host: &&HostName| {
             let id = roster.id_of(host);
             let voter = id.filter(|id| roster.members.voters.contains(id));
-            let is_there = |it: &wit::Progress| Some(it.id) == voter && it.is_active;
-            status.progress.iter().any(is_there)
+            let is_reachable = |it: &wit::Progress| Some(it.id) == voter && it.is_active;
+            status.progress.iter().any(is_reachable)
         };
         let successor = self.parts.origin.hosts.iter().find(could_lead).cloned();
         match successor.filter(|_| self.handover.is_none()) {
@@ -260,7 +260,7 @@ impl Owner {
                 self.parts.name
             );
             self.parts.log.info(None, &line);
-            self.tell(Input::Change(change))?;
+            self.step(Input::Change(change))?;
         }
         Ok(())
     }
@@ -269,7 +269,7 @@ impl Owner {
     pub(super) fn show_members(&mut self) {
         let roster = self.member.roster();
         if self.shown.as_ref() != Some(roster) {
-            self.parts.told.has_members(&self.parts.name, roster);
+            self.parts.discovery.has_members(&self.parts.name, roster);
             self.shown = Some(roster.clone());
         }
         if roster.has_lost(self.member.id()) && !self.is_leaving {

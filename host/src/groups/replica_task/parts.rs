@@ -55,7 +55,7 @@ pub struct Parts {
     /// What others may fetch.
     pub pins: Pins,
     /// What others are told of this replica.
-    pub told: crate::groups::discovery::Registry,
+    pub discovery: crate::groups::discovery::Registry,
     /// Where its committed state is shown.
     pub published: Published,
     /// Where its part in the group is shown.

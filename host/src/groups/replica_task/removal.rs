@@ -1,6 +1,6 @@
 //! A replica takes part no more: it was removed, its host got another one meanwhile, or what it has is wrong. It keeps what it has until the group takes it in again.
 
-use super::{Ended, Owner};
+use super::{Ended, ReplicaTask};
 use crate::call::call_error::CallError;
 use crate::groups::journal::Order;
 use crate::replica::identity::{Birth, Identity};
@@ -8,7 +8,7 @@ use crate::replica::member::MemberError;
 use crate::services::group::Request;
 use tokio::sync::oneshot;
 
-impl Owner {
+impl ReplicaTask {
     /// Takes part no more, for this reason.
     pub(super) fn leaves(&mut self, reason: &str) {
         if self.is_leaving {
@@ -30,7 +30,7 @@ impl Owner {
         }
         self.was_asked_to_hand_over = true;
         let (reply, _) = oneshot::channel();
-        self.take(Request::HandOver(reply))?;
+        self.handle_request(Request::HandOver(reply))?;
         Ok(self.handover.is_none())
     }
 
@@ -56,7 +56,7 @@ impl Owner {
                 message: "its replica on this host was removed".into(),
                 maybe_executed: true,
             };
-            // Whoever asked may have gone.
+            // The caller may have gone.
             let _ = waiting.command.reply.send(Err(error));
         }
         Ended::Removed

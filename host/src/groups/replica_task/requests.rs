@@ -1,6 +1,6 @@
 //! What the task of a replica is told by this host and by others, and what it tells them.
 
-use super::Owner;
+use super::ReplicaTask;
 use crate::config::HostName;
 use crate::replica::event::{Delivery, Event};
 use crate::replica::member::{Input, MemberError};
@@ -11,7 +11,7 @@ use crate::services::group::Request;
 use crate::telemetry::Counters;
 use std::sync::Arc;
 
-impl Owner {
+impl ReplicaTask {
     pub(super) fn send(&self, to: &HostName, message: &Message) {
         let Some(network) = &self.parts.network else {
             return;
@@ -35,10 +35,10 @@ impl Owner {
         }
     }
 
-    pub(super) fn hear(&mut self, incoming: Incoming) -> Result<(), MemberError> {
+    pub(super) fn on_message(&mut self, incoming: Incoming) -> Result<(), MemberError> {
         match incoming {
             Incoming::Message { from, body, .. } => match message::decode(body) {
-                Ok(message) => self.tell(Input::Message(from, message)),
+                Ok(message) => self.step(Input::Message(from, message)),
                 Err(error) => {
                     let name = &self.parts.name;
                     let line = format!("a message of {from} for {name} is dropped: {error}");
@@ -46,8 +46,8 @@ impl Owner {
                     Ok(())
                 }
             },
-            Incoming::Lost(host) => self.tell(Input::PeerLost(host)),
-            Incoming::Connected(host) => self.tell(Input::PeerFound(host)),
+            Incoming::Lost(host) => self.step(Input::PeerLost(host)),
+            Incoming::Connected(host) => self.step(Input::PeerFound(host)),
         }
     }
 
@@ -60,11 +60,11 @@ impl Owner {
         let number = self.next_reader;
         self.next_reader += 1;
         self.readers.insert(number, came);
-        self.tell(Input::Read(number))?;
+        self.step(Input::Read(number))?;
         Ok(true)
     }
 
-    pub(super) fn take(&mut self, request: Request) -> Result<(), MemberError> {
+    pub(super) fn handle_request(&mut self, request: Request) -> Result<(), MemberError> {
         match request {
             Request::Command(command) => self.admit(command),
             Request::Delivered(id, reply) => {
@@ -79,7 +79,7 @@ impl Owner {
                     }
                     Some(_) | None => Delivery::Failed,
                 };
-                self.tell(Input::Group(Event::Delivered { id, delivery }))
+                self.step(Input::Group(Event::Delivered { id, delivery }))
             }
             Request::Freeze(reply) => {
                 // A state that waits for room may be in the store already, where nothing older may follow.
@@ -88,7 +88,7 @@ impl Owner {
                     None => self.member.group_mut().freeze(),
                 };
                 self.folding = frozen.as_ref().map(|(index, _)| *index);
-                // Whoever asked may have gone; then what was frozen counts as recent again.
+                // The caller may have gone; then what was frozen counts as recent again.
                 if let Err(Some(_)) = reply.send(frozen) {
                     self.unfreeze();
                 }
@@ -107,7 +107,7 @@ impl Owner {
             Request::Join(host, reply) => self.join(host, reply),
             Request::Change(change, reply) => self.begin_change(change, reply),
             Request::Members(reply) => {
-                // Whoever asked may have gone; so below.
+                // The caller may have gone; so below.
                 let _ = reply.send(Some(self.membership()));
                 Ok(())
             }

@@ -1,6 +1,6 @@
 //! What a replica's task looks after from time to time.
 
-use super::{Ended, Owner};
+use super::{Ended, ReplicaTask};
 use crate::config::HostName;
 use crate::groups::journal::Order;
 use crate::replica::member::{Input, Kept, MemberError};
@@ -23,10 +23,10 @@ const KEPT: Kept = Kept {
 /// again: at 20 MiB/s this is enough for one of 1 GiB while 2 MiB/s are written.
 const KEPT_FOR_FETCHING_BYTES: usize = 128 << 20;
 
-impl Owner {
+impl ReplicaTask {
     pub(super) fn upkeep(&mut self) -> Result<(), Ended> {
         let now = self.now().monotonic;
-        if self.shows_at.is_some_and(|at| at <= now) {
+        if self.publish_at.is_some_and(|at| at <= now) {
             self.publish();
         }
         if now < self.next_upkeep {
@@ -73,7 +73,7 @@ impl Owner {
             if readers.is_empty() {
                 self.readers.remove(&number);
             } else {
-                self.tell(Input::Read(number))?;
+                self.step(Input::Read(number))?;
             }
         }
         Ok(())
@@ -104,14 +104,14 @@ impl Owner {
             None
         };
         if let Some(refusal) = refusal {
-            // Whoever asked may have gone.
+            // The caller may have gone.
             let _ = reply.send(Err(refusal));
             return Ok(());
         }
         let until = self.now().monotonic + HANDOVER_TIME;
         self.handover = Some((to.clone(), until, reply));
         self.next_upkeep = Duration::ZERO;
-        self.tell(Input::Transfer(to))
+        self.step(Input::Transfer(to))
     }
 
     /// Hands the lead over to the replica that has most of the log.
@@ -132,7 +132,7 @@ impl Owner {
             Some(host) => self.transfer(host, reply),
             None => {
                 let name = &self.parts.name;
-                let _ = reply.send(Err(format!("no other replica of {name} is there")));
+                let _ = reply.send(Err(format!("no other replica of {name} is reachable")));
                 Ok(())
             }
         }

@@ -1,10 +1,10 @@
-//! Canaries: what gets a share of a service's calls, whether it is worse than what is in force, and when its share grows.
+//! Canaries: what gets a share of a service's calls, whether it is worse than what is active, and when its share grows.
 //!
 //! Each host compares what it has seen itself, and withdraws a canary at once for itself, and then for all. Shares grow by revisions that hosts apply: whoever
-//! is first; so a rollout goes on whoever dies, and whoever is down takes up what is in force when it is back.
+//! is first; so a rollout goes on whoever dies, and whoever is down takes up what is active when it is back.
 
 use super::comparison::Verdict;
-use super::{FollowError, Follower, Follows, POLL};
+use super::{POLL, Progress, Rollout, RolloutError};
 use crate::component::short_digest;
 use crate::control::registry::{Application, ApplyError, BY_HOST, Component, Value, Withdrawal};
 use crate::os::clock::sleep;
@@ -14,7 +14,7 @@ use std::time::Duration;
 /// How often canaries are compared: what is bad is to be withdrawn soon.
 const LOOK: Duration = Duration::from_millis(100);
 
-impl Follower {
+impl Rollout {
     /// Gives canaries their share again in a process that begins.
     pub(super) async fn restore_canaries(&self) {
         let running = self.taken.taken.running();
@@ -32,8 +32,8 @@ impl Follower {
         }
     }
 
-    /// Waits until the next look at what is in force, and compares canaries meanwhile.
-    pub(super) async fn pause(&self, follows: &mut Follows) {
+    /// Waits until the next look at what is active, and compares canaries meanwhile.
+    pub(super) async fn pause(&self, progress: &mut Progress) {
         let clock = self.os.clock.as_ref();
         let until = clock.monotonic().saturating_add(POLL);
         loop {
@@ -41,27 +41,27 @@ impl Follower {
             if now >= until {
                 return;
             }
-            let withdrawn = follows.is_withdrawn.len();
-            self.compare_canaries(follows).await;
-            if follows.is_withdrawn.len() > withdrawn {
+            let withdrawn = progress.is_withdrawn.len();
+            self.compare_canaries(progress).await;
+            if progress.is_withdrawn.len() > withdrawn {
                 return;
             }
             sleep(clock, LOOK.min(until - now)).await;
         }
     }
 
-    /// Withdraws canaries that are worse than what is in force beside them.
-    async fn compare_canaries(&self, follows: &mut Follows) {
+    /// Withdraws canaries that are worse than what is active beside them.
+    async fn compare_canaries(&self, progress: &mut Progress) {
         let canaries = self.services.iter().filter_map(|slot| {
             let canary = slot.canary()?;
             Some((slot, canary))
         });
         let canaries: Vec<_> = canaries.collect();
         let is_there = |digest: &str| canaries.iter().any(|(_, it)| it.version.digest == digest);
-        follows.compared.retain(|digest, _| is_there(digest));
+        progress.compared.retain(|digest, _| is_there(digest));
         for (slot, canary) in canaries {
             let (digest, rules) = (&canary.version.digest, &slot.service.config.swap);
-            let comparison = follows.compared.entry(digest.clone()).or_default();
+            let comparison = progress.compared.entry(digest.clone()).or_default();
             let (its, stable) = (&canary.sides.canary, &canary.sides.stable);
             comparison.look(its.snapshot(), Some(stable.snapshot()), rules);
             let Verdict::Worse(reason) = comparison.verdict(rules, false) else {
@@ -72,36 +72,36 @@ impl Follower {
             self.log.warn(Some(&service), &line);
             // It can only fail when the host stops.
             let _ = self.supervisor.canary(&service, None).await;
-            follows.is_withdrawn.insert(digest.clone(), reason);
+            progress.is_withdrawn.insert(digest.clone(), reason);
         }
     }
 
     /// Tells the others of canaries that were withdrawn, and lets shares grow that have held for long enough.
     pub(super) async fn look_after_canaries(
         &self,
-        follows: &mut Follows,
-    ) -> Result<(), FollowError> {
+        progress: &mut Progress,
+    ) -> Result<(), RolloutError> {
         let Some(value) = self.taken.taken.running() else {
             return Ok(());
         };
         let now = self.os.clock.monotonic();
-        let since = match follows.holds {
+        let since = match progress.holds {
             Some((revision, since)) if revision == value.revision => since,
             Some(_) | None => {
-                follows.holds = Some((value.revision, now));
+                progress.holds = Some((value.revision, now));
                 now
             }
         };
         // The same one may be tried again later, and another one in its place is not to blame.
         let canaries = || value.components.iter().filter_map(|it| it.canary.as_ref());
         let is_there = |digest: &String| canaries().any(|it| it.digest == *digest);
-        follows.is_withdrawn.retain(|digest, _| is_there(digest));
+        progress.is_withdrawn.retain(|digest, _| is_there(digest));
         for component in &value.components {
             let Some(canary) = &component.canary else {
                 continue;
             };
             let (service, short) = (&component.service, short_digest(&canary.digest));
-            if let Some(reason) = follows.is_withdrawn.get(&canary.digest) {
+            if let Some(reason) = progress.is_withdrawn.get(&canary.digest) {
                 let stable = Component {
                     canary: None,
                     ..component.clone()
@@ -140,13 +140,13 @@ impl Follower {
         Ok(())
     }
 
-    /// Puts a value in force that differs in one component. If something else is in force meanwhile, nothing happens: the next look sees it.
+    /// Puts a value in force that differs in one component. If something else is active meanwhile, nothing happens: the next look sees it.
     async fn apply_change(
         &self,
         value: &Value,
         component: Component,
         summary: String,
-    ) -> Result<(), FollowError> {
+    ) -> Result<(), RolloutError> {
         let application = Application {
             base: value.revision,
             config: value.config.clone(),
@@ -157,7 +157,7 @@ impl Follower {
         applied(self.registry.apply(&application).await)
     }
 
-    /// Withdraws a component from all hosts, by putting what is better in force in place of revision `base`. If something else is in force meanwhile, nothing
+    /// Withdraws a component from all hosts, by putting what is better in force in place of revision `base`. If something else is active meanwhile, nothing
     /// happens.
     pub(super) async fn withdraw(
         &self,
@@ -165,7 +165,7 @@ impl Follower {
         config: &str,
         components: &[Component],
         withdrawal: &Withdrawal,
-    ) -> Result<(), FollowError> {
+    ) -> Result<(), RolloutError> {
         let withdrawn = self
             .registry
             .withdraw(base, config, components, withdrawal)
@@ -186,10 +186,10 @@ fn with(value: &Value, component: &Component) -> Vec<Component> {
 }
 
 /// What is superseded, or the same, needs nothing more.
-fn applied(answer: Result<u64, ApplyError>) -> Result<(), FollowError> {
+fn applied(answer: Result<u64, ApplyError>) -> Result<(), RolloutError> {
     match answer {
         Ok(_) | Err(ApplyError::Superseded(_) | ApplyError::Unchanged(_)) => Ok(()),
         Err(ApplyError::Registry(error)) => Err(error.into()),
-        Err(error) => Err(FollowError::Own(error)),
+        Err(error) => Err(RolloutError::Own(error)),
     }
 }

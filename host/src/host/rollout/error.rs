@@ -1,7 +1,7 @@
 //! What keeps a host from following the cluster's state.
 
 use crate::control::components::ComponentsError;
-use crate::control::host_revision::TakenError;
+use crate::control::host_revision::RevisionError;
 use crate::control::registry::{ApplyError, RegistryError, TurnError};
 use crate::host::{RestartError, StartError};
 use crate::os::task::TaskError;
@@ -11,12 +11,12 @@ use std::io;
 
 /// Why a host does not get further with the cluster's state for now.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum FollowError {
+pub(super) enum RolloutError {
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
     Turn(#[from] TurnError),
-    #[error("the file that this host was started with cannot become the first value")]
+    #[error("the file that this host was started with cannot become the first revision")]
     First(#[source] ApplyError),
     #[error("cannot apply what is better")]
     Own(#[source] ApplyError),
@@ -35,7 +35,7 @@ pub(super) enum FollowError {
         source: io::Error,
     },
     #[error(transparent)]
-    Taken(#[from] TakenError),
+    Taken(#[from] RevisionError),
     #[error(transparent)]
     Task(#[from] TaskError),
 }

@@ -1,6 +1,6 @@
 //! A value before it is taken up: whether this host could run it.
 
-use super::{Follower, Unfit};
+use super::{Rollout, Unfit};
 use crate::config::{self, Config};
 use crate::host::{listening, parts};
 use crate::os::listeners::Listeners;
@@ -10,7 +10,7 @@ use crate::values::error_chain::chain;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-impl Follower {
+impl Rollout {
     /// Compiles what is not compiled yet, and loads and links all services, those of other hosts too, while this one serves.
     pub(super) async fn rehearse(&self, config: Config) -> Result<(), Unfit> {
         self.try_addresses(&config)?;

@@ -1,11 +1,11 @@
 //! The way back for all hosts from something that one of them has tried while it served.
 
-use super::{FollowError, Follower};
+use super::{Rollout, RolloutError};
 use crate::control::registry::{Value, Withdrawal};
 
-impl Follower {
+impl Rollout {
     /// Puts what this host runs in force again, in place of `revision`, which it has tried in vain.
-    pub(super) async fn go_back(&self, revision: u64, reason: &str) -> Result<(), FollowError> {
+    pub(super) async fn roll_back(&self, revision: u64, reason: &str) -> Result<(), RolloutError> {
         let (config, components) = match &self.taken.taken.value {
             Some(Value {
                 config, components, ..

@@ -1,6 +1,6 @@
 //! A value on trial: whether the host serves with it.
 
-use super::Follower;
+use super::Rollout;
 use crate::control::host_revision::{Before, Trial};
 use crate::os::clock::sleep;
 use crate::services::group::GroupHandle;
@@ -27,7 +27,7 @@ enum Hindrance {
     Late(String),
 }
 
-impl Follower {
+impl Rollout {
     /// Waits until the host serves with the value on trial, and settles on it, or goes back.
     pub(super) async fn stand_trial(&mut self, trial: Trial) {
         let clock = Arc::clone(&self.os.clock);

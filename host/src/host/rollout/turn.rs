@@ -1,6 +1,6 @@
 //! When a host may take something up: once all that are there could, and one after another.
 
-use super::{FollowError, Follower};
+use super::{Rollout, RolloutError};
 use crate::config::HostName;
 use crate::control::registry::{Outcome, TurnError};
 use crate::os::clock::sleep;
@@ -14,16 +14,16 @@ const TURN_POLL: Duration = Duration::from_millis(200);
 /// not keep the others from what they are to run.
 const READY_MAX: Duration = Duration::from_secs(60);
 
-impl Follower {
+impl Rollout {
     /// Waits until all hosts that are there could run `revision`, so that none begins with what another cannot run. A host that leads a service which is
-    /// `swapped` waits until all others run it: what it writes from then on, whoever leads next can read. False if a host cannot, or it is not to be taken up
+    /// `swapped` waits until all others run it: what it writes from then on, the next leader can read. False if a host cannot, or it is not to be taken up
     /// any more.
     pub(super) async fn all_ready(
         &self,
         hosts: &[HostName],
         swapped: Option<&str>,
         revision: u64,
-    ) -> Result<bool, FollowError> {
+    ) -> Result<bool, RolloutError> {
         let clock = self.os.clock.as_ref();
         let until = clock.monotonic().saturating_add(READY_MAX);
         loop {
@@ -45,7 +45,7 @@ impl Follower {
                         Outcome::Ready | Outcome::Running => {}
                     },
                     None if self.is_there(host) => missing.push(host.as_str()),
-                    // It takes up whatever is in force when it is back.
+                    // It takes up whatever is active when it is back.
                     None => {}
                 }
             }
@@ -87,7 +87,7 @@ impl Follower {
     }
 
     /// Waits for the turn of this host. False if the revision is not to be taken up any more.
-    pub(super) async fn turn(&self, revision: u64) -> Result<bool, FollowError> {
+    pub(super) async fn turn(&self, revision: u64) -> Result<bool, RolloutError> {
         loop {
             match self.registry.take_turn(&self.host, revision).await {
                 Ok(()) => return Ok(true),

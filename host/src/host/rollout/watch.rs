@@ -1,7 +1,7 @@
 //! A component that has just taken the place of another, watched and compared with it.
 
 use super::comparison::{CALLS_MIN, Comparison, Verdict};
-use super::{Follower, Unfit};
+use super::{Rollout, Unfit};
 use crate::component::short_digest;
 use crate::config::{Pinned, Swap};
 use crate::os::clock::sleep;
@@ -20,7 +20,7 @@ const DOUBT_END: Duration = Duration::from_secs(100);
 /// The share of the calls that the version before keeps while it is compared with the new one. A larger one would tell sooner who is faster, and later who fails.
 const FORMER_PERCENT: u32 = 25;
 
-impl Follower {
+impl Rollout {
     /// Replaces one component while this host serves, and puts the one before back if that was better.
     pub(super) async fn swap(
         &self,

@@ -5,7 +5,7 @@ use crate::admin::Door;
 use crate::admin::client::TOKEN_FILE;
 use crate::config::{Config, HostName};
 use crate::control::code;
-use crate::control::host_revision::{TakenFile, effective};
+use crate::control::host_revision::{RevisionFile, effective};
 use crate::host::StartError;
 use crate::os::Os;
 use crate::os::disk::FolderLock;
@@ -40,7 +40,7 @@ pub struct Operation {
     /// Who may.
     pub door: Door,
     /// Which revision of the cluster's state the host has taken; none if the cluster keeps none.
-    pub taken: Option<TakenFile>,
+    pub taken: Option<RevisionFile>,
 }
 
 impl Opened {
@@ -66,7 +66,7 @@ impl Opened {
             source,
         })?;
         let taken = match file.cluster.control {
-            true => Some(TakenFile::begin(&folder, os)?),
+            true => Some(RevisionFile::begin(&folder, os)?),
             false => None,
         };
         // What the cluster's state says goes before the file.

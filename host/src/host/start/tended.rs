@@ -3,14 +3,14 @@
 use super::super::exporter::Exporter;
 use super::super::leaders::Leaders;
 use super::super::migration::Migrator;
-use super::super::rollout::Follower;
+use super::super::rollout::Rollout;
 use super::loaded::Loaded;
 use super::opened::{Opened, Operation};
 use super::wired::Wired;
 use crate::admin;
 use crate::admin::parent::Parent;
 use crate::admin::restart_request::Restart;
-use crate::control::host_revision::TakenFile;
+use crate::control::host_revision::RevisionFile;
 use crate::control::registry::Registry;
 use crate::os::network::TcpListener;
 use crate::os::process;
@@ -99,8 +99,8 @@ pub fn start(
     let exporter = Exporter::new(config, &opened.host, &shared.traces, &opened.log, os);
     tasks.extend(exporter.map(|exporter| task::spawn(exporter.run())));
     if let (Some(taken), Some(spread)) = (taken, spread) {
-        let follower = follower(opened, loaded, wired, taken, spread, restart);
-        tasks.push(task::spawn(follower.run()));
+        let rollout = rollout(opened, loaded, wired, taken, spread, restart);
+        tasks.push(task::spawn(rollout.run()));
     }
     Tended {
         administration,
@@ -109,18 +109,18 @@ pub fn start(
 }
 
 /// What moves the host to the cluster's active revision.
-fn follower(
+fn rollout(
     opened: &Opened,
     loaded: &Loaded,
     wired: &Wired,
-    taken: TakenFile,
+    taken: RevisionFile,
     spread: Spread,
     restart: &Restart,
-) -> Follower {
+) -> Rollout {
     let Opened {
         config, file, os, ..
     } = opened;
-    Follower {
+    Rollout {
         target: file.cargo_target(process::variable("CARGO_TARGET_DIR")),
         file: Arc::clone(file),
         config: Arc::clone(config),

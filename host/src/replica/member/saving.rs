@@ -140,7 +140,7 @@ impl<C: Consensus> Member<C> {
     }
 
     /// Keeps that the members are others as of this entry. They count as soon as it is committed, and whoever has it and does not know that cannot elect anybody
-    /// without those who had a vote before, who may be gone by then. Other entries need no such note: whoever is elected finds out about them.
+    /// without those who had a vote before, who may be gone by then. Other entries need no such note: the next leader finds out about them.
     pub(super) fn note_change(&mut self, index: u64, outputs: &mut Vec<Output>) {
         if self.has(Mutant::ForgetMembers) {
             return;

@@ -91,7 +91,7 @@ pub async fn connection<S>(
     let (arrival, clock) = (Arrival::default(), Arc::clone(&api.os.clock));
     let coming = arrival.clone();
     let service = service_fn(move |request| {
-        coming.came();
+        coming.mark_first_request();
         let (api, caller, under_way) = (Arc::clone(&api), caller.clone(), under_way.begin());
         let unread = unread.clone();
         async move {

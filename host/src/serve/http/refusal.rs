@@ -1,6 +1,6 @@
 //! The host's own answers: why a request has no other, as JSON with a code.
 //!
-//! What went wrong inside a service is for its operator. Whoever sent the request gets the trace under which the log has it.
+//! What went wrong inside a service is for its operator. The client gets the trace under which the log has it.
 
 use crate::call::call_error::CallError;
 use crate::values::payload::Body;

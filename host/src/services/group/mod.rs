@@ -4,7 +4,7 @@ use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
 use crate::call::signature::Signature;
 use crate::config::HostName;
-use crate::replica::discovery::Told;
+use crate::replica::discovery::ReplicaReport;
 use crate::replica::keyspace::{MessageId, Meta};
 use crate::replica::member::Change;
 use crate::replica::published::{Published, Snapshot};
@@ -67,7 +67,7 @@ pub enum Request {
     /// Say which entries are where.
     Positions(oneshot::Sender<Option<Positions>>),
     /// What another host says of its replica.
-    Heard(HostName, Told),
+    Heard(HostName, ReplicaReport),
     /// Give a host a new replica. The answer is its number, once it is a member.
     Join(HostName, oneshot::Sender<Result<u64, String>>),
 }

@@ -70,7 +70,7 @@ impl Readers {
     }
 
     /// Resolves when somebody has come who was not taken; once more than that at times.
-    pub async fn came(&self) {
+    pub async fn wait(&self) {
         self.0.came.notified().await;
     }
 }
@@ -98,10 +98,10 @@ mod tests {
     #[test]
     fn those_who_come_are_taken_together_and_announced_once() {
         let (door, readers) = readers();
-        assert!(!is_ready(readers.came()));
+        assert!(!is_ready(readers.wait()));
         let mut entered = [door.enter(), door.clone().enter()];
-        assert!(is_ready(readers.came()));
-        assert!(!is_ready(readers.came()));
+        assert!(is_ready(readers.wait()));
+        assert!(!is_ready(readers.wait()));
         let taken = readers.take();
         assert_eq!(taken.len(), 2);
         assert!(entered.iter_mut().all(|read| read.try_recv().is_err()));
@@ -118,7 +118,7 @@ mod tests {
         let _first = door.enter();
         assert_eq!(readers.take().len(), 1);
         let _second = door.enter();
-        assert!(is_ready(readers.came()));
+        assert!(is_ready(readers.wait()));
         assert_eq!(readers.take().len(), 1);
     }
 

@@ -1,12 +1,12 @@
-//! A second component of a service beside the one in force.
+//! A second component of a service beside the active one.
 
-use super::{Command, Owner, Supervisor, SupervisorError};
+use super::{Command, Supervisor, SupervisorError, SupervisorTask};
 use crate::config::Pinned;
 use crate::services::canary::{Canary, Sides};
 use std::sync::Arc;
 
 impl Supervisor {
-    /// Gives a component a share of a service's calls, in percent, or another share than it has; with none, the one in force gets all calls again.
+    /// Gives a component a share of a service's calls, in percent, or another share than it has; with none, the active one gets all calls again.
     /// Where the service does not run, nothing changes.
     ///
     /// # Errors
@@ -21,7 +21,7 @@ impl Supervisor {
     }
 }
 
-impl Owner {
+impl SupervisorTask {
     pub(super) async fn canary(
         &mut self,
         service: &str,
@@ -55,7 +55,7 @@ impl Owner {
         }
         let id = slot.service.id;
         let loaded = self.fitting(service, &component).await?;
-        // Callers are linked to what is in force.
+        // Callers are linked to what is active.
         let (_, linked) = self.as_if_loaded(id, loaded, |owner| owner.link(id));
         let Some(version) = linked.map_err(|reason| refused(&reason))? else {
             return Ok(());

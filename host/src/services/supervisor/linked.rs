@@ -1,6 +1,6 @@
 //! Services with their imports, as of what is loaded.
 
-use super::{Owner, chain};
+use super::{SupervisorTask, chain};
 use crate::call::dispatch::ServiceId;
 use crate::component::Loaded;
 use crate::component::imports::StoreData;
@@ -9,7 +9,7 @@ use crate::services::version::Version;
 use std::sync::Arc;
 use wasmtime::component::InstancePre;
 
-impl Owner {
+impl SupervisorTask {
     /// The code of a service with its imports, as of what is loaded now.
     pub(super) fn linked(
         &self,

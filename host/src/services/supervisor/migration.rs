@@ -1,6 +1,6 @@
 //! A component that makes the state of another one its own, tried on a copy of that state.
 
-use super::{Owner, SupervisorError};
+use super::{SupervisorError, SupervisorTask};
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Answer, Dispatch, Invocation};
 use crate::call::envelope::Envelope;
@@ -31,7 +31,7 @@ impl Dispatch for Nobody {
     }
 }
 
-impl Owner {
+impl SupervisorTask {
     /// Whether a component could take the place of what `service` runs, its migration included.
     pub(super) async fn fits(
         &mut self,

@@ -1,6 +1,6 @@
 //! What could not run, found without running it.
 
-use super::{Command, Options, Owner, Supervisor, SupervisorError};
+use super::{Command, Options, Supervisor, SupervisorError, SupervisorTask};
 use crate::call::dispatch::ServiceId;
 use crate::config::Pinned;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 /// # Errors
 /// As for [`start`].
 pub async fn rehearse(options: Options) -> wasmtime::Result<Vec<(Arc<str>, String)>> {
-    let mut owner = Owner::new(options)?;
+    let mut owner = SupervisorTask::new(options)?;
     let mut failed: BTreeMap<ServiceId, String> = BTreeMap::new();
     for (id, result) in owner.load_all().await {
         failed.extend(result.err().map(|reason| (id, reason)));

@@ -3,7 +3,7 @@
 //! Everything that can fail is done before anything changes: the new component is loaded, and it and every service that calls it are linked
 //! as if it were in place. Then calls that come find the new version, and calls under way finish on the old one, whose code goes with the last.
 
-use super::{Owner, SupervisorError, prepared};
+use super::{SupervisorError, SupervisorTask, prepared};
 use crate::call::dispatch::ServiceId;
 use crate::component::Loaded;
 use crate::config::Pinned;
@@ -13,7 +13,7 @@ use crate::services::{ServiceTypes, State};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-impl Owner {
+impl SupervisorTask {
     /// Puts `component` in the place of what `service` runs, or would run, which keeps `former_percent` of the calls.
     pub(super) async fn swap(
         &mut self,

@@ -104,7 +104,7 @@ impl Credentials {
         Arc::clone(&self.0.current.load().api_server)
     }
 
-    /// For an admin address that other machines reach: whoever shows a certificate of this cluster is known by it, and others may connect too; HTTP/1.1.
+    /// For an admin address that other machines reach: a client that shows a certificate of this cluster is known by it, and others may connect too; HTTP/1.1.
     #[must_use]
     pub fn admin_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.0.current.load().admin_server)

@@ -68,7 +68,7 @@ pub(super) fn server(
     Ok(Arc::new(config))
 }
 
-/// Verifies whoever connects.
+/// Verifies a client.
 ///
 /// # Errors
 /// The cryptography refuses the files; the text says why.

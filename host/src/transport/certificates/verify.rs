@@ -44,7 +44,7 @@ pub(super) enum Admits {
     Anybody,
 }
 
-/// Verifies whoever connects.
+/// Verifies a client.
 #[derive(Debug)]
 pub(super) struct Callers {
     pub webpki: Arc<dyn ClientCertVerifier>,

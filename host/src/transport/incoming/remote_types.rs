@@ -3,7 +3,7 @@
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
 use crate::call::call_error::CallError;
 use crate::os::clock::{Elapsed, timeout};
-use crate::services::remote_types::Told;
+use crate::services::remote_types::SentTypes;
 use crate::transport::message::{self, TYPES_PATH};
 use crate::values::payload::Body;
 use bytes::Bytes;
@@ -27,7 +27,7 @@ impl Incoming {
             .map_err(|Elapsed| malformed("the types do not end".into()))?
             .map_err(|error| malformed(format!("the types cannot be read: {error}")))?
             .to_bytes();
-        let told: Told = serde_json::from_slice(&bytes).map_err(|error| {
+        let told: SentTypes = serde_json::from_slice(&bytes).map_err(|error| {
             malformed(format!("the types are not what is expected here: {error}"))
         })?;
         self.services

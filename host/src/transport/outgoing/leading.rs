@@ -72,7 +72,7 @@ pub enum Attempted {
     Done(Vec<Val>),
     /// It failed, and would again.
     Failed(CallError),
-    /// It may be made again, with whoever leads then.
+    /// It may be made again, with the next leader.
     Again {
         /// How it failed.
         error: CallError,

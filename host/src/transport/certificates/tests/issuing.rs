@@ -158,14 +158,14 @@ fn nothing_is_overwritten_unasked() {
         &scene,
         registrar.init(&[host("gamma")], 9),
         expect![
-            "DIR/authority.pem is there already, and nothing is overwritten; run `bookshop-host certs rotate FILE` to replace certificates, with --authority to replace the authority"
+            "DIR/authority.pem already exists, and nothing is overwritten; run `bookshop-host certs rotate FILE` to replace certificates, with --authority to replace the authority"
         ],
     );
     check(
         &scene,
         registrar.issue(&scene.host("alpha"), 9),
         expect![
-            "DIR/alpha.pem is there already, and nothing is overwritten; run `bookshop-host certs rotate FILE alpha` to replace it"
+            "DIR/alpha.pem already exists, and nothing is overwritten; run `bookshop-host certs rotate FILE alpha` to replace it"
         ],
     );
     scene
@@ -177,7 +177,7 @@ fn nothing_is_overwritten_unasked() {
         &scene,
         registrar.init(&[host("alpha")], 9),
         expect![
-            "DIR/alpha.pem is there already, and nothing is overwritten; it belongs to another authority; move it away first"
+            "DIR/alpha.pem already exists, and nothing is overwritten; it belongs to another authority; move it away first"
         ],
     );
     assert_eq!(scene.read("alpha.pem"), before);
