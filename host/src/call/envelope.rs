@@ -143,7 +143,7 @@ impl Envelope {
         }
     }
 
-    /// Goes on with the trace of the client from outside, if it names one. It is recorded if they record it too, as far as there is room.
+    /// Goes on with the trace of a client, if its request names one. It is recorded if the client records it too, as far as there is room.
     pub fn follow(&mut self, headers: &HeaderMap) {
         let Some(parent) = TraceParent::of(headers) else {
             return;

@@ -2,7 +2,7 @@
 //!
 //! It is kept by the service `control`, a replicated one like others, whose component ([`code`]) is part of this program. [`registry`] talks to it,
 //! [`difference`] says what a new file changes and what cannot be changed, [`components`] which code a file names. What a host has [`taken`] up it
-//! writes down for its next start; that it takes up what is active at all is the work of `host::follower`. Losing the majority of its
+//! writes down for its next start; that it takes up what is active at all is the work of `host::rollout`. Losing the majority of its
 //! replicas stops nothing that serves: then nobody can apply a file, and that is all.
 
 pub mod code;

@@ -5,15 +5,13 @@
 
 use super::bootstrap;
 use super::journal::{Order, Progress};
-use super::snapshots::Staged;
 use crate::call::call_error::CallError;
 use crate::call::signature::Signature;
 use crate::config::HostName;
 use crate::os::clock;
-use crate::os::task::{self, Task};
+use crate::os::task;
 use crate::replica::consensus::Engine;
 use crate::replica::event::{Action, CommandId, Event, Outcome};
-use crate::replica::identity::Position;
 use crate::replica::keyspace::MessageId;
 use crate::replica::member::{Input, Member, MemberError, Output};
 use crate::replica::roster::Roster;
@@ -21,8 +19,6 @@ use crate::replica::standing::{Role, Standing};
 use crate::replica::time::Now;
 use crate::services::Slot;
 use crate::services::group::Command;
-use crate::services::group::read_barrier::Reader;
-use crate::storage::state::Staging;
 use crate::values::error_chain::chain;
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -34,15 +30,19 @@ use wasmtime::component::Val;
 
 mod answer_budget;
 mod comparing;
+mod handover;
 mod hashing;
+mod incoming_snapshot;
 mod install;
 mod jobs;
 mod members;
 mod parts;
+mod reads;
 mod removal;
 mod requests;
 mod upkeep;
 
+use incoming_snapshot::IncomingSnapshot;
 pub use jobs::refused;
 pub use members::BEHIND_MAX;
 pub use parts::Parts;
@@ -88,27 +88,15 @@ pub struct ReplicaTask {
     replies: BTreeMap<MessageId, Result<String, CallError>>,
     running: Option<Running>,
     seen: Progress,
-    /// Who waits until what is published is new enough: those who came together, by the number of their question.
-    readers: BTreeMap<u64, Vec<Reader>>,
-    next_reader: u64,
-    /// Those who could not be answered for want of a leader.
-    unanswered: Vec<u64>,
-    /// Who waits for another replica to lead, and until when.
-    handover: Option<(HostName, Duration, Reply<()>)>,
+    reads: reads::PendingReads,
+    handover: Option<handover::Handover>,
     /// Changes of the members that are not done.
     changing: Vec<members::Changing>,
     /// Hosts that are being added, with their numbers, and who waits for that.
     joining: Vec<(HostName, u64, Reply<u64>)>,
     /// The entry as of which a checkpoint is being made.
     folding: Option<u64>,
-    /// A state that is being fetched.
-    fetching: Option<Task<()>>,
-    /// One that was fetched, and waits for the end of a checkpoint, or for room.
-    staged: Option<(Position, Staging)>,
-    install_not_before: Duration,
-    failed: install::Failed,
-    staged_sender: mpsc::UnboundedSender<Staged>,
-    staged_inbox: mpsc::UnboundedReceiver<Staged>,
+    snapshot: IncomingSnapshot,
     hashing: hashing::Hashing,
     comparing: comparing::Comparing,
     /// Who others were told belongs to the group.
@@ -171,7 +159,6 @@ impl ReplicaTask {
         // What was saved for a replica that was here before is none of this one's.
         let seen = *parts.progress.borrow_and_update();
         parts.fetching.send_replace(None);
-        let (staged_sender, staged_inbox) = mpsc::unbounded_channel();
         Self {
             parts,
             member,
@@ -182,19 +169,12 @@ impl ReplicaTask {
             replies: BTreeMap::new(),
             running: None,
             seen,
-            readers: BTreeMap::new(),
-            next_reader: 0,
-            unanswered: Vec::new(),
+            reads: reads::PendingReads::default(),
             handover: None,
             changing: Vec::new(),
             joining: Vec::new(),
             folding: None,
-            fetching: None,
-            staged: None,
-            install_not_before: Duration::ZERO,
-            failed: install::Failed::default(),
-            staged_sender,
-            staged_inbox,
+            snapshot: IncomingSnapshot::new(),
             hashing: hashing::Hashing::default(),
             comparing: comparing::Comparing::default(),
             shown: None,
@@ -232,8 +212,11 @@ impl ReplicaTask {
             if self.is_leaving && self.folding.is_none() && self.has_let_go()? {
                 return Err(self.leave().await);
             }
-            if self.is_installable() {
-                self.install().await?;
+            // Not while a checkpoint folds the old state.
+            if self.folding.is_none()
+                && let Some((at, staging)) = self.snapshot.take_due(now.monotonic)
+            {
+                self.install(at, staging).await?;
                 continue;
             }
             self.wait().await?;
@@ -308,7 +291,7 @@ impl ReplicaTask {
                 self.running = None;
                 self.ran(ran)?;
             }
-            Some(staged) = self.staged_inbox.recv() => self.fetched(staged)?,
+            staged = self.snapshot.fetched() => self.fetched(staged)?,
             () = self.parts.readers.wait() => drop(self.take_readers()?),
             request = self.parts.requests.recv() => match request {
                 Some(request) => self.handle_request(request)?,
@@ -365,13 +348,10 @@ impl ReplicaTask {
                 if self.publish_at.is_some() {
                     self.publish();
                 }
-                for reader in self.readers.remove(&number).into_iter().flatten() {
-                    // The caller may have gone.
-                    let _ = reader.send(());
-                }
+                self.reads.release(number);
             }
-            Output::ReadFailed(reader) => {
-                self.unanswered.push(reader);
+            Output::ReadFailed(number) => {
+                self.reads.fail(number);
                 self.next_upkeep = self.next_upkeep.min(self.now().monotonic + upkeep::SOON);
             }
             Output::Fetch { from, at } => self.fetch(from, at),

@@ -1,4 +1,4 @@
-//! Takes up what is active: one task of each host, which compares what the host runs with what the cluster's state says.
+//! Moves this host to the active revision: one task of each host, which compares what the host runs with what the cluster's state says.
 //!
 //! For a new value it fetches the components, compiles, loads and links them without running any, asks for the turn of its host, and writes the value down as [on trial](crate::control::host_revision). If one component is all that changed, it takes the place of the other at once; for anything else the task
 //! has the host restart in place. The next process settles on it once its services run and its groups know their leaders, and says so, which
@@ -7,7 +7,7 @@
 
 use crate::component::Digest;
 use crate::component::compile::Compiler;
-use crate::config::{Config, HostName, Pinned};
+use crate::config::{Config, HostName};
 use crate::control::first_value;
 use crate::control::host_revision::{Before, RevisionFile, effective};
 use crate::control::registry::{Component, Outcome, Registry, Value};
@@ -21,7 +21,6 @@ use crate::transport::component_replication::{Spread, SpreadError};
 use crate::transport::peers::Peers;
 use crate::values::error_chain::chain;
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::pending;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,12 +31,14 @@ mod error;
 mod local_file;
 mod rehearsal;
 mod rollback;
+mod step;
 mod trial;
 mod turn;
 mod watch;
 
 use comparison::Comparison;
 use error::{RolloutError, Unfit};
+use step::Step;
 
 /// How often the state is asked whether it is newer: what a person waits who applies a file.
 const POLL: Duration = Duration::from_millis(500);
@@ -47,26 +48,6 @@ const PATIENCE: Duration = Duration::from_secs(10);
 const UNNAMED_AGE_MIN: Duration = Duration::from_secs(3600);
 /// All revisions that the registry remembers.
 const HISTORY_MAX: u32 = 50;
-
-/// What makes a host run a value.
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Step {
-    /// It does already.
-    Nothing,
-    /// One component takes the place of another, while the host serves.
-    Swap {
-        service: String,
-        component: Pinned,
-        before: Option<Pinned>,
-    },
-    /// One component gets another share of the calls of a service, or none any more.
-    Canary {
-        service: String,
-        canary: Option<(Pinned, u32)>,
-    },
-    /// It begins anew.
-    Restart,
-}
 
 /// What the task works with.
 pub struct Rollout {
@@ -225,7 +206,7 @@ impl Rollout {
         first.map(drop).map_err(RolloutError::First)
     }
 
-    /// Takes a new value up, which ends this process if the host has to run something else then.
+    /// Switches to a new revision, which ends this process if the host has to run something else then.
     async fn switch_to(
         &mut self,
         value: Value,
@@ -251,35 +232,28 @@ impl Rollout {
         for component in value.named() {
             self.obtain(&component).await?;
         }
-        let step = self.step(&config, &value.components).await?;
-        if step == Step::Nothing {
-            self.taken.taken.settle(value);
-            self.taken.write()?;
+        let Some(step) = self.plan(&config, &value.components).await? else {
+            self.settle(value)?;
             return self.report(progress).await;
-        }
-        let rehearsed = match &step {
-            Step::Nothing => Ok(()),
-            // All else is loaded and linked already.
-            Step::Swap {
-                service, component, ..
-            } => {
-                let fits = self.supervisor.fits(service, component.clone()).await;
-                fits.map_err(Unfit::from)
-            }
-            Step::Canary {
-                service,
-                canary: Some((component, _)),
-            } => {
-                let fits = self.supervisor.fits(service, component.clone()).await;
-                fits.map_err(Unfit::from)
-            }
-            Step::Canary { canary: None, .. } => Ok(()),
-            Step::Restart => self.rehearse(config).await,
         };
-        if let Err(unfit) = rehearsed {
+        if let Err(unfit) = self.check(&step, config).await {
             return self.refuse(value, chain(&unfit)).await;
         }
-        if matches!(step, Step::Restart) {
+        self.switch_in_turn(step, value, &hosts, progress).await?;
+        // The next host waits for it.
+        self.report(progress).await
+    }
+
+    /// Waits for this host's turn, performs the step, and notes how that went.
+    async fn switch_in_turn(
+        &mut self,
+        step: Step,
+        value: Value,
+        hosts: &[HostName],
+        progress: &mut Progress,
+    ) -> Result<(), RolloutError> {
+        let (revision, is_restart) = (value.revision, step == Step::Restart);
+        if is_restart {
             progress.is_withdrawn.clear();
         }
         let services = Arc::clone(&self.services);
@@ -293,99 +267,41 @@ impl Rollout {
             Step::Swap {
                 service, component, ..
             } => (Some(service.as_str()), version::form(&component.digest)),
-            Step::Nothing | Step::Canary { .. } | Step::Restart => (None, 0),
+            Step::Canary { .. } | Step::Restart => (None, 0),
         };
         let slot = swapped.and_then(|service| services.find(service));
         let expect = |form| slot.iter().for_each(|slot| slot.set_next_form(form));
         expect(next_form);
-        if !self.all_ready(&hosts, swapped, revision).await? || !self.turn(revision).await? {
+        if !self.all_ready(hosts, swapped, revision).await? || !self.turn(revision).await? {
             expect(0);
             progress.left_out = Some(revision);
             // It is ready for nothing any more.
             progress.reported = None;
-            return self.report(progress).await;
+            return Ok(());
         }
         let before = self.before();
         self.taken.taken.try_out(value.clone(), before);
         self.taken.write()?;
-        let goes_back = !matches!(step, Step::Restart);
-        let done = match step {
-            Step::Nothing => Ok(()),
-            Step::Swap {
-                service,
-                component,
-                before,
-            } => self.swap(&service, component, before).await,
-            Step::Canary { service, canary } => {
-                let given = self.supervisor.canary(&service, canary).await;
-                given.map_err(Unfit::from)
-            }
-            Step::Restart => match self.restart.ask() {
-                Ok(()) => pending().await,
-                Err(error) => Err(Unfit::from(error)),
-            },
-        };
+        let done = self.perform(step).await;
         expect(0);
-        match done {
-            Ok(()) => {
-                self.taken.taken.settle(value);
-                self.taken.write()?;
-            }
-            // What it did while it served, others are about to do.
-            Err(unfit) => {
-                let (revision, reason) = (value.revision, chain(&unfit));
-                self.refuse(value, reason.clone()).await?;
-                if let (Some(failed), true) = (&mut self.taken.taken.failed, goes_back) {
-                    failed.goes_back = true;
-                    self.taken.write()?;
-                    self.roll_back(revision, &reason).await?;
-                }
-            }
+        let Err(unfit) = done else {
+            return self.settle(value);
+        };
+        let reason = chain(&unfit);
+        self.refuse(value, reason.clone()).await?;
+        // What it did while it served, others are about to do.
+        if !is_restart && let Some(failed) = &mut self.taken.taken.failed {
+            failed.goes_back = true;
+            self.taken.write()?;
+            self.roll_back(revision, &reason).await?;
         }
-        // The next host waits for it.
-        self.report(progress).await
+        Ok(())
     }
 
-    /// What makes this host run a value.
-    async fn step(&self, config: &Config, components: &[Component]) -> Result<Step, RolloutError> {
-        let unpinned = |config: &Config| {
-            let mut config = config.clone();
-            for service in &mut config.services {
-                service.pinned = None;
-            }
-            config
-        };
-        if unpinned(config) != unpinned(&self.config) {
-            return Ok(Step::Restart);
-        }
-        let running = match self.taken.taken.running() {
-            Some(running) => running.components.clone(),
-            None => self.own().await?.1,
-        };
-        let others = components.iter().filter(|it| !running.contains(it));
-        let mut others = others.filter(|it| config.service(&it.service).is_some());
-        // Several at once could only be checked together, one after the other they would meet in between.
-        Ok(match (others.next(), others.next()) {
-            (None, _) => Step::Nothing,
-            (Some(component), None) => {
-                let mut before = running.iter().filter(|it| it.service == component.service);
-                let pinned = |digest: &Digest| self.spread.pinned(digest.clone());
-                let (before, service) = (before.next(), component.service.clone());
-                match (before, &component.canary) {
-                    (Some(before), canary) if before.digest == component.digest => Step::Canary {
-                        service,
-                        canary: canary.as_ref().map(|it| (pinned(&it.digest), it.percent)),
-                    },
-                    (Some(before), None) => Step::Swap {
-                        service,
-                        component: pinned(&component.digest),
-                        before: Some(pinned(&before.digest)),
-                    },
-                    (Some(_), Some(_)) | (None, _) => Step::Restart,
-                }
-            }
-            (Some(_), Some(_)) => Step::Restart,
-        })
+    /// This host runs a revision, also after its next start.
+    fn settle(&mut self, value: Value) -> Result<(), RolloutError> {
+        self.taken.taken.settle(value);
+        Ok(self.taken.write()?)
     }
 
     /// This host cannot run a value; the next report says so.

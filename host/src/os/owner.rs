@@ -1,7 +1,7 @@
 //! Which user has the other end of a connection within this machine.
 //!
 //! The kernel is [asked](asked). Where it does not answer, as in some containers, it still lists all TCP sockets with their users in `/proc/self/net/tcp` and
-//! `tcp6`, one a line. A socket that nobody has open any more is known for a while as one of root, with inode 0: the client and closes at once
+//! `tcp6`, one a line. A socket that nobody has open any more is known for a while as one of root, with inode 0: a client that sends a request and closes at once
 //! must not be taken for root.
 
 use std::collections::BTreeMap;

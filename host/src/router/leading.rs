@@ -3,7 +3,7 @@
 //!
 //! Nothing waits longer than its deadline for a leader, and a command is made again only if it was not executed or carries an idempotency key.
 
-use super::{Called, Router, not_an_argument, report, types};
+use super::{Called, Router, report, types};
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Invocation, Reach};
 use crate::call::envelope::Envelope;
@@ -67,18 +67,10 @@ impl Router {
         mut invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        let arguments = std::mem::replace(&mut invocation.arguments, Payload::Values(Vec::new()));
-        let Payload::Values(arguments) = arguments else {
-            return Err(not_an_argument(slot));
-        };
-        let types = types(slot, &invocation)?;
-        let called = Called {
-            function: invocation.function,
-            types: Some(Arc::clone(&types)),
-            envelope: invocation.envelope,
-            arguments,
-        };
-        let executed = match invocation.reach {
+        let (types, reach) = (types(slot, &invocation)?, invocation.reach);
+        invocation.types = Some(Arc::clone(&types));
+        let called = Called::of(slot, invocation)?;
+        let executed = match reach {
             Reach::Cluster => {
                 self.find_leader_and_run((slot, partition), called, types, started)
                     .await

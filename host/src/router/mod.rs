@@ -4,9 +4,7 @@
 //! this host if the service runs here, and otherwise goes to another one by way of `transport`.
 
 use crate::call::call_error::CallError;
-use crate::call::dispatch::{
-    Address, Answer, Dispatch, Invocation, Position, Reach, ServiceId, Wait,
-};
+use crate::call::dispatch::{Address, Answer, Dispatch, Invocation, Position, ServiceId, Wait};
 use crate::call::envelope::Envelope;
 use crate::call::pace::Pace;
 use crate::call::signature::Signature;
@@ -20,7 +18,6 @@ use crate::services::admission::{Permit, Refusal};
 use crate::services::canary::{self, Canary};
 use crate::services::group::Command;
 use crate::services::group::GroupHandle;
-use crate::services::partitions::Extent;
 use crate::services::pool;
 use crate::services::version::Version;
 use crate::services::{Services, Slot, not_running};
@@ -41,9 +38,11 @@ mod leading;
 mod partitions;
 mod recorded;
 mod request_body;
+mod route;
 mod waiting;
 
 use failures::{failure, host_failed, late, may_call, not_an_argument, too_far, too_late};
+use route::Route;
 
 /// Shortest wait asked of a caller that was refused: less would only make it knock again before anything changed.
 const RETRY_AFTER_MIN: Duration = Duration::from_millis(10);
@@ -130,43 +129,33 @@ impl Router {
             let pace = Pace::new(clock, started, deadline, limits.time, limits.stall);
             request_body::watch(request, pace);
         }
-        let partition = match self.extent(slot, &invocation)? {
-            Extent::One(partition) => partition,
-            // Boxed, as below.
-            Extent::All => {
-                return Box::pin(Arc::clone(&self).across(slot, invocation, started)).await;
-            }
-        };
-        // A replica that was removed knows nothing of what is committed now.
-        let is_removed = slot.group(partition).is_some_and(GroupHandle::is_removed);
-        let running = slot.running().filter(|_| !is_removed);
-        if slot.service.config.has_several_replicas()
-            && is_command(slot, running.as_deref(), &invocation)
-        {
-            // Counted where it is executed, as any call. Boxed, as below.
-            return Box::pin(Arc::clone(&self).run_on_leader(slot, partition, invocation, started))
-                .await;
-        }
-        let called = match (running, invocation.reach) {
-            (Some(version), _) => match slot.canary() {
-                None => {
-                    Arc::clone(&self)
-                        .run(slot, partition, version, invocation, started)
-                        .await
-                }
-                // Boxed, as below.
+        // Rare and large ways are boxed, so that other calls do not make room for them. Those that return here are counted where they are executed.
+        let router = Arc::clone(&self);
+        let called = match self.route(slot, &invocation)? {
+            Route::Local(version) => match slot.canary() {
+                None => router.run(slot, version, None, invocation, started).await,
                 Some(canary) => {
-                    let split =
-                        Arc::clone(&self).split(slot, version, &canary, invocation, started);
-                    Box::pin(split).await
+                    Box::pin(router.split(slot, version, &canary, invocation, started)).await
                 }
             },
-            (None, Reach::Cluster) if self.outgoing.has_places(slot) => {
-                // Calls, failures and latencies are counted where the call runs.
-                // Boxed, so that calls that stay here do not make room for it.
+            Route::Query(version, group) => {
+                router
+                    .query(slot, version, group, invocation, started)
+                    .await
+            }
+            Route::Command(version, group) => {
+                Box::pin(self.command(slot, &version, group, invocation, started)).await
+            }
+            Route::Across(version) => {
+                return Box::pin(router.across(slot, version, invocation, started)).await;
+            }
+            Route::Leader(partition) => {
+                return Box::pin(router.run_on_leader(slot, partition, invocation, started)).await;
+            }
+            Route::Remote(partition) => {
                 return Box::pin(self.elsewhere(slot, partition, invocation, started)).await;
             }
-            (None, Reach::Cluster | Reach::Here) => Err(not_running(slot)),
+            Route::Nowhere => Err(not_running(slot)),
         };
         called.inspect_err(|error| match error {
             CallError::Cancelled => slot.service.figures.abandoned(),
@@ -196,8 +185,7 @@ impl Router {
             false => (version, &canary.sides.stable),
         };
         let clock = Arc::clone(&self.os.clock);
-        // A replicated service has no canary.
-        let called = self.run(slot, 0, version, invocation, started).await;
+        let called = self.run(slot, version, None, invocation, started).await;
         let latency = clock.monotonic().saturating_sub(started);
         canary::count(side, &called, latency);
         called
@@ -232,36 +220,54 @@ impl Router {
         }
     }
 
+    /// Runs a query once the replica is current, on a version that can read its state.
+    async fn query(
+        self: Arc<Self>,
+        slot: &Slot,
+        mut version: Arc<Version>,
+        group: &GroupHandle,
+        invocation: Invocation,
+        started: Duration,
+    ) -> Result<Payload, CallError> {
+        let (function, envelope) = (&invocation.function, &invocation.envelope);
+        let mut snapshot = self.read(slot, group, envelope).await?;
+        if !version.reads(&snapshot.meta) {
+            // Boxed, so that other calls do not make room for it.
+            (version, snapshot) = Box::pin(self.read_soon(slot, group, function, envelope)).await?;
+        }
+        self.run(slot, version, Some(snapshot), invocation, started)
+            .await
+    }
+
+    /// Runs a command on the only replica.
+    async fn command(
+        &self,
+        slot: &Slot,
+        version: &Version,
+        group: &GroupHandle,
+        invocation: Invocation,
+        started: Duration,
+    ) -> Result<Payload, CallError> {
+        let called = Called::of(slot, invocation)?;
+        let permit = self
+            .admit(slot, called.envelope.deadline, started, false)
+            .await?;
+        called
+            .envelope
+            .runs(|| version.ordinal, self.os.clock.as_ref());
+        let executed = self.execute(slot, group, called, permit, started);
+        executed.await.map(Payload::Values)
+    }
+
+    /// Runs a function or an HTTP handler on an instance of this host.
     async fn run(
         self: Arc<Self>,
         slot: &Slot,
-        partition: u32,
-        mut version: Arc<Version>,
+        version: Arc<Version>,
+        snapshot: Option<Arc<Snapshot>>,
         mut invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        let is_values = matches!(invocation.arguments, Payload::Values(_));
-        let group = slot.group(partition);
-        let queried = group.filter(|_| {
-            // Commands of several replicas do not come here.
-            is_values && !is_command(slot, Some(&version), &invocation)
-        });
-        let snapshot = match queried {
-            Some(group) => {
-                let snapshot = self.read(slot, group, &invocation.envelope).await?;
-                if version.reads(&snapshot.meta) {
-                    Some(snapshot)
-                } else {
-                    // Boxed, so that other calls do not make room for it.
-                    let (function, envelope) = (&invocation.function, &invocation.envelope);
-                    let (reader, snapshot) =
-                        Box::pin(self.read_soon(slot, group, function, envelope)).await?;
-                    version = reader;
-                    Some(snapshot)
-                }
-            }
-            None => None,
-        };
         let is_urgent = matches!(&invocation.arguments, Payload::Request(request) if handler::is_preflight(request));
         let permit = self
             .admit(slot, invocation.envelope.deadline, started, is_urgent)
@@ -269,27 +275,14 @@ impl Router {
         let clock = self.os.clock.as_ref();
         invocation.envelope.runs(|| version.ordinal, clock);
         match std::mem::replace(&mut invocation.arguments, Payload::Values(Vec::new())) {
-            Payload::Values(arguments) => match group {
-                Some(group) if snapshot.is_none() => {
-                    let command = Called {
-                        function: invocation.function,
-                        types: invocation.types,
-                        envelope: invocation.envelope,
-                        arguments,
-                    };
-                    // Boxed, so that other calls do not make room for it.
-                    let executed = Box::pin(self.execute(slot, group, command, permit, started));
-                    executed.await.map(Payload::Values)
-                }
-                Some(_) | None => {
-                    let query = Query {
-                        arguments,
-                        snapshot,
-                    };
-                    self.run_function(slot, version, invocation, query, permit, started)
-                        .await
-                }
-            },
+            Payload::Values(arguments) => {
+                let query = Query {
+                    arguments,
+                    snapshot,
+                };
+                self.run_function(slot, version, invocation, query, permit, started)
+                    .await
+            }
             Payload::Request(request) => {
                 self.serve(slot, version, invocation, request, permit, started)
                     .await
@@ -442,14 +435,17 @@ struct Called {
     arguments: Vec<Val>,
 }
 
-/// Whether a call may change replicated state. Of a service that does not run here only the configuration tells.
-fn is_command(slot: &Slot, version: Option<&Version>, invocation: &Invocation) -> bool {
-    match version {
-        Some(version) => version
-            .exports
-            .get(&*invocation.function)
-            .is_some_and(|export| export.is_command),
-        None => slot.service.config.is_command(&invocation.function),
+impl Called {
+    fn of(slot: &Slot, invocation: Invocation) -> Result<Self, CallError> {
+        let Payload::Values(arguments) = invocation.arguments else {
+            return Err(not_an_argument(slot));
+        };
+        Ok(Self {
+            function: invocation.function,
+            types: invocation.types,
+            envelope: invocation.envelope,
+            arguments,
+        })
     }
 }
 

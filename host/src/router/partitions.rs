@@ -1,11 +1,10 @@
 //! Queries that ask all partitions of a service: they run where all of its replicas are, once for each partition, and their answers are joined.
 
-use super::{Router, not_running};
+use super::Router;
 use crate::call::call_error::CallError;
-use crate::call::dispatch::{Invocation, Reach};
+use crate::call::dispatch::Invocation;
 use crate::services::Slot;
-use crate::services::group::GroupHandle;
-use crate::services::partitions::Extent;
+use crate::services::version::Version;
 use crate::values::partition;
 use crate::values::payload::{Payload, values_bytes};
 use std::pin::Pin;
@@ -19,40 +18,20 @@ const AT_ONCE_MAX: usize = 8;
 type Asking<'a> = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send + 'a>>;
 
 impl Router {
-    /// Which partitions a call concerns. A request concerns none, and is not made to services that have any.
-    pub(super) fn extent(&self, slot: &Slot, invocation: &Invocation) -> Result<Extent, CallError> {
-        let replicated = slot.service.config.replicated.as_ref();
-        let is_divided = replicated.is_some_and(|replicated| replicated.partitions.is_some());
-        match &invocation.arguments {
-            Payload::Values(arguments) if is_divided => {
-                slot.extent(&*super::types(slot, invocation)?, arguments)
-            }
-            Payload::Values(_) | Payload::Request(_) | Payload::Response(_) => Ok(Extent::One(0)),
-        }
-    }
-
     /// Asks all partitions.
     pub(super) async fn across(
         self: Arc<Self>,
         slot: &Slot,
+        version: Arc<Version>,
         mut invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        let has_all = !slot.groups.iter().any(GroupHandle::is_removed);
-        let Some(version) = slot.running().filter(|_| has_all) else {
-            return match invocation.reach {
-                Reach::Cluster if self.outgoing.has_places(slot) => {
-                    self.elsewhere(slot, 0, invocation, started).await
-                }
-                Reach::Cluster | Reach::Here => Err(not_running(slot)),
-            };
-        };
         // What it calls in one partition is not what it calls in another.
         invocation.envelope.idempotency_key = None;
         let Payload::Values(arguments) = &invocation.arguments else {
             return Err(super::not_an_argument(slot));
         };
-        let ask = |partition| -> Asking<'_> {
+        let ask = |group| -> Asking<'_> {
             let invocation = Invocation {
                 service: invocation.service,
                 function: Arc::clone(&invocation.function),
@@ -62,12 +41,11 @@ impl Router {
                 reach: invocation.reach,
             };
             let version = Arc::clone(&version);
-            Box::pin(Arc::clone(&self).run(slot, partition, version, invocation, started))
+            Box::pin(Arc::clone(&self).query(slot, version, group, invocation, started))
         };
-        let places: Vec<u32> = (0..).zip(&slot.groups).map(|(place, _)| place).collect();
         let mut answers = Vec::new();
-        for places in places.chunks(AT_ONCE_MAX) {
-            let asking = places.iter().map(|place| ask(*place)).collect();
+        for groups in slot.groups.chunks(AT_ONCE_MAX) {
+            let asking = groups.iter().map(ask).collect();
             for answer in all(asking).await? {
                 let Payload::Values(values) = answer else {
                     return Err(super::not_an_argument(slot));

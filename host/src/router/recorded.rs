@@ -1,6 +1,7 @@
 //! Counts calls for their callers, and records them: of traces that were chosen where they began all, of others the first one if it failed.
 
-use super::{Router, is_command};
+use super::Router;
+use super::route::is_command;
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Invocation, Reach, ServiceId};
 use crate::call::envelope::{Envelope, Recording, part_id};

@@ -1,7 +1,7 @@
 //! The groups of a host begin to run, each on its thread.
 
-use super::{Recovered, RecoveryError};
-use crate::call::dispatch::{Dispatch, ServiceId};
+use super::{Found, Recovered, RecoveryError};
+use crate::call::dispatch::Dispatch;
 use crate::groups::checkpoint::{self, Checkpoints};
 use crate::groups::delivery::Courier;
 use crate::groups::discovery;
@@ -13,7 +13,8 @@ use crate::os::task::{self, Lane};
 use crate::replica::consensus::StartEngine;
 use crate::replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
 use crate::services::Services;
-use crate::services::group::Ends;
+use crate::services::group::GroupHandle;
+use crate::storage::state::Store;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -65,162 +66,75 @@ impl Running {
     }
 }
 
+/// A replica with its ends of the log and of the network.
+struct Wired {
+    found: Found,
+    progress: watch::Receiver<Progress>,
+    incoming: mpsc::UnboundedReceiver<Incoming>,
+}
+
+/// What all replicas of the host use.
+struct Shared {
+    services: Arc<Services>,
+    store: Store,
+    journal: Journal,
+    /// One for each thread, as `dispatches`.
+    lanes: Vec<Lane>,
+    dispatches: Vec<Arc<dyn Dispatch>>,
+    start_engine: StartEngine,
+    network: Option<Network>,
+}
+
 impl Recovered {
     /// Starts everything.
     ///
     /// # Errors
     /// [`RecoveryError::Thread`].
     pub fn start(
-        self,
+        mut self,
         services: &Arc<Services>,
         surroundings: Surroundings,
     ) -> Result<Running, RecoveryError> {
-        let Self {
-            kept,
-            replicas,
-            options,
-            asking: _,
-            wholes: _,
-            asked,
-            partners,
-            handles,
-            pins,
-            registry,
-            log_counters,
-            fatal,
-            threads,
-        } = self;
         let (stop, stopped) = oneshot::channel::<()>();
-        let Some((store, log)) = kept else {
+        let Some((store, log)) = self.kept.take() else {
             return Ok(Running {
                 _stop: stop,
                 threads: Vec::new(),
                 others: Others::default(),
             });
         };
-        let mut senders = BTreeMap::new();
-        let mut receivers = BTreeMap::new();
-        for found in &replicas {
-            let (sender, receiver) = watch::channel(Progress::default());
+        let (mut senders, mut routes, mut replicas) =
+            (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        for found in std::mem::take(&mut self.replicas) {
+            let (sender, progress) = watch::channel(Progress::default());
+            let (route, incoming) = mpsc::unbounded_channel();
             senders.insert(found.id, sender);
-            receivers.insert(found.id, receiver);
+            routes.insert(found.name.clone(), route);
+            replicas.push(Wired {
+                found,
+                progress,
+                incoming,
+            });
         }
-        let (journal, log_thread) = Journal::start(log, senders, log_counters, fatal.clone())
+        let counters = Arc::clone(&self.log_counters);
+        let (journal, log_thread) = Journal::start(log, senders, counters, self.fatal.clone())
             .map_err(RecoveryError::Thread)?;
         let services = Arc::clone(services);
-        let cluster = options.config.cluster.clone();
         let runtime = task::runtime().map_err(RecoveryError::Thread)?;
-        let (others, more) = Others::start(threads - 1).map_err(RecoveryError::Thread)?;
-        let lanes: Vec<Lane> = [Lane::of(&runtime)].into_iter().chain(more).collect();
+        let (others, more) = Others::start(self.threads - 1).map_err(RecoveryError::Thread)?;
+        let lanes = [Lane::of(&runtime)].into_iter().chain(more).collect();
         let state_thread = task::thread("state", move || {
             runtime.block_on(async move {
-                let Surroundings {
-                    dispatches,
-                    connect,
-                    start_engine,
-                } = surroundings;
-                let mut inboxes = BTreeMap::new();
-                let mut routes = BTreeMap::new();
-                for found in &replicas {
-                    let (sender, inbox) = mpsc::unbounded_channel();
-                    routes.insert(found.name.clone(), sender);
-                    inboxes.insert(found.id, inbox);
-                }
-                let network = connect.map(|connect| connect(receive(routes)));
-                let hearing = network.as_ref().map(|network| {
-                    task::spawn(discovery::run(
-                        registry.clone(),
-                        partners.into_iter().collect(),
-                        Arc::clone(&network.asking),
-                        options.os.clone(),
-                    ))
-                });
-                let checkpoints = Checkpoints {
-                    store: store.clone(),
-                    journal: journal.clone(),
-                    groups: replicas
-                        .iter()
-                        .filter_map(|found| {
-                            let handle = handles.get(&found.name)?;
-                            Some((found.id, handle.weak_requests()))
-                        })
-                        .collect(),
-                    interval: cluster.checkpoint_interval,
-                    log_bytes: cluster.checkpoint_log_bytes,
-                    asked,
-                    log: options.log.clone(),
-                    fatal: fatal.clone(),
-                    os: options.os.clone(),
+                let shared = Shared {
+                    services,
+                    store,
+                    journal,
+                    lanes,
+                    dispatches: surroundings.dispatches,
+                    start_engine: surroundings.start_engine,
+                    network: surroundings.connect.map(|connect| connect(receive(routes))),
                 };
-                let mut owners = Vec::new();
-                for found in replicas {
-                    let (Some(incoming), Some(progress), Some(handle)) = (
-                        inboxes.remove(&found.id),
-                        receivers.remove(&found.id),
-                        handles.get(&found.name),
-                    ) else {
-                        continue;
-                    };
-                    let (lane, dispatch) = (&lanes[found.thread], &dispatches[found.thread]);
-                    let slot = services.find(&found.service);
-                    let service: Option<ServiceId> = slot.map(|slot| slot.service.id);
-                    let courier = Courier {
-                        services: Arc::clone(&services),
-                        dispatch: Arc::clone(dispatch),
-                        sender: found.service.as_str().into(),
-                        requests: handle.weak_requests(),
-                        hops_max: cluster.hops_max,
-                        causes: Arc::default(),
-                        os: options.os.clone(),
-                        tasks: Tasks::default(),
-                    };
-                    let Ends {
-                        requests,
-                        readers,
-                        standing,
-                        compared,
-                        fetching,
-                    } = found.ends;
-                    let owner = replica_task::run(Parts {
-                        origin: found.origin,
-                        id: found.id,
-                        name: found.name.as_str().into(),
-                        service,
-                        host: options.host.clone(),
-                        services: Arc::clone(&services),
-                        requests,
-                        readers,
-                        incoming,
-                        progress,
-                        journal: journal.clone(),
-                        store: store.clone(),
-                        start_engine: Arc::clone(&start_engine),
-                        network: network.as_ref().map(|it| Arc::clone(&it.messages)),
-                        asking: network.as_ref().map(|it| Arc::clone(&it.asking)),
-                        pins: pins.clone(),
-                        discovery: registry.clone(),
-                        published: handle.published().clone(),
-                        standing,
-                        compared,
-                        fetching,
-                        courier,
-                        dispatch: Arc::clone(dispatch),
-                        fatal: fatal.clone(),
-                        log: options.log.clone(),
-                        hops_max: cluster.hops_max,
-                        os: options.os.clone(),
-                    });
-                    let (fatal, name) = (fatal.clone(), found.name);
-                    owners.push(lane.spawn(async move {
-                        if let Err(error) = task::spawn(owner).await {
-                            fatal.report(&format!("service {name}: {error}"));
-                        }
-                    }));
-                }
-                let checkpointing = task::spawn(checkpoint::run(checkpoints));
-                // An error means that the sender was dropped, which is how it is said.
-                let _ = stopped.await;
-                drop((owners, checkpointing, hearing, handles, network));
+                self.run(replicas, shared, stopped).await;
             });
         })
         .map_err(RecoveryError::Thread)?;
@@ -229,6 +143,100 @@ impl Recovered {
             threads: vec![state_thread, log_thread],
             others,
         })
+    }
+
+    /// Runs discovery, the replicas and checkpoints, until `stopped`.
+    async fn run(self, replicas: Vec<Wired>, shared: Shared, stopped: oneshot::Receiver<()>) {
+        let discovering = shared.network.as_ref().map(|network| {
+            task::spawn(discovery::run(
+                self.registry.clone(),
+                self.partners.iter().cloned().collect(),
+                Arc::clone(&network.asking),
+                self.options.os.clone(),
+            ))
+        });
+        let (mut groups, mut tasks) = (Vec::new(), Vec::new());
+        for replica in replicas {
+            let Some(handle) = self.handles.get(&replica.found.name) else {
+                continue;
+            };
+            groups.push((replica.found.id, handle.weak_requests()));
+            let lane = &shared.lanes[replica.found.thread];
+            let (fatal, name) = (self.fatal.clone(), replica.found.name.clone());
+            let running = replica_task::run(self.parts(replica, handle, &shared));
+            tasks.push(lane.spawn(async move {
+                if let Err(error) = task::spawn(running).await {
+                    fatal.report(&format!("service {name}: {error}"));
+                }
+            }));
+        }
+        let cluster = &self.options.config.cluster;
+        let checkpointing = task::spawn(checkpoint::run(Checkpoints {
+            store: shared.store,
+            journal: shared.journal,
+            groups,
+            interval: cluster.checkpoint_interval,
+            log_bytes: cluster.checkpoint_log_bytes,
+            asked: self.asked,
+            log: self.options.log,
+            fatal: self.fatal,
+            os: self.options.os,
+        }));
+        // An error means that the sender was dropped, which is how it is said.
+        let _ = stopped.await;
+        drop((
+            tasks,
+            checkpointing,
+            discovering,
+            self.handles,
+            shared.network,
+        ));
+    }
+
+    fn parts(&self, replica: Wired, handle: &GroupHandle, shared: &Shared) -> Parts {
+        let (found, options) = (replica.found, &self.options);
+        let dispatch = &shared.dispatches[found.thread];
+        let (network, hops_max) = (shared.network.as_ref(), options.config.cluster.hops_max);
+        let slot = shared.services.find(&found.service);
+        let courier = Courier {
+            services: Arc::clone(&shared.services),
+            dispatch: Arc::clone(dispatch),
+            sender: found.service.as_str().into(),
+            requests: handle.weak_requests(),
+            hops_max,
+            causes: Arc::default(),
+            os: options.os.clone(),
+            tasks: Tasks::default(),
+        };
+        Parts {
+            origin: found.origin,
+            id: found.id,
+            name: found.name.as_str().into(),
+            service: slot.map(|slot| slot.service.id),
+            host: options.host.clone(),
+            services: Arc::clone(&shared.services),
+            requests: found.ends.requests,
+            readers: found.ends.readers,
+            incoming: replica.incoming,
+            progress: replica.progress,
+            journal: shared.journal.clone(),
+            store: shared.store.clone(),
+            start_engine: Arc::clone(&shared.start_engine),
+            network: network.map(|it| Arc::clone(&it.messages)),
+            asking: network.map(|it| Arc::clone(&it.asking)),
+            pins: self.pins.clone(),
+            discovery: self.registry.clone(),
+            published: handle.published().clone(),
+            standing: found.ends.standing,
+            compared: found.ends.compared,
+            fetching: found.ends.fetching,
+            courier,
+            dispatch: Arc::clone(dispatch),
+            fatal: self.fatal.clone(),
+            log: options.log.clone(),
+            hops_max,
+            os: options.os.clone(),
+        }
     }
 }
 

@@ -3,39 +3,13 @@
 use super::{Ended, ReplicaTask};
 use crate::config::HostName;
 use crate::groups::journal::Order;
-use crate::groups::snapshots::{self, Fetch, Staged};
+use crate::groups::snapshots::{Fetch, Staged};
 use crate::os::task;
 use crate::replica::identity::Position;
 use crate::replica::member::{Input, Wanted};
 use crate::storage::state::{Base, Staging, StoreError, View};
 use crate::values::error_chain::chain;
-use std::time::Duration;
 use tokio::sync::oneshot;
-
-/// How soon a disk without room is tried again, and a group without a leader.
-const TRY_PAUSE: Duration = Duration::from_millis(250);
-/// How long a state is not fetched again after that failed, and twice as long each further time, up to the maximum: all that was written so far was in vain, and what is
-/// wrong, as a full disk, may need a person.
-const FETCH_PAUSE_MIN: Duration = Duration::from_millis(500);
-const FETCH_PAUSE_MAX: Duration = Duration::from_secs(30);
-
-/// States that could not be fetched, one after the other.
-#[derive(Default)]
-pub(super) struct Failed {
-    times: u32,
-    /// The entry that the last one was of.
-    index: u64,
-}
-
-impl Failed {
-    /// How long to wait before the next one.
-    fn pause(&self) -> Duration {
-        match self.times.checked_sub(1) {
-            None => Duration::ZERO,
-            Some(more) => FETCH_PAUSE_MAX.min(FETCH_PAUSE_MIN * (1 << more.min(10))),
-        }
-    }
-}
 
 impl ReplicaTask {
     pub(super) fn fetch(&mut self, from: HostName, at: Position) {
@@ -53,36 +27,27 @@ impl ReplicaTask {
             service: self.parts.name.clone(),
             from,
             at,
-            pause: self.failed.pause(),
+            pause: self.snapshot.pause(),
             store: self.parts.store.clone(),
             group: self.parts.id,
             asking,
             shown: self.parts.fetching.clone(),
             os: self.parts.os.clone(),
         };
-        let sender = self.staged_sender.clone();
-        self.fetching = Some(task::spawn(async move {
-            // The replica's task may have ended.
-            let _ = sender.send(snapshots::fetch(fetch).await);
-        }));
+        self.snapshot.fetch(fetch);
     }
 
     pub(super) fn fetched(&mut self, staged: Staged) -> Result<(), Ended> {
-        self.fetching = None;
         match staged.staging {
             Ok(staging) => {
-                let mut before = self.staged.iter();
-                if before.any(|(_, staging)| staging.is_in_place()) {
+                if self.snapshot.staged().is_some_and(Staging::is_in_place) {
                     return Err(self.half_installed());
                 }
-                self.staged = Some((staged.at, staging));
+                self.snapshot.stage(staged.at, staging);
                 Ok(())
             }
             Err(reason) => {
-                self.failed = Failed {
-                    times: self.failed.times.saturating_add(1),
-                    index: staged.at.index,
-                };
+                self.snapshot.note_failure(staged.at.index);
                 let line = format!(
                     "the state of {} could not be fetched: {reason}; it is tried again",
                     self.parts.name
@@ -105,35 +70,24 @@ impl ReplicaTask {
 
     /// The replica has what it lacked, or gets it from the log.
     fn has_caught_up(&mut self) {
-        self.failed = Failed::default();
+        self.snapshot.forget_failures();
         self.parts.fetching.send_replace(None);
     }
 
     /// A replica that could not get a state may have been sent entries instead.
     pub(super) fn look_at_fetching(&mut self) {
-        let is_idle = self.fetching.is_none() && self.staged.is_none();
         let is_shown = self.parts.fetching.borrow().is_some();
-        if is_idle && is_shown && self.member.group().committed().2 >= self.failed.index {
+        if is_shown && self.snapshot.is_needless(self.member.group().committed().2) {
             self.has_caught_up();
         }
     }
 
-    /// Whether a fetched state can be put in place now: not while a checkpoint folds the old one.
-    pub(super) fn is_installable(&self) -> bool {
-        let now = self.parts.os.clock.monotonic();
-        self.staged.is_some() && self.folding.is_none() && now >= self.install_not_before
-    }
-
     /// Puts a fetched state in place. Nothing else happens to this replica meanwhile.
-    pub(super) async fn install(&mut self) -> Result<(), Ended> {
-        let Some((at, staging)) = self.staged.take() else {
-            return Ok(());
-        };
+    pub(super) async fn install(&mut self, at: Position, staging: Staging) -> Result<(), Ended> {
         match self.member.wants(at) {
             Wanted::Now => {}
             Wanted::Later => {
-                self.staged = Some((at, staging));
-                self.install_not_before = self.parts.os.clock.monotonic() + TRY_PAUSE;
+                self.snapshot.postpone(at, staging, self.now().monotonic);
                 return Ok(());
             }
             Wanted::Never => {
@@ -179,8 +133,7 @@ impl ReplicaTask {
                 self.parts.log.info(None, &line);
             }
             (staging, Err(StoreError::Full { .. })) => {
-                self.staged = Some((at, staging));
-                self.install_not_before = self.parts.os.clock.monotonic() + TRY_PAUSE;
+                self.snapshot.postpone(at, staging, self.now().monotonic);
             }
             (_, Err(error)) => return Err(failed(chain(&error))),
         }

@@ -57,9 +57,7 @@ impl ReplicaTask {
         if came.is_empty() {
             return Ok(false);
         }
-        let number = self.next_reader;
-        self.next_reader += 1;
-        self.readers.insert(number, came);
+        let number = self.reads.add(came);
         self.step(Input::Read(number))?;
         Ok(true)
     }
@@ -83,7 +81,7 @@ impl ReplicaTask {
             }
             Request::Freeze(reply) => {
                 // A state that waits for room may be in the store already, where nothing older may follow.
-                let frozen = match self.staged {
+                let frozen = match self.snapshot.staged() {
                     Some(_) => None,
                     None => self.member.group_mut().freeze(),
                 };

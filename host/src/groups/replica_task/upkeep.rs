@@ -1,5 +1,6 @@
 //! What a replica's task looks after from time to time.
 
+use super::handover::Handover;
 use super::{Ended, ReplicaTask};
 use crate::config::HostName;
 use crate::groups::journal::Order;
@@ -12,8 +13,6 @@ use tokio::sync::oneshot;
 /// How often, if something waits for it, and if nothing does.
 pub(super) const SOON: Duration = Duration::from_millis(10);
 const IDLE: Duration = Duration::from_millis(100);
-/// How long another replica has to take over.
-const HANDOVER_TIME: Duration = Duration::from_secs(5);
 /// Entries for replicas that lag behind: minutes of a busy shop. What the log has of them is only needed where all hosts ended at once, and is written again and again as long as the group is quiet.
 const KEPT: Kept = Kept {
     in_memory: 8 << 20,
@@ -33,8 +32,11 @@ impl ReplicaTask {
             return Ok(());
         }
         let has_more = self.hash(now);
-        self.ask_again()?;
-        self.look_at_handover(now);
+        for number in self.reads.take_retries() {
+            self.step(Input::Read(number))?;
+        }
+        let leader = self.member.standing().leader.as_ref();
+        self.handover = self.handover.take().and_then(|it| it.advance(leader, now));
         self.give_way()?;
         self.look_at_changes(now)?;
         self.look_at_members()?;
@@ -43,7 +45,7 @@ impl ReplicaTask {
         self.look_at_fetching();
         self.parts.pins.expire(now);
         let is_soon = has_more
-            || !self.unanswered.is_empty()
+            || self.reads.has_failed()
             || self.handover.is_some()
             || !self.joining.is_empty()
             || !self.changing.is_empty();
@@ -61,22 +63,6 @@ impl ReplicaTask {
         if let Some(slot) = self.slot() {
             count(&slot.service.figures.counters);
         }
-    }
-
-    /// Asks again for those who could not be told anything.
-    fn ask_again(&mut self) -> Result<(), MemberError> {
-        for number in std::mem::take(&mut self.unanswered) {
-            let Some(readers) = self.readers.get_mut(&number) else {
-                continue;
-            };
-            readers.retain(|reader| !reader.is_closed());
-            if readers.is_empty() {
-                self.readers.remove(&number);
-            } else {
-                self.step(Input::Read(number))?;
-            }
-        }
-        Ok(())
     }
 
     pub(super) fn transfer(
@@ -108,8 +94,7 @@ impl ReplicaTask {
             let _ = reply.send(Err(refusal));
             return Ok(());
         }
-        let until = self.now().monotonic + HANDOVER_TIME;
-        self.handover = Some((to.clone(), until, reply));
+        self.handover = Some(Handover::new(to.clone(), self.now().monotonic, reply));
         self.next_upkeep = Duration::ZERO;
         self.step(Input::Transfer(to))
     }
@@ -148,23 +133,6 @@ impl ReplicaTask {
             self.hand_over(reply)?;
         }
         Ok(())
-    }
-
-    fn look_at_handover(&mut self, now: Duration) {
-        let Some((to, until, _)) = &self.handover else {
-            return;
-        };
-        let leader = self.member.standing().leader.as_ref();
-        let told = if leader == Some(to) {
-            Ok(())
-        } else if now >= *until {
-            Err(format!("{to} did not take over in time"))
-        } else {
-            return;
-        };
-        if let Some((_, _, reply)) = self.handover.take() {
-            let _ = reply.send(told);
-        }
     }
 
     pub(super) fn unfreeze(&mut self) {

@@ -1,0 +1,120 @@
+//! Another replica's state on its way here: being fetched, or staged until it can be installed.
+
+use crate::groups::snapshots::{self, Fetch, Staged};
+use crate::os::task::{self, Task};
+use crate::replica::identity::Position;
+use crate::storage::state::Staging;
+use std::time::Duration;
+use tokio::sync::mpsc;
+
+/// How soon a disk without room is tried again, and a group without a leader.
+const INSTALL_PAUSE: Duration = Duration::from_millis(250);
+/// How long a state is not fetched again after that failed, and twice as long each further time, up to the maximum: all that was written so far was in vain, and what is
+/// wrong, as a full disk, may need a person.
+const FETCH_PAUSE_MIN: Duration = Duration::from_millis(500);
+const FETCH_PAUSE_MAX: Duration = Duration::from_secs(30);
+
+pub(super) struct IncomingSnapshot {
+    fetching: Option<Task<()>>,
+    sender: mpsc::UnboundedSender<Staged>,
+    inbox: mpsc::UnboundedReceiver<Staged>,
+    /// Fetched; it waits for the end of a checkpoint, or for room.
+    staged: Option<(Position, Staging)>,
+    install_not_before: Duration,
+    /// Fetches that failed in a row.
+    failures: u32,
+    /// The entry that the last of them was of.
+    failed_index: u64,
+}
+
+impl IncomingSnapshot {
+    pub fn new() -> Self {
+        let (sender, inbox) = mpsc::unbounded_channel();
+        Self {
+            fetching: None,
+            sender,
+            inbox,
+            staged: None,
+            install_not_before: Duration::ZERO,
+            failures: 0,
+            failed_index: 0,
+        }
+    }
+
+    /// Starts a fetch, in place of one that is under way.
+    pub fn fetch(&mut self, fetch: Fetch) {
+        let sender = self.sender.clone();
+        self.fetching = Some(task::spawn(async move {
+            // The replica's task may have ended.
+            let _ = sender.send(snapshots::fetch(fetch).await);
+        }));
+    }
+
+    /// Waits for the end of a fetch. Safe to cancel.
+    pub async fn fetched(&mut self) -> Staged {
+        let staged = self.inbox.recv().await.expect("it keeps a sender");
+        self.fetching = None;
+        staged
+    }
+
+    pub fn note_failure(&mut self, index: u64) {
+        self.failures = self.failures.saturating_add(1);
+        self.failed_index = index;
+    }
+
+    pub fn forget_failures(&mut self) {
+        (self.failures, self.failed_index) = (0, 0);
+    }
+
+    /// How long to wait before the next fetch.
+    pub fn pause(&self) -> Duration {
+        match self.failures.checked_sub(1) {
+            None => Duration::ZERO,
+            Some(more) => FETCH_PAUSE_MAX.min(FETCH_PAUSE_MIN * (1 << more.min(10))),
+        }
+    }
+
+    /// Whether nothing is on its way, and a replica that has applied this entry lacks nothing of a failed fetch.
+    pub fn is_needless(&self, applied: u64) -> bool {
+        self.fetching.is_none() && self.staged.is_none() && applied >= self.failed_index
+    }
+
+    pub fn stage(&mut self, at: Position, staging: Staging) {
+        self.staged = Some((at, staging));
+    }
+
+    /// Stages again what could not be installed `now`.
+    pub fn postpone(&mut self, at: Position, staging: Staging, now: Duration) {
+        self.stage(at, staging);
+        self.install_not_before = now + INSTALL_PAUSE;
+    }
+
+    pub fn staged(&self) -> Option<&Staging> {
+        self.staged.as_ref().map(|(_, staging)| staging)
+    }
+
+    /// The staged state, if it is time to install it.
+    pub fn take_due(&mut self, now: Duration) -> Option<(Position, Staging)> {
+        self.staged.take_if(|_| now >= self.install_not_before)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_double_up_to_a_bound_until_the_replica_has_caught_up() {
+        let mut snapshot = IncomingSnapshot::new();
+        let mut pauses_ms = Vec::new();
+        for _ in 0..100 {
+            pauses_ms.push(snapshot.pause().as_millis());
+            snapshot.note_failure(7);
+        }
+        assert_eq!(pauses_ms[..4], [0, 500, 1000, 2000]);
+        assert_eq!(snapshot.pause(), FETCH_PAUSE_MAX);
+        assert!(!snapshot.is_needless(6) && snapshot.is_needless(7));
+        snapshot.forget_failures();
+        assert_eq!(snapshot.pause(), Duration::ZERO);
+    }
+}

@@ -1,0 +1,74 @@
+//! Queries that wait for the leader's read index. Those that came together share one question, known by its number.
+
+use crate::services::group::read_barrier::Reader;
+use std::collections::BTreeMap;
+
+/// The open questions of one replica.
+#[derive(Default)]
+pub(super) struct PendingReads {
+    readers: BTreeMap<u64, Vec<Reader>>,
+    next_number: u64,
+    /// Questions that found no leader.
+    failed: Vec<u64>,
+}
+
+impl PendingReads {
+    /// Returns the number of the question to ask for them.
+    pub fn add(&mut self, readers: Vec<Reader>) -> u64 {
+        let number = self.next_number;
+        self.next_number += 1;
+        self.readers.insert(number, readers);
+        number
+    }
+
+    /// The published state is new enough for the readers of this question.
+    pub fn release(&mut self, number: u64) {
+        for reader in self.readers.remove(&number).into_iter().flatten() {
+            // The caller may have gone.
+            let _ = reader.send(());
+        }
+    }
+
+    pub fn fail(&mut self, number: u64) {
+        self.failed.push(number);
+    }
+
+    pub fn has_failed(&self) -> bool {
+        !self.failed.is_empty()
+    }
+
+    /// Failed questions that a reader still waits for; the others are forgotten.
+    pub fn take_retries(&mut self) -> Vec<u64> {
+        let mut retries = Vec::new();
+        for number in self.failed.drain(..) {
+            let mut readers = self.readers.remove(&number).unwrap_or_default();
+            readers.retain(|reader| !reader.is_closed());
+            if !readers.is_empty() {
+                self.readers.insert(number, readers);
+                retries.push(number);
+            }
+        }
+        retries
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::sync::oneshot;
+
+    #[test]
+    fn a_failed_question_is_asked_again_only_while_a_reader_waits() {
+        let mut reads = PendingReads::default();
+        let (patient, mut released) = oneshot::channel();
+        let (gone, _) = oneshot::channel();
+        let (patient, gone) = (reads.add(vec![patient]), reads.add(vec![gone]));
+        reads.fail(patient);
+        reads.fail(gone);
+        assert_eq!(reads.take_retries(), [patient]);
+        assert!(!reads.has_failed() && released.try_recv().is_err());
+        reads.release(patient);
+        assert_eq!(released.try_recv(), Ok(()));
+        assert!(reads.readers.is_empty());
+    }
+}

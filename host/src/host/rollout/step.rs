@@ -1,0 +1,107 @@
+//! The one step that takes this host to another revision: planned, checked without effect, performed.
+
+use super::{Rollout, RolloutError, Unfit};
+use crate::component::Digest;
+use crate::config::{Config, Pinned};
+use crate::control::registry::Component;
+use std::future::pending;
+
+/// What makes a host run a revision.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Step {
+    /// One component takes the place of another, while the host serves.
+    Swap {
+        service: String,
+        component: Pinned,
+        before: Option<Pinned>,
+    },
+    /// One component gets another share of the calls of a service, or none any more.
+    Canary {
+        service: String,
+        canary: Option<(Pinned, u32)>,
+    },
+    /// The host restarts in place.
+    Restart,
+}
+
+impl Rollout {
+    /// What makes this host run a revision; `None` when it already does.
+    pub(super) async fn plan(
+        &self,
+        config: &Config,
+        components: &[Component],
+    ) -> Result<Option<Step>, RolloutError> {
+        let unpinned = |config: &Config| {
+            let mut config = config.clone();
+            for service in &mut config.services {
+                service.pinned = None;
+            }
+            config
+        };
+        if unpinned(config) != unpinned(&self.config) {
+            return Ok(Some(Step::Restart));
+        }
+        let running = match self.taken.taken.running() {
+            Some(running) => running.components.clone(),
+            None => self.own().await?.1,
+        };
+        let others = components.iter().filter(|it| !running.contains(it));
+        let mut others = others.filter(|it| config.service(&it.service).is_some());
+        // Several at once could only be checked together, one after the other they would meet in between.
+        Ok(Some(match (others.next(), others.next()) {
+            (None, _) => return Ok(None),
+            (Some(component), None) => {
+                let mut before = running.iter().filter(|it| it.service == component.service);
+                let pinned = |digest: &Digest| self.spread.pinned(digest.clone());
+                let (before, service) = (before.next(), component.service.clone());
+                match (before, &component.canary) {
+                    (Some(before), canary) if before.digest == component.digest => Step::Canary {
+                        service,
+                        canary: canary.as_ref().map(|it| (pinned(&it.digest), it.percent)),
+                    },
+                    (Some(before), None) => Step::Swap {
+                        service,
+                        component: pinned(&component.digest),
+                        before: Some(pinned(&before.digest)),
+                    },
+                    (Some(_), Some(_)) | (None, _) => Step::Restart,
+                }
+            }
+            (Some(_), Some(_)) => Step::Restart,
+        }))
+    }
+
+    /// Loads and links what the step needs, and runs none of it.
+    pub(super) async fn check(&self, step: &Step, config: Config) -> Result<(), Unfit> {
+        match step {
+            // All else is loaded and linked already.
+            Step::Swap {
+                service, component, ..
+            }
+            | Step::Canary {
+                service,
+                canary: Some((component, _)),
+            } => Ok(self.supervisor.fits(service, component.clone()).await?),
+            Step::Canary { canary: None, .. } => Ok(()),
+            Step::Restart => self.rehearse(config).await,
+        }
+    }
+
+    /// Does not return from a restart that has begun.
+    pub(super) async fn perform(&mut self, step: Step) -> Result<(), Unfit> {
+        match step {
+            Step::Swap {
+                service,
+                component,
+                before,
+            } => self.swap(&service, component, before).await,
+            Step::Canary { service, canary } => {
+                Ok(self.supervisor.canary(&service, canary).await?)
+            }
+            Step::Restart => {
+                self.restart.ask()?;
+                pending().await
+            }
+        }
+    }
+}
