@@ -29,6 +29,9 @@ pub const FORWARD_WINDOW_BYTES: u32 = 256 << 10;
 /// read grows with it, too.
 pub const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
+/// The same for answers that are read as they come. Without it a host that is slower than its peer would hold the results of all its calls at once.
+const ANSWERS_WINDOW_BYTES: u32 = 64 << 20;
+
 impl Lane {
     /// How many there are.
     pub const COUNT: usize = 4;
@@ -51,6 +54,15 @@ impl Lane {
             Self::Call => 1,
             Self::Bulk => 2,
             Self::Forward => 3,
+        }
+    }
+
+    /// What the other host may answer on all streams together before it is read.
+    #[must_use]
+    pub fn answers_window_bytes(self) -> u32 {
+        match self {
+            Self::Control | Self::Call | Self::Bulk => ANSWERS_WINDOW_BYTES,
+            Self::Forward => CONNECTION_WINDOW_BYTES,
         }
     }
 

@@ -9,7 +9,7 @@ use crate::os::executor::Tasks;
 use crate::os::task::{self, Task};
 use crate::transport::certificates::{self, Credentials};
 use crate::transport::chaos::{Chaos, Fate};
-use crate::transport::lane::{CONNECTION_WINDOW_BYTES, Lane};
+use crate::transport::lane::Lane;
 use crate::transport::message::ANSWER_HEADER_BYTES_MAX;
 use crate::transport::peers::{Health, Peer, Peers};
 use crate::values::payload::Body;
@@ -302,7 +302,7 @@ async fn connect(
     let tasks = Tasks::default();
     let (sender, connection) = http2::Builder::new(tasks.executor())
         .initial_stream_window_size(lane.window_bytes())
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .initial_connection_window_size(lane.answers_window_bytes())
         .max_header_list_size(ANSWER_HEADER_BYTES_MAX)
         // An answer that is wrong, such as one whose length is not what its head says, ends alone, however many there are.
         .max_local_error_reset_streams(None::<usize>)
