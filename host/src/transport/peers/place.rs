@@ -2,9 +2,16 @@
 
 use crate::config::Host;
 use crate::os::Os;
-use crate::os::network::TcpStream;
-use std::net::SocketAddr;
+use crate::os::clock::{Elapsed, timeout};
+use crate::os::network::{Resolving, TcpStream};
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// How long a name server may take before the last address is tried: well within the second that a connection has.
+const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 
 /// The place of a host.
 pub struct Place {
@@ -12,6 +19,10 @@ pub struct Place {
     machine: Option<String>,
     /// Where it is, or with a name was when a connection was made last.
     address: Mutex<SocketAddr>,
+    /// Whether its name has led to a connection.
+    was_reached: AtomicBool,
+    /// The lookup that is under way.
+    lookup: tokio::sync::Mutex<Option<Resolving>>,
 }
 
 impl Place {
@@ -21,6 +32,8 @@ impl Place {
         Self {
             machine: host.machine.clone(),
             address: Mutex::new(host.peer),
+            was_reached: AtomicBool::new(false),
+            lookup: tokio::sync::Mutex::default(),
         }
     }
 
@@ -60,7 +73,12 @@ impl Place {
         let ips = match &self.machine {
             None => vec![known.ip()],
             Some(machine) => {
-                let found = os.network.resolve(machine).await;
+                let lookup = self.look_up(machine, os);
+                let found = match self.was_reached.load(Ordering::Relaxed) {
+                    true => timeout(os.clock.as_ref(), LOOKUP_PATIENCE, lookup).await,
+                    false => Ok(lookup.await),
+                };
+                let found = found.unwrap_or_else(|Elapsed| Ok(vec![known.ip()]));
                 found.map_err(|error| format!("cannot be found as {machine}: {error}"))?
             }
         };
@@ -71,6 +89,7 @@ impl Place {
                 Ok(stream) => {
                     if self.machine.is_some() {
                         *self.known() = address;
+                        self.was_reached.store(true, Ordering::Relaxed);
                     }
                     return Ok((address, stream));
                 }
@@ -79,6 +98,16 @@ impl Place {
         }
         Err(why)
     }
+
+    /// A lookup holds a thread until it ends, whether a caller waits or not. So the next caller goes on with one that was given up.
+    async fn look_up(&self, machine: &str, os: &Os) -> io::Result<Vec<IpAddr>> {
+        let mut lookup = self.lookup.lock().await;
+        let found = lookup
+            .get_or_insert_with(|| os.network.resolve(machine))
+            .await;
+        *lookup = None;
+        found
+    }
 }
 
 #[cfg(test)]
@@ -86,13 +115,11 @@ mod tests {
     use super::*;
     use crate::config::Config;
     use crate::os::Network;
-    use crate::os::network::{Connecting, Resolving, TcpListener};
-    use std::io;
-    use std::net::IpAddr;
+    use crate::os::network::{Connecting, TcpListener};
     use std::path::Path;
     use std::sync::Arc;
 
-    /// The network of this machine, with other addresses for names.
+    /// The network of this machine, with other addresses for names; without any its name server is silent.
     struct Named(Arc<dyn Network>, Vec<IpAddr>);
 
     impl Network for Named {
@@ -108,7 +135,10 @@ mod tests {
 
         fn resolve(&self, _name: &str) -> Resolving {
             let found = self.1.clone();
-            Box::pin(async move { Ok(found) })
+            match found.is_empty() {
+                true => Box::pin(std::future::pending()),
+                false => Box::pin(async move { Ok(found) }),
+            }
         }
 
         fn owners(&self, _: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>> {
@@ -148,5 +178,11 @@ mod tests {
             .await
             .expect_err("nobody");
         assert!(why.contains("127.0.0.2"), "{why}");
+
+        // While a lookup hangs the last address serves, and no further one is made, which would lead to nobody.
+        for os in [moving(&[]), moving(&["127.0.0.2"])] {
+            let reached = place.connect(&os).await;
+            assert_eq!(reached.map(|(at, _)| at), Ok(address));
+        }
     }
 }
