@@ -154,6 +154,7 @@ impl Rollout {
             };
         }
         if progress.left_out == Some(revision) {
+            self.resign(&progress.successors).await;
             return Ok(());
         }
         if taken.revision() == revision {
@@ -166,6 +167,18 @@ impl Rollout {
         match self.registry.current().await? {
             Some(value) => self.switch_to(value, progress).await,
             None => Ok(()),
+        }
+    }
+
+    /// Hands every group that this host leads to one of `successors`: once they run a revision without this host, they take no messages from it.
+    async fn resign(&self, successors: &[HostName]) {
+        for group in self.services.iter().flat_map(|slot| &slot.groups) {
+            for host in successors {
+                // Refused where the host has no vote. The next look tries again.
+                if group.serves() && self.is_reachable(host) {
+                    let _ = group.transfer(host.clone()).await;
+                }
+            }
         }
     }
 
@@ -219,7 +232,10 @@ impl Rollout {
             Ok(config) => config,
             Err(error) => return self.refuse(value, chain(&error)).await,
         };
-        if config.host(self.host.as_str()).is_none() {
+        let hosts: Vec<HostName> = config.hosts.iter().map(|host| host.name.clone()).collect();
+        progress.successors.clear();
+        if !hosts.contains(&self.host) {
+            progress.successors = hosts;
             progress.left_out = Some(revision);
             let line = format!(
                 "revision {revision} of the cluster file has no host {0} any more: stop this host (`bookshop-host stop-host {0}`)",
@@ -228,7 +244,6 @@ impl Rollout {
             self.log.warn(None, &line);
             return Ok(());
         }
-        let hosts: Vec<HostName> = config.hosts.iter().map(|host| host.name.clone()).collect();
         for component in value.named() {
             self.obtain(&component).await?;
         }
@@ -354,6 +369,8 @@ struct Progress {
     reported: Option<u64>,
     /// The newest revision, if this host is not to take it up.
     left_out: Option<u64>,
+    /// The hosts of that revision, if this one is not among them.
+    successors: Vec<HostName>,
     /// Whether all components of what this host runs were here.
     is_complete: bool,
     /// Whether components that nothing names were removed.

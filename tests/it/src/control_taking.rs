@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, PATIENCE, until, write_config_with};
 use crate::control::{apply, edited, shown, start, until_all_run};
 use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{enqueue, members, operate, queue, run};
+use crate::groups_scene::{depth, enqueue, members, operate, queue, run, until_voters};
 use crate::hostile_host::report;
 use crate::paths;
 use crate::replicas_cluster::{HOSTS, Trio};
@@ -419,4 +419,46 @@ async fn a_file_with_more_replicas_is_applied_once_all_of_them_have_the_state() 
     assert_eq!(group["copies"], 3, "{group}");
     assert_eq!(group["copies_wanted"], 3, "{group}");
     trio.0.stop_all().await;
+}
+
+#[tokio::test]
+async fn hosts_leave_the_file_while_one_of_them_leads() {
+    const ALL: [&str; 5] = ["alpha", "beta", "gamma", "delta", "epsilon"];
+    let mut hosts = Hosts::prepare(&ALL, &format!("{KEYS}control = true\n"), &queue(&ALL));
+    for host in ALL {
+        hosts.launch(host);
+    }
+    for host in ALL {
+        hosts.serves(host).await;
+    }
+    enqueue(&hosts, "alpha", "one").await;
+    let admin = hosts.address("alpha").admin.to_string();
+    for group in ["control", "order-queue"] {
+        until("epsilon leads", async || {
+            let (code, ..) = run(&[
+                "group", "transfer", group, "--to", "epsilon", "--admin", &admin,
+            ])
+            .await;
+            (code == 0).then_some(())
+        })
+        .await;
+    }
+    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let (delta, _) = text.match_indices("[[host]]").nth(3).expect("it has five");
+    let file = hosts.file.with_file_name("shrunk.toml");
+    std::fs::write(&file, text[..delta].to_owned() + &queue(&HOSTS)).expect("it can be written");
+    operate(
+        &hosts,
+        "alpha",
+        &["apply", &file.to_string_lossy(), "--yes"],
+    )
+    .await;
+    until_voters(&hosts, "alpha", &HOSTS).await;
+    // Two would be no majority of five.
+    for host in &ALL[2..] {
+        hosts.stop(host).await;
+    }
+    enqueue(&hosts, "alpha", "two").await;
+    assert_eq!(depth(&hosts, "beta").await, 2);
+    hosts.stop_all().await;
 }

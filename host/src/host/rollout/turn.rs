@@ -39,12 +39,12 @@ impl Rollout {
                             self.stays(host.as_str(), revision);
                             return Ok(false);
                         }
-                        Outcome::Ready if leads && self.is_there(host) => {
+                        Outcome::Ready if leads && self.is_reachable(host) => {
                             missing.push(host.as_str());
                         }
                         Outcome::Ready | Outcome::Running => {}
                     },
-                    None if self.is_there(host) => missing.push(host.as_str()),
+                    None if self.is_reachable(host) => missing.push(host.as_str()),
                     // It takes up whatever is active when it is back.
                     None => {}
                 }
@@ -72,7 +72,7 @@ impl Rollout {
     }
 
     /// Whether another host answers.
-    fn is_there(&self, host: &HostName) -> bool {
+    pub(super) fn is_reachable(&self, host: &HostName) -> bool {
         let mut peers = self.peers.indexes().map(|index| self.peers.get(index));
         let peer = peers.find(|peer| peer.name == *host);
         peer.is_some_and(|peer| matches!(peer.view().health, Health::Up))
