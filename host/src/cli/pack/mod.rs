@@ -34,7 +34,7 @@ pub struct Arguments {
     /// The file to write; by default the name of the cluster with `.tar`, in this folder
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Machines of its hosts, in the order of the file, by the names at which they find one another: for containers
+    /// Machines of its hosts, in the order of the file, by the names at which they find one another: for containers. Each further machine gets a host without replicas
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     machines: Vec<String>,
     /// Print what was written as JSON
@@ -109,7 +109,7 @@ pub async fn image_of(
     fetch::components(&opened.config, os).await?;
     build::components(&opened.config, os).await?;
     let (hosts, names) = (opened.config.hosts.len(), machines.len());
-    if names != 0 && names != hosts {
+    if names != 0 && names < hosts {
         let message = format!(
             "{} has {hosts} hosts, and --machines names {names}",
             path.display()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use toml_edit::{Array, DocumentMut, Item, TableLike, TomlError, Value};
+use toml_edit::{Array, DocumentMut, Item, Table, TableLike, TomlError, Value};
 
 /// Where the parts of a service are in the application.
 #[derive(Debug, Default)]
@@ -70,12 +70,13 @@ pub fn addressed(
 }
 
 /// The text with its hosts on these machines, one on each: a host has the first part of that name, is found there by the others, and listens on all addresses, at
-/// the ports of the first host.
+/// the ports of the first host. Further machines get new hosts; replicas stay on those of the text.
 ///
 /// # Errors
 /// It is not TOML.
 pub fn placed(text: &str, machines: &[String]) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
+    add_hosts(&mut document, machines.len());
     let mut names: BTreeMap<String, &str> = BTreeMap::new();
     let mut ports: BTreeMap<&str, String> = BTreeMap::new();
     let hosts = document
@@ -120,6 +121,38 @@ pub fn placed(text: &str, machines: &[String]) -> Result<String, TomlError> {
     Ok(document.to_string())
 }
 
+/// Adds hosts without a name until there are `count`.
+fn add_hosts(document: &mut DocumentMut, count: usize) {
+    let hosts = document
+        .get_mut("host")
+        .and_then(Item::as_array_of_tables_mut);
+    let Some(hosts) = hosts.filter(|hosts| hosts.len() < count) else {
+        return;
+    };
+    let texts = |key| hosts.iter().filter_map(move |host| host.get(key)?.as_str());
+    let names: Array = texts("name").collect();
+    let admins = texts("admin").filter_map(|admin| admin.parse::<SocketAddr>().ok());
+    let mut port = admins.map(|admin| admin.port()).max().unwrap_or_default();
+    while hosts.len() < count {
+        port = port.saturating_add(1);
+        let mut host = Table::new();
+        put(&mut host, "admin", &format!("127.0.0.1:{port}"));
+        hosts.push(host);
+    }
+    // On all hosts there would be more replicas than the text says.
+    for kind in ["service", "store"] {
+        let sections = table(document.get_mut(kind))
+            .into_iter()
+            .flat_map(TableLike::iter_mut);
+        for section in sections.filter_map(|(_, section)| section.as_table_like_mut()) {
+            let has_replicas = kind == "store" || section.contains_key("replicated");
+            if has_replicas && !section.get("hosts").is_some_and(Item::is_array) {
+                section.insert("hosts", Item::Value(names.clone().into()));
+            }
+        }
+    }
+}
+
 /// The table, if that is what it is.
 pub fn table(item: Option<&mut Item>) -> Option<&mut dyn TableLike> {
     item.and_then(Item::as_table_like_mut)
@@ -143,6 +176,16 @@ fn put(table: &mut dyn TableLike, key: &str, text: &str) {
 mod tests {
     use super::*;
     use expect_test::expect;
+
+    #[test]
+    fn further_machines_serve_and_replicas_stay_where_they_are() {
+        let machines: Vec<String> = (0..5).map(|pod| format!("shop-{pod}.shop")).collect();
+        let text = placed(include_str!("../../../../config/cluster.toml"), &machines);
+        let config = crate::config::Config::parse("shop.toml".as_ref(), &text.expect("it is TOML"));
+        let config = config.expect("it is right");
+        let hosts = |service| config.service(service).expect(service).hosts.len();
+        assert_eq!(["frontend", "orders", "suggestions"].map(hosts), [5, 3, 2]);
+    }
 
     #[test]
     fn hosts_are_placed_on_machines_and_services_follow_their_names() {
