@@ -1,5 +1,5 @@
 //! Builds the components that are part of this program, for WebAssembly: the consensus engine, what keeps the state of a cluster, what keeps stores, and with
-//! the feature `demo` the shop.
+//! the feature `demo` the shop and the applications of the courses.
 //!
 //! The package as it is published has them instead of their sources: `cargo xtask package` puts them into the folder `built`.
 //!
@@ -67,11 +67,15 @@ const EMBEDDED: [Embedded; 3] = [
     },
 ];
 
-/// The shop that the feature `demo` puts into the program.
+/// A file that only the repository has.
 const SHOP: &str = "config/cluster.toml";
-/// What its components are made from.
-const SHOP_SOURCES: [&str; 3] = [SHOP, "components", "wit"];
-/// How its file names the package of a component.
+/// The files of `config` that the feature `demo` puts into the program, with their components.
+const DEMOS: [&str; 5] = ["cluster", "lab1", "lab1-postgres", "sockets", "day1"];
+/// A program that goes with them.
+const CLIENT: &str = "socket-client";
+/// What all that is made from.
+const DEMO_SOURCES: [&str; 3] = ["config", "components", "wit"];
+/// How a cluster file names the package of a component.
 const PACKAGE: (&str, &str) = ("build = { cargo = \"", "\" }");
 
 /// Components that were built before, in the package as it is published.
@@ -110,11 +114,11 @@ fn main() {
         copy(&package.join(BUILT), &output);
         return;
     }
-    let has_shop = std::env::var_os("CARGO_FEATURE_DEMO").is_some();
-    let shop_sources = SHOP_SOURCES.iter().filter(|_| has_shop);
+    let has_demos = std::env::var_os("CARGO_FEATURE_DEMO").is_some();
+    let demo_sources = DEMO_SOURCES.iter().filter(|_| has_demos);
     // From the package's own folder, so that a copy of the repository with its target folder sees its own changes.
     let sources = EMBEDDED.iter().flat_map(|it| it.sources);
-    for source in sources.chain(&SHARED).chain(shop_sources) {
+    for source in sources.chain(&SHARED).chain(demo_sources) {
         println!("cargo:rerun-if-changed=../{source}");
     }
     let builder = Builder {
@@ -126,8 +130,8 @@ fn main() {
     for embedded in &EMBEDDED {
         builder.build(embedded.package, embedded.target, embedded.file);
     }
-    if has_shop {
-        builder.shop();
+    if has_demos {
+        builder.demos();
     }
 }
 
@@ -160,28 +164,33 @@ struct Builder {
 }
 
 impl Builder {
-    /// The components of the shop, and `shop.rs`, which has them and its cluster file as constants.
+    /// The components of the demos, and `demos.rs`, which has them and their cluster files as constants.
     #[allow(
         clippy::disallowed_methods,
         reason = "a build script runs on no host: it writes its output itself"
     )]
-    fn shop(&self) {
-        let text = std::fs::read_to_string(self.root.join(SHOP)).expect("it is text");
+    fn demos(&self) {
         let name = |line: &str| {
             let name = line.strip_prefix(PACKAGE.0)?.split_once(PACKAGE.1)?.0;
             Some(name.to_owned())
         };
-        let mut constants = format!(
-            "pub const CLUSTER: &str = {text:?};\npub const COMPONENTS: &[(&str, &[u8])] = &[\n"
-        );
+        let mut constants = "pub const CLUSTERS: &[(&str, &str)] = &[\n".to_owned();
         // Two services may run the same.
-        let packages: BTreeSet<String> = text.lines().filter_map(name).collect();
+        let mut packages = BTreeSet::from([CLIENT.to_owned()]);
+        for demo in DEMOS {
+            let text = std::fs::read_to_string(self.root.join(format!("config/{demo}.toml")));
+            let text = text.expect("it is text");
+            constants += &format!("    ({demo:?}, {text:?}),\n");
+            packages.extend(text.lines().filter_map(name));
+        }
+        constants += "];\npub const COMPONENTS: &[(&str, &[u8])] = &[\n";
         for package in packages {
             let file = format!("{}.wasm", package.replace('-', "_"));
             self.build(&package, "wasm32-wasip2", &file);
             constants += &format!("    ({file:?}, include_bytes!({file:?})),\n");
         }
-        std::fs::write(self.output.join("shop.rs"), constants + "];\n").expect("it can be written");
+        std::fs::write(self.output.join("demos.rs"), constants + "];\n")
+            .expect("it can be written");
     }
 
     /// One after the other, in one folder: what all of them need of the compiler's own machine is compiled once.
@@ -203,7 +212,7 @@ impl Builder {
         let status = cargo
             .current_dir(&self.root)
             .env("CARGO_ENCODED_RUSTFLAGS", flags(&self.root))
-            .args(["build", "--locked", "--lib", "--package", package])
+            .args(["build", "--locked", "--package", package])
             .args(["--target", target, "--profile", PROFILE])
             .arg("--target-dir")
             .arg(&folder)

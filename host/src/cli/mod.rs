@@ -69,7 +69,7 @@ struct Cli {
 enum Command {
     /// Run the bookshop on three hosts of this machine, from what is inside this program
     #[command(
-        after_help = "Nothing else has to be there: no sources, no compiler and no network. What the shop keeps is in ~/.local/share/bookshop-host, and the next demo goes on with it; remove the folder to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop"
+        after_help = "Nothing else has to be there: no sources, no compiler and no network. What the shop keeps is in ~/.local/share/bookshop-host, and the next demo goes on with it; remove the folder to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop\n  bookshop-host demo --course lab1"
     )]
     Demo(demo::Arguments),
     /// Make an application, or add a service to the one around it, in any of several languages

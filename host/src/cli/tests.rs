@@ -58,6 +58,8 @@ fn what_a_person_types_is_understood() {
         "bookshop-host build",
         "bookshop-host demo",
         "bookshop-host demo --port 8100 --data shop",
+        "bookshop-host demo --course lab1-postgres",
+        "bookshop-host status --ready",
         "bookshop-host pack",
         "bookshop-host push greeter.wasm ghcr.io/ann/greeter:1.0",
         "bookshop-host pull localhost:5000/bookshop -o shop.tar --json",

@@ -1,4 +1,4 @@
-//! The shop inside this program, if it was built with the feature `demo`: its cluster file and components, which `host/build.rs` puts there.
+//! The applications inside this program, if it was built with the feature `demo`: cluster files and components, which `host/build.rs` puts there.
 
 use crate::cli::pack::{Application, Parts, packed, part};
 use crate::config::Config;
@@ -7,37 +7,40 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 #[cfg(feature = "demo")]
-mod embedded {
-    include!(concat!(env!("OUT_DIR"), "/shop.rs"));
+mod built {
+    include!(concat!(env!("OUT_DIR"), "/demos.rs"));
 }
 
 #[cfg(not(feature = "demo"))]
-mod embedded {
-    pub const CLUSTER: &str = "";
+mod built {
+    pub const CLUSTERS: &[(&str, &str)] = &[];
     pub const COMPONENTS: &[(&str, &[u8])] = &[];
 }
 
-/// The shop; none if it is not inside.
-pub fn application() -> Option<Application> {
-    if embedded::COMPONENTS.is_empty() {
-        return None;
-    }
-    let config = Config::parse(Path::new("the shop"), embedded::CLUSTER);
-    let config = config.expect("it is the file that the tests run");
+/// The application of `config/NAME.toml`; `None` when it is not inside.
+pub fn application(name: &str) -> Option<Application> {
+    let (_, text) = built::CLUSTERS.iter().find(|it| it.0 == name)?;
+    let config = Config::parse(Path::new(name), text).expect("the tests run this file");
     let (mut files, mut parts) = (BTreeMap::new(), BTreeMap::new());
     for service in config.own_services() {
-        let component = embedded::COMPONENTS.iter().find(|it| it.0 == service.wasm);
-        let (_, component) = component.expect("the build has put all of them there");
         let wasm = part(&service.name, "wasm");
-        files.insert(wasm.clone(), Bytes::from_static(component));
+        files.insert(wasm.clone(), component(&service.wasm)?);
         let own = Parts {
             wasm,
             ..Parts::default()
         };
         parts.insert(service.name.to_string(), own);
     }
-    let text = packed(embedded::CLUSTER, &parts).expect("it was parsed above");
+    let text = packed(text, &parts).expect("it was parsed above");
     Some(Application { text, files })
+}
+
+/// A component by the name of its file; `None` when it is not inside.
+pub fn component(file: impl AsRef<Path>) -> Option<Bytes> {
+    let found = built::COMPONENTS
+        .iter()
+        .find(|it| Path::new(it.0) == file.as_ref());
+    found.map(|it| Bytes::from_static(it.1))
 }
 
 #[cfg(all(test, feature = "demo"))]
@@ -45,10 +48,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_whole() {
-        let shop = application().expect("it is inside");
-        let config = shop.config(Path::new("shop.tar"), Path::new("data"));
-        let config = config.expect("it is right");
-        assert_eq!(config.own_services().count(), shop.files.len());
+    fn each_is_whole() {
+        for (name, _) in built::CLUSTERS {
+            let application = application(name).expect(name);
+            let config = application.config(Path::new(name), Path::new("data"));
+            let config = config.expect(name);
+            assert_eq!(config.own_services().count(), application.files.len());
+        }
     }
 }

@@ -1,25 +1,33 @@
-//! `bookshop-host demo`: the bookshop on three hosts of this machine, from what is inside the program.
+//! `bookshop-host demo`: the bookshop on three hosts of this machine, or an application of a course, from what is inside the program.
 
 use crate::cli::failure::Failure;
 use crate::cli::launcher;
-use crate::cli::pack::CLUSTER_FILE;
 use crate::cli::pack::given::{self, Given};
+use crate::cli::pack::{Application, CLUSTER_FILE};
 use crate::cli::run;
-use crate::config::Config;
+use crate::config::{Config, Host};
 use crate::os::{Os, console, process};
 use clap::Args;
+use course::Course;
 use ports::Ports;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+mod course;
+mod embedded;
 mod ports;
-mod shop;
+
+/// The name of the shop's cluster file.
+const SHOP: &str = "cluster";
 
 #[derive(Debug, Args)]
 pub struct Arguments {
     /// Run this application, which `pack` made, instead of the shop inside
     #[arg(hide = true)]
     application: Option<PathBuf>,
+    /// Run an application of a course instead of the shop
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["application", "port", "listen"])]
+    course: Option<Course>,
     /// Where the shop answers; its other addresses have the eleven ports after this. By default those of the manual, or free ones if they are taken
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=i64::from(Ports::FIRST_MAX)))]
     port: Option<u16>,
@@ -36,32 +44,46 @@ pub struct Arguments {
 /// # Errors
 /// This program was built without the shop, there is no place for what it keeps, or it does not start.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+    if let Some(course) = arguments.course {
+        let name = course.name();
+        let application = course.application().ok_or_else(|| not_inside(name, name))?;
+        let folder = folder(arguments.data, name)?;
+        let first = format!("Try it:               {}", course.first_command(&folder));
+        return launch(&application, &folder, |_| first, os).await;
+    }
     let shop = match &arguments.application {
         Some(file) => match given::read(file, os)? {
             Given::Packed(application) => Some(application),
             Given::File(_) => None,
         },
-        None => shop::application(),
+        None => embedded::application(SHOP),
     };
-    let shop = shop.ok_or_else(|| {
-        Failure::usage("the bookshop is not inside this program: build it with `--features demo`, or run `cargo run --release -- run config/cluster.toml` in a clone of its repository")
-    })?;
+    let shop = shop.ok_or_else(|| not_inside("the bookshop", SHOP))?;
     let ports = match arguments.port {
         Some(first) => Ports::from(first),
         None => Ports::free(os).ok_or_else(|| {
             Failure::failed("no ports are free; name the first of twelve with --port")
         })?,
     };
-    let folder = match arguments.data {
-        Some(folder) => folder,
-        None => home(&ports).ok_or_else(|| {
-            Failure::usage(
-                "this user has no home to keep the shop's data in; name a folder with --data",
-            )
-        })?,
+    // What a shop keeps belongs to the addresses of its hosts.
+    let folder = folder(arguments.data, &ports.name())?;
+    let first = |host: &Host| {
+        format!(
+            "Buy a book:           http://localhost:{}",
+            host.http.port()
+        )
     };
-    let shop = ports.assign(shop, arguments.listen);
-    let written = shop.unpack(&folder, os.disk.as_ref());
+    launch(&ports.assign(shop, arguments.listen), &folder, first, os).await
+}
+
+/// Unpacks and runs it. `first` says what to do at its first host.
+async fn launch(
+    application: &Application,
+    folder: &Path,
+    first: impl FnOnce(&Host) -> String,
+    os: &Os,
+) -> Result<(), Failure> {
+    let written = application.unpack(folder, os.disk.as_ref());
     written.map_err(|(path, error)| {
         let path = path.display();
         Failure::failed(format!(
@@ -69,38 +91,48 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         ))
     })?;
     let file = folder.join(CLUSTER_FILE);
+    let config = Config::parse(&file, &application.text).expect("the tests read it");
+    let host = config.hosts.first().expect("a cluster has hosts");
+    let greeting = format!(
+        "\n{}\nWatch the cluster:    http://{}\nStop it:              Ctrl-C; the next demo goes on where this one ends",
+        first(host),
+        host.admin
+    );
     console::line(&format!(
-        "starting the bookshop on three hosts of this machine; the first time its components are compiled\nits cluster file, components and data are in {}",
+        "starting {} on this machine; the first time its components are compiled\nits cluster file, components and data are in {}",
+        config.cluster.name,
         folder.display()
     ));
     let options = launcher::Options {
-        config: file.clone(),
+        config: file,
         host: None,
         data: None,
         restart: true,
         supervised: false,
-        greeting: Some(greeting(&file, &shop.text)),
+        greeting: Some(greeting),
         os: os.clone(),
     };
     launcher::run(options).await.map_err(run::failure)
 }
 
-/// Each set of ports has a place of its own: what a shop keeps belongs to the addresses of its hosts.
-fn home(ports: &Ports) -> Option<PathBuf> {
+fn not_inside(what: &str, file: &str) -> Failure {
+    Failure::usage(format!(
+        "{what} is not inside this program: build it with `--features demo`, or run `cargo run --release -- run config/{file}.toml` in a clone of its repository"
+    ))
+}
+
+fn folder(given: Option<PathBuf>, name: &str) -> Result<PathBuf, Failure> {
+    let missing = "this user has no home to keep the data in; name a folder with --data";
+    given
+        .or_else(|| home(name))
+        .ok_or_else(|| Failure::usage(missing))
+}
+
+fn home(name: &str) -> Option<PathBuf> {
     let variable = |name| process::variable(name).filter(|value| !value.is_empty());
     let data = variable("XDG_DATA_HOME").map(PathBuf::from);
     let data = data.or_else(|| Some(Path::new(&variable("HOME")?).join(".local/share")))?;
-    Some(data.join("bookshop-host").join(ports.name()))
-}
-
-/// What can be done now.
-fn greeting(file: &Path, text: &str) -> String {
-    let config = Config::parse(file, text).expect("the tests read it");
-    let host = config.hosts.first().expect("a cluster has hosts");
-    let (shop, admin) = (host.http.port(), host.admin);
-    format!(
-        "\nBuy a book:           http://localhost:{shop}\nWatch the cluster:    http://{admin}\nStop it:              Ctrl-C; the next demo goes on where this one ends"
-    )
+    Some(data.join("bookshop-host").join(name))
 }
 
 #[cfg(test)]
@@ -109,7 +141,7 @@ mod tests {
 
     #[test]
     fn each_set_of_ports_keeps_its_shop_in_a_place_of_its_own() {
-        let (usual, other) = (home(&Ports::USUAL), home(&Ports::from(8100)));
+        let (usual, other) = (home(&Ports::USUAL.name()), home(&Ports::from(8100).name()));
         let (usual, other) = (usual.expect("a home"), other.expect("a home"));
         assert!(usual.ends_with("bookshop-host/demo"));
         assert!(other.ends_with("bookshop-host/demo-8100"));
