@@ -17,6 +17,8 @@ use tokio::process::{Child, Command};
 
 /// Longest that anything a test waits for may take, on a machine that is busy with other tests.
 pub const PATIENCE: Duration = Duration::from_secs(180);
+/// A first build fetches toolchains and compiles interpreters, beside other tests.
+const BUILD_PATIENCE: Duration = Duration::from_secs(600);
 /// How often a condition is looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
@@ -107,6 +109,11 @@ pub fn share_compiled(data: &Path) {
     std::fs::create_dir_all(&shared).expect("the folder can be made");
     let link = data.join(COMPILED_FOLDER);
     std::os::unix::fs::symlink(shared, link).expect("the folder is new");
+}
+
+/// Whether `cargo xtask test --all` runs, and not a sample.
+pub fn is_everything_tried() -> bool {
+    std::env::var_os("BOOKSHOP_TEST_ALL").is_some()
 }
 
 /// The host that keeps what the shop's replicated services keep, in clusters of [`shop`].
@@ -258,6 +265,16 @@ impl Cluster {
             lines,
             reading,
         }
+    }
+
+    /// Waits until `run` or `dev` has built its components and the cluster is up; fails at once if it gives up.
+    pub async fn until_built(&self) {
+        until_within(BUILD_PATIENCE, "all is built", async || {
+            assert!(!self.reading.is_finished(), "the program has ended");
+            self.status_of(self.hosts[0].name).await
+        })
+        .await;
+        self.until_said("is up").await;
     }
 
     /// Waits until it has said this.

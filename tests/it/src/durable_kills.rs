@@ -17,10 +17,9 @@ const HOSTS: [&str; 2] = ["alpha", "beta"];
 
 /// Rounds, unless the environment says otherwise: one kill each or two, so about 60 in all.
 const ROUNDS: u32 = 40;
-/// Rounds if every case is to be tried, which this variable asks for.
+/// Rounds if every case is to be tried.
 const ROUNDS_ALL: u32 = 100;
-const ALL_VARIABLE: &str = "BOOKSHOP_TEST_ALL";
-/// The variable that does.
+/// The variable with another number.
 const ROUNDS_VARIABLE: &str = "BOOKSHOP_KILL_ROUNDS";
 /// The variable with the seed of what is killed when.
 const SEED_VARIABLE: &str = "BOOKSHOP_KILL_SEED";
@@ -81,9 +80,9 @@ impl Random {
 
 #[tokio::test]
 async fn whatever_was_acknowledged_survives_every_kill_and_is_there_once() {
-    let usual = match std::env::var_os(ALL_VARIABLE) {
-        Some(_) => ROUNDS_ALL,
-        None => ROUNDS,
+    let usual = match crate::cluster::is_everything_tried() {
+        true => ROUNDS_ALL,
+        false => ROUNDS,
     };
     let rounds = number(ROUNDS_VARIABLE).unwrap_or(usual.into());
     let seed = number(SEED_VARIABLE).unwrap_or_else(|| u64::from(std::process::id()));

@@ -3,25 +3,19 @@
 //! Tools come from the usual registries and stay below the target folder.
 
 use crate::between_cluster::call_with;
-use crate::cluster::{Addresses, Cluster, free_ports, share_compiled, until, until_within};
+use crate::cluster::{Addresses, Cluster, free_ports, is_everything_tried, share_compiled, until};
 use crate::paths;
-use crate::trials::{assert_fails_alike, assert_returns_values};
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// The first build fetches each toolchain, and compiles the interpreters, beside other tests.
-const BUILD_PATIENCE: Duration = Duration::from_secs(600);
 /// Folders in which tools are installed: they know their own path, so they stay where they are.
 const TOOLS: [&str; 3] = [".venv", "node_modules", "target"];
-/// Languages with a service that does what those of every language have to.
-const TRIED: [&str; 3] = ["python", "javascript", "go"];
-const LANGUAGES: [&str; 5] = ["python", "javascript", "typescript", "rust", "go"];
+const LANGUAGES: [&str; 6] = ["python", "javascript", "typescript", "rust", "go", "c"];
 
 fn new(folder: &Path, arguments: &[&str]) {
     let made = Command::new(paths::program())
@@ -52,53 +46,20 @@ fn clear(folder: &Path) {
     }
 }
 
-/// Makes a service of what services in every language have to do alike.
-fn add_trials(service: &Path, language: &str) {
-    let name = trials_in(language);
-    new(service, &["--lang", language, "--export", &name]);
-    let files: &[(&str, &str)] = match language {
-        "python" => &[("app.py", "app.py")],
-        "go" => &[
-            ("go/go.mod", "go.mod"),
-            ("go/component.go", "component.go"),
-            (
-                "go/export_fixture_trials_echo/service.go",
-                "export_fixture_trials_echo/service.go",
-            ),
-            (
-                "go/export_fixture_trials_faults/service.go",
-                "export_fixture_trials_faults/service.go",
-            ),
-        ],
-        _ => &[("app.js", "app.js")],
-    };
-    let world = "package fixture:tried;\n\nworld service {\n  export fixture:trials/echo@0.1.0;\n  export fixture:trials/faults@0.1.0;\n}\n";
-    std::fs::write(service.join("wit/world.wit"), world).expect("it can be written");
-    let fixture = paths::repository().join("tests/fixtures/trials");
-    for (from, to) in files
-        .iter()
-        .chain(&[("wit/trials.wit", "wit/deps/trials.wit")])
-    {
-        let to = service.join(to);
-        let folder = to.parent().expect("it is in a folder");
-        std::fs::create_dir_all(folder).expect("the folder can be made");
-        std::fs::copy(fixture.join(from), to).expect("it can be copied");
-    }
-    if language == "go" {
-        std::fs::remove_file(service.join("memory.go")).expect("the bindings have their own");
-        let written = Command::new(paths::program())
-            .args(["wit", "bindings", "go"])
-            .current_dir(service)
-            .output();
-        let written = written.expect("the program starts");
-        let said = String::from_utf8_lossy(&written.stderr);
-        assert!(written.status.success(), "{said}");
-    }
-}
-
-/// The service with the trials in a language.
-fn trials_in(language: &str) -> String {
-    format!("{language}-trials")
+/// Runs the unit test of a new service, by the command in the table of the manual.
+fn assert_tested(service: &Path, language: &str) {
+    let page = include_str!("../../../docs/languages.md");
+    let row = page
+        .lines()
+        .find(|line| line.starts_with(&format!("| `{language}` |")));
+    let command = row.and_then(|row| row.split('|').nth(5)?.split('`').nth(1));
+    let command = command.expect("the manual has the language");
+    let tested = Command::new("sh")
+        .args(["-c", command])
+        .current_dir(service)
+        .output();
+    let tested = tested.expect("there is a shell");
+    assert!(tested.status.success(), "{command}: {tested:?}");
 }
 
 /// Copies the wish list of the bookshop, in plain Python; returns its section of the cluster file, with one copy of its state.
@@ -132,9 +93,6 @@ fn application() -> (PathBuf, Addresses) {
     new(&shop, &["--lang", "javascript", "--export", "greeter"]);
     for language in LANGUAGES {
         new(&shop.join(language), &["--lang", language, "--http"]);
-    }
-    for language in TRIED {
-        add_trials(&shop.join(trials_in(language)), language);
     }
     std::fs::create_dir_all(shop.join("data")).expect("the folder can be made");
     share_compiled(&shop.join("data"));
@@ -180,11 +138,7 @@ async fn services_in_every_language_are_built_run_and_edited() {
     let (file, addresses) = application();
     let http = addresses.http;
     let cluster = Cluster::spawn_by("dev", &file, vec![addresses], &[]);
-    until_within(BUILD_PATIENCE, "all is built", async || {
-        cluster.status_of("alpha").await
-    })
-    .await;
-    cluster.until_state("alpha", "running").await;
+    cluster.until_built().await;
     let until_said = async |language: &str, text: &str| {
         // The first that answers HTTP has all paths that no other has.
         let path = match language == LANGUAGES[0] {
@@ -223,9 +177,10 @@ async fn services_in_every_language_are_built_run_and_edited() {
         json!([["Emma", 2]])
     );
 
-    for language in TRIED {
-        assert_returns_values(&cluster, "alpha", &trials_in(language)).await;
-        assert_fails_alike(&cluster, "alpha", &trials_in(language)).await;
+    // That of Rust compiles its dependencies once more.
+    let is_all = is_everything_tried();
+    for language in LANGUAGES.into_iter().filter(|it| is_all || *it != "rust") {
+        assert_tested(&file.with_file_name("..").join(language), language);
     }
 
     until("the cluster has its first value", async || {

@@ -1,9 +1,10 @@
 //! What services in every language have to do alike: return values as they came, and fail so that callers can tell how.
 //!
-//! `tests/fixtures/trials` has them. The test here is of Rust; [`languages`](crate::languages) builds and tries the others.
+//! `tests/fixtures/trials` has them. `config/marshalling.toml` builds and runs them, on ports of its own.
 
-use crate::between_cluster::{call_with, command, placed, start};
-use crate::cluster::Cluster;
+use crate::between_cluster::{call_with, command};
+use crate::cluster::{Addresses, Cluster, share_compiled};
+use crate::paths;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
@@ -19,7 +20,7 @@ const FAULTS: [(&str, &str); 3] = [
 ];
 
 /// Sends all values of all types to a service, through one host.
-pub async fn assert_returns_values(cluster: &Cluster, through: &str, service: &str) {
+async fn assert_returns_values(cluster: &Cluster, through: &str, service: &str) {
     let api = cluster.host(through).api.to_string();
     let said = command(&["vectors", service, "--check", "--api", &api]).await;
     for function in ECHOES {
@@ -38,7 +39,7 @@ pub async fn assert_returns_values(cluster: &Cluster, through: &str, service: &s
 }
 
 /// Has a service fail in each way; what its callers hear does not depend on its language. It serves the next call.
-pub async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
+async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
     let options = CallOptions::default();
     for (fault, said) in FAULTS {
         let function = format!("{service}.{fault}");
@@ -59,13 +60,30 @@ pub async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str)
 }
 
 #[tokio::test]
-async fn a_service_returns_every_value_as_it_came_and_fails_in_words() {
-    let section = placed("trials", "fixture-trials", &["beta"], "");
-    let cluster = start(&["alpha", "beta"], &section).await;
+async fn every_language_returns_every_value_as_it_came_and_fails_in_words() {
+    let data = paths::repository().join("target/marshalling/data");
+    let _ = std::fs::remove_dir_all(&data);
+    std::fs::create_dir_all(&data).expect("the folder can be made");
+    share_compiled(&data);
+    let hosts = [("alpha", 0), ("beta", 1)].map(|(name, place)| {
+        let [http, peer, api, admin] =
+            [8295, 7165, 7265, 9165].map(|port| ([127, 0, 0, 1], port + place).into());
+        Addresses {
+            name,
+            http,
+            peer,
+            api,
+            admin,
+        }
+    });
+    let file = paths::repository().join("config/marshalling.toml");
+    let cluster = Cluster::spawn_by("run", &file, hosts.into(), &[]);
+    cluster.until_built().await;
     for through in ["beta", "alpha"] {
-        cluster.until_state(through, "running").await;
-        assert_returns_values(&cluster, through, "trials").await;
-        assert_fails_alike(&cluster, through, "trials").await;
+        for language in ["rust", "python", "javascript", "go", "c"] {
+            assert_returns_values(&cluster, through, language).await;
+            assert_fails_alike(&cluster, through, language).await;
+        }
     }
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));

@@ -17,7 +17,7 @@ use wit_parser::{Resolve, WorldId};
 enum Language {
     /// Packages below the folder, and one beside it for each interface that the service offers
     Go,
-    /// A header and a source file
+    /// bindings.h and bindings.c
     C,
 }
 
@@ -38,6 +38,9 @@ pub struct Arguments {
 
 /// What the generated Go imports, and where it is instead.
 const GO_RUNTIME: &str = "go.bytecodealliance.org/pkg/wit/";
+
+/// The generated C does not link without this function of an object file with the types.
+const C_TYPES: &str = "\n// `bookshop-host wit component` adds the types.\nvoid __component_type_object_force_link_bindings(void) {}\n";
 
 macro_rules! runtime {
     ($($file:literal)*) => {
@@ -82,11 +85,9 @@ fn generate(
     let mut files = Files::default();
     let generated = generator.generate(&mut resolve, world, &mut files);
     generated.map_err(|error| Failure::usage(format!("{error:#}")))?;
-    let texts = files.iter().filter_map(|(name, bytes)| {
-        // Beside sources there is a compiled form of the types, which `wit component` adds.
-        let text = String::from_utf8(bytes.to_vec()).ok()?;
-        (!name.ends_with(".o")).then(|| (name.to_owned(), text))
-    });
+    let texts = files
+        .iter()
+        .map(|(name, bytes)| (name.to_owned(), String::from_utf8_lossy(bytes).into_owned()));
     Ok(texts.collect())
 }
 
@@ -193,7 +194,14 @@ fn stubs(text: &str) -> String {
 }
 
 fn c(resolve: Resolve, world: WorldId, out: &Path) -> Result<BTreeMap<PathBuf, String>, Failure> {
-    let generated = generate(wit_bindgen_c::Opts::default().build(), resolve, world)?;
+    let options = wit_bindgen_c::Opts {
+        // Named after the world they would overwrite the author's `service.c`.
+        rename_world: Some("bindings".into()),
+        no_object_file: true,
+        ..wit_bindgen_c::Opts::default()
+    };
+    let mut generated = generate(options.build(), resolve, world)?;
+    *generated.entry("bindings.c".into()).or_default() += C_TYPES;
     let files = generated.into_iter();
     Ok(files.map(|(name, text)| (out.join(name), text)).collect())
 }
