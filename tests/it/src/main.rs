@@ -11,6 +11,7 @@ mod api_dispatch;
 mod api_forms;
 mod api_rude_clients;
 mod backups;
+mod big_state;
 mod callers;
 mod canaries;
 mod cli;
