@@ -89,8 +89,20 @@ impl Draft {
 
     /// Keeps the first host only, and has it run everything. Orders wait in the queue: carrying them out is no part of a checkout.
     #[must_use]
-    pub fn one_host(mut self) -> Self {
+    pub fn one_host(self) -> Self {
+        self.only(0)
+    }
+
+    /// The same with the host at `place`, in a cluster of its own: so two can run side by side.
+    #[must_use]
+    pub fn only(mut self, place: usize) -> Self {
+        if place > 0
+            && let Some(name) = self.0.get_mut("cluster").and_then(|it| it.get_mut("name"))
+        {
+            *name = format!("beside-{place}").into();
+        }
         if let Some(hosts) = self.0.get_mut("host").and_then(Value::as_array_mut) {
+            hosts.swap(0, place);
             hosts.truncate(1);
         }
         for (name, service) in self.services().into_iter().flat_map(Table::iter_mut) {
@@ -142,6 +154,14 @@ impl Draft {
         let config = config.ok_or_else(|| format!("service {service} has no config"))?;
         config.insert(key.into(), value.into());
         Ok(self)
+    }
+
+    /// Records no traces.
+    #[must_use]
+    pub fn untraced(mut self) -> Self {
+        let none = Table::from_iter([("traces-per-second".to_owned(), Value::from(0))]);
+        self.0.insert("telemetry".into(), none.into());
+        self
     }
 
     /// Lets all services use their instances again.

@@ -3,8 +3,8 @@
 use bench::report::Report;
 use bench::scale::Scale;
 use bench::{
-    Outcome, calls, checkout, child, executions, hello, hop, memory, noise, paths, remote,
-    replicas, replicas_failover, sockets, spread, start, state, swap, upgrade,
+    Outcome, calls, checkout, child, executions, hello, hop, languages, memory, noise, paths,
+    remote, replicas, replicas_failover, sockets, spread, start, state, swap, traces, upgrade,
 };
 use bookshop_host::values::error_chain::chain;
 use clap::{Parser, ValueEnum};
@@ -82,6 +82,10 @@ enum Name {
     Hello,
     /// Lines over TCP, beside a native server with a thread for each connection.
     Sockets,
+    /// A pooled call in each language, and the first one after a swap (L1).
+    Languages,
+    /// What traces cost a checkout (T1).
+    Traces,
     /// The machine alone.
     Noise,
 }
@@ -166,6 +170,8 @@ fn one(name: Name, scale: &Scale, report: &mut Report) -> Outcome {
         Name::Upgrade => upgrade::measure(scale, report),
         Name::Hello => hello::measure(scale, report),
         Name::Sockets => sockets::measure(scale, report),
+        Name::Languages => languages::measure(scale, report),
+        Name::Traces => traces::measure(scale, report),
         // Taken before and after everything else anyway.
         Name::Noise | Name::All => Ok(()),
     }
