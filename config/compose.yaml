@@ -13,7 +13,6 @@ x-host: &host
   restart: always
   # Longer than cluster.drain-timeout, within which calls under way finish.
   stop_grace_period: 30s
-  ulimits: { nofile: 65536 }
   depends_on:
     certificates: { condition: service_completed_successfully }
 

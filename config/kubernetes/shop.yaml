@@ -145,6 +145,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # Whom its commands ask, here and by kubectl exec.
+            - name: BOOKSHOP_ADMIN
+              value: $(HOST)@/data/application.tar
           ports:
             - name: http
               containerPort: 8080
@@ -163,10 +166,12 @@ spec:
               port: http
             periodSeconds: 2
             failureThreshold: 300
+          # A host that the others do not know yet has to wait for them.
           readinessProbe:
-            tcpSocket:
-              port: http
-            periodSeconds: 2
+            exec:
+              command: [/bookshop-host, status, --ready]
+            periodSeconds: 3
+            timeoutSeconds: 5
           livenessProbe:
             tcpSocket:
               port: peer
