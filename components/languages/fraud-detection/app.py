@@ -1,12 +1,11 @@
 """`bookshop:shop/fraud-detection`: takes the place of the component in Rust, also while the shop serves."""
 
+import checkout
+import fraud
 from componentize_py_types import Err
 from wit_world import exports
 from wit_world.exports.fraud_detection import Judgement
 from wit_world.imports import call_error, context, logging, scratch, store, types
-
-import checkout
-import fraud
 
 SERVICE = "fraud-detection"
 # Several times as long as a checkout may take.

@@ -36,13 +36,11 @@ pub fn write<E>(
         }
         save.identity = None;
     }
-    let mut written = 0;
-    for (index, record) in &save.entries {
+    for (written, (index, record)) in save.entries.iter().enumerate() {
         if !put(Piece::Entry(*index, record))? {
             save.entries.drain(..written);
             return Ok(Some(save));
         }
-        written += 1;
     }
     Ok(None)
 }

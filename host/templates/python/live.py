@@ -53,6 +53,8 @@ def put_into(component: str) -> bool:
     for node in ast.walk(ast.parse(source)):
         names = [it.name for it in node.names] if isinstance(node, ast.Import) else []
         if isinstance(node, ast.ImportFrom):
+            if node.module is None:
+                return False
             package = getattr(find_spec(node.module), "submodule_search_locations", None)
             parts = [f"{node.module}.{it.name}" for it in node.names if package]
             names = [node.module, *(it for it in parts if find_spec(it))]

@@ -32,7 +32,14 @@ async fn a_deadline_holds_for_the_calls_below_it() {
         r#"limits = { time = "200ms" }"#,
     );
     let host = TestHost::start(&(caller + &neighbour())).await;
-    let answer = endure(&host, "caller.fan-out", &["3", "60000"]).await;
+    // The caller has 10 ms to pass its callee's lateness on, in which a busy machine may not let it run.
+    let answer = crate::cluster::until("the caller answers", async || {
+        let called = host.call("caller.fan-out", &["3", "60000"]).await;
+        called
+            .inspect_err(|late| assert_failure(late, "deadline-exceeded", &["caller"]))
+            .ok()
+    })
+    .await;
     assert_parts(
         &answer[0],
         &["err(deadline-exceeded(", r#"service: "neighbour""#],

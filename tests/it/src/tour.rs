@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::process::Command;
 
 /// The pages with commands, in the order in which they are typed.
-const PAGES: [&str; 8] = [
+const PAGES: [&str; 9] = [
     "README.md",
     "docs/tour.md",
     "docs/services.md",
@@ -22,6 +22,7 @@ const PAGES: [&str; 8] = [
     "docs/packages.md",
     "docs/deploy.md",
     "docs/courses.md",
+    "docs/languages.md",
 ];
 
 /// What the test does in its own way: it starts the program that is built, and is itself one of the tests.

@@ -6,7 +6,7 @@ use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
 use anyhow::{Context, Result, bail};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Where the tests are.
 const FOLDER: &str = "tests/browser";
@@ -14,19 +14,13 @@ const FOLDER: &str = "tests/browser";
 /// Names that the browser has, the one of Debian first.
 const CHROMIUM: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
 
-/// Whether the pages do what people expect of them, by the tests that say so; types that do not fit count as one more that failed.
+/// Whether the pages do what people expect of them, by the tests that say so.
 ///
 /// # Errors
 /// Node or the program is missing; the browser is missing and apt-get cannot install it.
 pub fn run(root: &Path) -> Result<Totals> {
     let chromium = chromium(root)?;
-    let folder = root.join(FOLDER);
-    if !is_installed(&folder)
-        && !succeeds(program(&folder, "npm", &["ci", "--no-audit", "--no-fund"]))?
-    {
-        bail!("what the tests need cannot be installed");
-    }
-    let is_typed = succeeds(program(&folder, "npm", &["run", "--silent", "check"]))?;
+    let folder = install(root)?;
     let workspace = Workspace::read(root)?;
     let target = workspace.target();
     let shop = Shop::start(root, "shop")?;
@@ -49,8 +43,22 @@ pub fn run(root: &Path) -> Result<Totals> {
     })?;
     // Some tests may not have got as far as being counted.
     let is_said = is_ok || totals.failed > 0;
-    totals.failed += u64::from(!is_typed) + u64::from(!is_said);
+    totals.failed += u64::from(!is_said);
     Ok(totals)
+}
+
+/// Installs the tools for JavaScript if they are missing; returns the folder of their package.
+///
+/// # Errors
+/// Node is missing, or they cannot be installed.
+pub fn install(root: &Path) -> Result<PathBuf> {
+    let folder = root.join(FOLDER);
+    if !is_installed(&folder)
+        && !succeeds(program(&folder, "npm", &["ci", "--no-audit", "--no-fund"]))?
+    {
+        bail!("what the tests need cannot be installed");
+    }
+    Ok(folder)
 }
 
 /// Whether the installed packages are those of the lock file: npm keeps a copy of it beside them, without the tests' own entry.
@@ -59,7 +67,8 @@ fn is_installed(folder: &Path) -> bool {
         let text = fs::read_to_string(folder.join(path)).ok()?;
         let lock: serde_json::Value = serde_json::from_str(&text).ok()?;
         let mut packages = lock["packages"].as_object()?.clone();
-        packages.remove("");
+        // Optional ones are programs for each kind of machine, of which one is installed.
+        packages.retain(|name, package| !name.is_empty() && package["optional"] != true);
         Some(packages)
     };
     let wanted = packages("package-lock.json");

@@ -56,7 +56,7 @@ const USUAL: [Stage; 2] = [
             Step::Lints,
             Step::Build,
         ],
-        beside: &[Step::Guests],
+        beside: &[Step::Guests, Step::Scripts],
     },
     Stage {
         here: &[
@@ -109,6 +109,10 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
             let beside = Beside::start(root, workspace.target(), extent, stage.beside)?;
             finished.extend(stage.here.iter().map(|step| here(*step)));
             finished.extend(beside.finish()?);
+        }
+        // It compiles the program twice more, and needs root.
+        if extent == Extent::All {
+            finished.push(here(Step::Deploy));
         }
     } else {
         for name in names {

@@ -1,6 +1,7 @@
 """Hands each HTTP request to `answer` of `service.py`, and its answer back."""
 
 from componentize_py_types import Err, Ok
+from live import service
 from wit_world import exports
 from wit_world.imports.types import (
     Fields,
@@ -10,8 +11,6 @@ from wit_world.imports.types import (
     OutgoingResponse,
     ResponseOutparam,
 )
-
-from live import service
 
 # As much as a stream takes at once.
 PIECE_BYTES = 4096

@@ -4,12 +4,20 @@ use super::{Extent, features};
 use crate::command::{Stream, cargo, output, succeeds, watch};
 use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
-use crate::{browser, guests, metrics, released, simulate, tidy};
+use crate::{browser, deploy, guests, metrics, released, scripts, simulate, tidy};
 use anyhow::Result;
 use std::path::Path;
 
-/// The packages whose tests start hosts.
-const HOSTS: [&str; 2] = ["it", "bench"];
+/// The program's unit tests compile it a second time: less optimised, and after a change only what that touches.
+const UNITS: [&str; 5] = [
+    "--package",
+    PROGRAM,
+    "--lib",
+    "--config=profile.release.package.bookshop-host.opt-level=1",
+    "--config=profile.release.package.bookshop-host.incremental=true",
+];
+/// Tests of components take far longer to be optimised than to run.
+const COMPONENTS: [&str; 1] = ["--config=profile.release.opt-level=1"];
 
 /// One step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,11 +32,13 @@ pub enum Step {
     Program,
     /// Clippy, with warnings denied.
     Lints,
-    /// Compiles the native tests.
+    /// Lints, types and unit tests of what is not Rust.
+    Scripts,
+    /// Compiles the tests and tools that are built on the program.
     Build,
-    /// Tests of the program's own modules, and of what is built on it.
+    /// Tests of the program's own modules.
     Units,
-    /// Tests that start hosts.
+    /// Tests of what is built on the program; most of them start hosts.
     Hosts,
     /// Tests of the components' logic and of this program.
     Components,
@@ -40,17 +50,20 @@ pub enum Step {
     Released,
     /// Hosts on virtual time, with faults.
     Simulation,
+    /// The packages under systemd and in containers, and an upgrade from the last release.
+    Deploy,
 }
 
 /// Has tests try every case of which they usually try some.
 const ALL_VARIABLE: &str = "BOOKSHOP_TEST_ALL";
 
-const ALL: [Step; 13] = [
+const ALL: [Step; 15] = [
     Step::Format,
     Step::Tidy,
     Step::Guests,
     Step::Program,
     Step::Lints,
+    Step::Scripts,
     Step::Build,
     Step::Units,
     Step::Hosts,
@@ -59,6 +72,7 @@ const ALL: [Step; 13] = [
     Step::Metrics,
     Step::Released,
     Step::Simulation,
+    Step::Deploy,
 ];
 
 impl Step {
@@ -70,6 +84,8 @@ impl Step {
             Self::Guests => "guests",
             Self::Program => "program",
             Self::Lints => "lints",
+            Self::Scripts => "scripts",
+            Self::Deploy => "deploy",
             Self::Build => "build",
             Self::Units => "units",
             Self::Hosts => "hosts",
@@ -97,10 +113,10 @@ impl Step {
     /// It cannot be run.
     pub fn run(self, root: &Path, workspace: &Workspace, extent: Extent) -> Result<Totals> {
         let [engine, rest] = workspace.groups();
-        let units: Vec<&str> = engine
+        let hosts: Vec<&str> = engine
             .iter()
             .copied()
-            .filter(|package| !HOSTS.contains(package))
+            .filter(|package| *package != PROGRAM)
             .collect();
         match self {
             Self::Format => check(succeeds(cargo(root, &["fmt", "--all", "--check"]))?),
@@ -121,19 +137,18 @@ impl Step {
             }
             Self::Build => {
                 let is_compiled_once = features::are_equal(root, &engine)?;
-                let tests = succeeds(cargo(
-                    root,
-                    &of(&["test", "--release", "--no-run"], &engine),
-                ))?;
+                let tests = succeeds(cargo(root, &of(&["test", "--release", "--no-run"], &hosts)))?;
                 // The programs among them are started by other steps.
                 let are_built =
                     tests && succeeds(cargo(root, &of(&["build", "--release"], &engine)))?;
                 check(is_compiled_once && are_built)
             }
-            Self::Units => tests(root, &units, 1, extent),
+            Self::Units => tests(root, &UNITS, 1, extent),
             // Most of them wait for elections, deadlines and restarts.
-            Self::Hosts => tests(root, &HOSTS, 2, extent),
-            Self::Components => tests(root, &rest, 1, extent),
+            Self::Hosts => tests(root, &of(&[], &hosts), 2, extent),
+            Self::Components => tests(root, &of(&COMPONENTS, &rest), 1, extent),
+            Self::Scripts => check(scripts::run(root)?),
+            Self::Deploy => check(deploy::run(root)?),
             Self::Page => browser::run(root),
             Self::Metrics => check(metrics::run(root)?),
             Self::Released => released::run(root),
@@ -154,8 +169,8 @@ fn check(is_ok: bool) -> Result<Totals> {
     })
 }
 
-/// Runs the tests of some packages, so many for each core at a time, with cargo-nextest if it is there, with cargo's own runner if it is not.
-fn tests(root: &Path, packages: &[&str], for_each_core: usize, extent: Extent) -> Result<Totals> {
+/// Runs the tests that these arguments select, so many for each core at a time, with cargo-nextest if it is there, with cargo's own runner if it is not.
+fn tests(root: &Path, selection: &[&str], for_each_core: usize, extent: Extent) -> Result<Totals> {
     let cargo = |root: &Path, arguments: &[&str]| {
         let mut command = cargo(root, arguments);
         if extent == Extent::All {
@@ -181,12 +196,14 @@ fn tests(root: &Path, packages: &[&str], for_each_core: usize, extent: Extent) -
             "--test-threads",
             &threads,
         ];
-        watch(cargo(root, &of(&run, packages)), Stream::Error, |line| {
-            add(Totals::of_nextest(line))
-        })?
+        watch(
+            cargo(root, &[&run, selection].concat()),
+            Stream::Error,
+            |line| add(Totals::of_nextest(line)),
+        )?
     } else {
         let run = ["test", "--release", "--no-fail-fast", "--color", "never"];
-        let mut command = cargo(root, &of(&run, packages));
+        let mut command = cargo(root, &[&run, selection].concat());
         command.env("RUST_TEST_THREADS", threads);
         watch(command, Stream::Output, |line| {
             add(Totals::of_cargo_test(line))

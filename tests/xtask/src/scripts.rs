@@ -1,0 +1,53 @@
+//! `cargo xtask test scripts`: linters for all Python and JavaScript, types of their sources, and the unit tests of services in other languages than Rust.
+
+use crate::command::{program, succeeds};
+use crate::{browser, python};
+use anyhow::Result;
+use std::path::Path;
+
+/// Each is checked by itself: their modules have the same names.
+const PYTHON_SOURCES: [&str; 5] = [
+    "components/languages/fraud-detection",
+    "components/languages/wish-list",
+    "host/templates/python/export/service.py",
+    "host/templates/python/http",
+    "host/templates/python/live.py",
+];
+
+/// Folders of `components/languages`, and what tests them.
+const UNIT_TESTS: [(&str, &str, &[&str]); 4] = [
+    ("fraud-detection", "python3", &["-m", "unittest"]),
+    ("wish-list", "python3", &["-m", "unittest"]),
+    ("suggestions", "npm", &["test", "--silent"]),
+    ("shipping-rates", "go", &["test", "./rates"]),
+];
+
+/// Whether nothing was found.
+///
+/// # Errors
+/// Python 3, Node or Go is missing, or the linters cannot be installed.
+pub fn run(root: &Path) -> Result<bool> {
+    let environment = python::environment(root, "python-lints", "tests/python/lints.txt")?;
+    let (ruff, mypy) = (environment.join("bin/ruff"), environment.join("bin/mypy"));
+    let mut is_clean = succeeds(program(root, python::text(&ruff)?, &["check"]))?;
+    for source in PYTHON_SOURCES {
+        // `wit_world` only exists while a component is built.
+        let arguments = [
+            "--ignore-missing-imports",
+            "--check-untyped-defs",
+            "--exclude=test_",
+            "--cache-dir=target/mypy",
+            source,
+        ];
+        is_clean &= succeeds(program(root, python::text(&mypy)?, &arguments))?;
+    }
+    let tools = browser::install(root)?;
+    for script in ["lint", "check"] {
+        is_clean &= succeeds(program(&tools, "npm", &["run", "--silent", script]))?;
+    }
+    for (service, tool, arguments) in UNIT_TESTS {
+        let folder = root.join("components/languages").join(service);
+        is_clean &= succeeds(program(&folder, tool, arguments))?;
+    }
+    Ok(is_clean)
+}
