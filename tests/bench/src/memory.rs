@@ -1,13 +1,13 @@
 //! S6: memory of a host that runs the shop, idle and after work, and what one more idle service costs.
 
-use crate::Outcome;
 use crate::cluster::Cluster;
-use crate::cluster_file::{ClusterFile, Draft};
+use crate::cluster_file::{ClusterFile, Draft, HOSTS};
 use crate::process::Memory;
 use crate::report::{Report, Row, grouped};
 use crate::scale::Scale;
 use crate::shop_client::ShopClient;
 use crate::statistics::Samples;
+use crate::{Outcome, paths};
 use std::time::Duration;
 
 /// Longest wait for all services to run.
@@ -22,6 +22,8 @@ const CLIENTS: [usize; 2] = [16, 64];
 /// # Errors
 /// They do not come up, or a checkout fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
+    // Orders that another measurement left would be carried out meanwhile.
+    paths::forget(&HOSTS)?;
     let shop = Draft::shop()?.write()?;
     Cluster::prepare(&scale.program, &shop)?;
     let cluster = running(scale, &shop)?;

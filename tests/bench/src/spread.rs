@@ -1,13 +1,13 @@
 //! The shop on three hosts: its services spread over them, in turns with all of them on every host.
 
-use crate::Outcome;
 use crate::checkout::CLIENTS;
 use crate::cluster::Cluster;
-use crate::cluster_file::Draft;
+use crate::cluster_file::{Draft, HOSTS};
 use crate::report::Report;
 use crate::scale::Scale;
 use crate::shop_client::ShopClient;
 use crate::wrk::{self, Load, Request};
+use crate::{Outcome, paths};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -38,6 +38,8 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
                 Draft::spread()?.pooled(),
             ),
         ] {
+            // Orders that another measurement left would be carried out meanwhile.
+            paths::forget(&HOSTS)?;
             let file = draft.write()?;
             let mut cluster = Cluster::start(&scale.program, &file)?;
             // The other hosts belong to what is measured, too.
