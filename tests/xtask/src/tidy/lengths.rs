@@ -116,6 +116,7 @@ mod tests {
     #[test]
     fn what_others_wrote_and_what_nobody_reads_may_be_long() {
         check("wit/deps/http.wit", 900, "", &[]);
+        check("components/a/wit/deps/shop.wit", 900, "", &[]);
         check("Cargo.lock", 900, "", &[]);
     }
 

@@ -27,7 +27,7 @@ impl File {
 
     /// Whether somebody else wrote it and it is kept here as it came: only the length of our own files is our own doing.
     pub fn is_vendored(&self) -> bool {
-        self.path.starts_with("wit/deps/")
+        self.path.contains("wit/deps/")
     }
 }
 
