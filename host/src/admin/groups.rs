@@ -13,6 +13,9 @@ use std::time::Duration;
 
 pub mod changes;
 mod copies;
+mod slices;
+
+pub use slices::{Slices, unsettled};
 pub mod snapshots;
 
 /// How long another host may take to say who the members are.
@@ -43,9 +46,9 @@ impl ReplicaPart {
 /// A group as the status shows it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct GroupPart {
-    /// The service, with its partition if it has several: `orders:3-of-8`.
+    /// The service, with its partition if it is divided: `orders:3`.
     pub service: String,
-    /// The partition, from 1; 0 if the service has only one.
+    /// The partition, from 1; 0 if the service is not divided.
     pub partition: u32,
     /// The host that leads, if any replica knows it.
     pub leader: Option<String>,
@@ -62,6 +65,9 @@ pub struct GroupPart {
     /// How many there are to be, by the cluster file.
     #[serde(default)]
     pub copies_wanted: usize,
+    /// Of a partition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slices: Option<Slices>,
 }
 
 /// A replica as the status shows it.
@@ -201,16 +207,14 @@ fn group<'a>(
     };
     let mut group = GroupPart {
         service: name.to_string(),
-        partition: match name.partitions {
-            1 => 0,
-            _ => name.partition + 1,
-        },
+        partition: name.partition.map_or(0, |partition| partition + 1),
         leader,
         term,
         replicas: service.hosts.iter().map(replica).collect(),
         kept_out: Vec::new(),
         copies: 0,
         copies_wanted: 0,
+        slices: Slices::of(service, name, said.map(|part| &part.status)),
     };
     group.count_copies(service.hosts.len());
     group
@@ -337,7 +341,7 @@ async fn ask(
 fn group_here<'a>(admin: &'a Admin, service: &str) -> Result<&'a GroupHandle, AdminError> {
     let (config, name) = replicated(admin, service)?;
     let slot = admin.services.find(config.name.as_str());
-    let group = slot.and_then(|slot| slot.group(name.partition));
+    let group = slot.and_then(|slot| slot.group(name.place()));
     group.ok_or_else(|| AdminError::Refused(no_replica(admin, service)))
 }
 
@@ -457,10 +461,11 @@ fn replicated<'a>(
             "{group} is not replicated, so it has no group"
         )));
     };
-    if first.partitions != name.partitions {
+    if !service.groups().any(|it| it == name) {
         return Err(AdminError::NotFound(format!(
             "{} has {} partitions; name one of them, from {first} on",
-            name.service, first.partitions
+            name.service,
+            service.groups().count()
         )));
     }
     Ok((service, name))

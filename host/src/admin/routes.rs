@@ -145,7 +145,7 @@ mod tests {
         let path = |method: Method, path: &str| Route::of(&method, path).map(|route| route.path);
         assert_eq!(path(Method::GET, "/v1/chaos"), Some("/v1/chaos"));
         assert_eq!(
-            path(Method::POST, "/v1/groups/orders:1-of-2/add"),
+            path(Method::POST, "/v1/groups/orders:1/add"),
             Some("/v1/groups/{group}/add")
         );
         for nothing in ["/v1/status/", "/v1/groups", "/v1/groups/a/b", "/", ""] {

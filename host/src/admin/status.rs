@@ -14,6 +14,7 @@ use crate::services::{Slot, State};
 use crate::storage::volatile::Storage;
 use crate::telemetry::{CountersSnapshot, FiguresSnapshot, LogSnapshot};
 use crate::transport::peers::Health;
+use crate::values::partition::Slice;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::time::Duration;
@@ -244,9 +245,11 @@ fn awaited(slot: &Slot) -> Vec<String> {
             Role::Removed => true,
         }
     };
+    // A new partition has no leader until the last host has restarted with it, and no call needs it until it has a slice.
+    let is_needed = |partition| Slice::all().any(|slice| slot.locate(Some(slice)) == partition);
     let groups = slot.service.config.groups().zip(&slot.groups);
     groups
-        .filter(|(_, group)| !is_led(group))
+        .filter(|(name, group)| !is_led(group) && name.partition.is_none_or(is_needed))
         .map(|(name, _)| format!("{name} has no leader"))
         .collect()
 }

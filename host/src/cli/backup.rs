@@ -2,6 +2,7 @@
 
 use crate::admin::groups::GroupPart;
 use crate::admin::groups::snapshots::{ChunkAsked, ChunkPart, Kept};
+use crate::admin::groups::unsettled;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output;
@@ -77,7 +78,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             "a backup is nothing to read on a terminal; name a file, or hand it on: bookshop-host backup - | gzip > shop.backup.gz",
         ));
     }
-    let status: Status = arguments.admin.get(os, "/v1/status", WITHIN).await?;
+    let status = settled(arguments, os).await?;
     // The cluster's own state is the file that its hosts are started with, with the secrets of its services: only who asks for it gets it.
     let is_own = |name: &String| status.control && name == CONTROL;
     let known = status.groups.into_iter().map(|group| group.service);
@@ -128,6 +129,50 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         Failure::failed(format!("cannot give {file} its name: {error}"))
     })?;
     Ok(output::line(&summary(arguments, &header, bytes, &written))?)
+}
+
+/// The status, once no slice is moving. Partitions are read one after another, so one that moves could be in two of them, or in none.
+async fn settled(arguments: &Arguments, os: &Os) -> Result<Status, Failure> {
+    let mut tries = 0;
+    loop {
+        let status: Status = arguments.admin.get(os, "/v1/status", WITHIN).await?;
+        let named = &arguments.services;
+        let is_wanted = |name: &str| named.is_empty() || named.iter().any(|it| it.as_str() == name);
+        let moving = unsettled(&status.groups)
+            .into_iter()
+            .find(|(service, _)| is_wanted(service));
+        match moving {
+            None => return Ok(status),
+            Some((service, progress)) if tries >= TRIES_MAX => {
+                return Err(Failure::failed(format!(
+                    "{service}: {progress}; write the backup when `bookshop-host status` no longer says so, or name other services"
+                )));
+            }
+            Some(_) => tries += 1,
+        }
+        sleep(os.clock.as_ref(), TRY_PAUSE).await;
+    }
+}
+
+/// Fails if a service got more partitions while it was read.
+async fn check_whole(header: &Header, arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+    let names = header.services.iter().filter_map(|it| it.parse().ok());
+    let divided: Vec<GroupName> = names
+        .filter(|name: &GroupName| name.partition == Some(0))
+        .collect();
+    if divided.is_empty() {
+        return Ok(());
+    }
+    let groups = settled(arguments, os).await?.groups.into_iter();
+    let known: Vec<String> = groups.map(|group| group.service).collect();
+    for GroupName { service, .. } in divided {
+        if groups_of(&service, &known) != groups_of(&service, &header.services) {
+            return Err(Failure::failed(format!(
+                "{service} got more partitions meanwhile; write the backup again"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// The groups of a service among those that are `known`. One that nobody knows is asked for all the same: the host says what is wrong.
@@ -183,6 +228,7 @@ async fn write_all(
         ));
         written.push(one);
     }
+    check_whole(header, arguments, os).await?;
     Ok((writer.finish()?, written))
 }
 

@@ -160,21 +160,16 @@ fn beginners(
     services: &[&str],
 ) -> Result<Vec<Beginner>, Failure> {
     let service_of = |name: &str| {
-        let name: GroupName = name.parse().ok()?;
-        let service = config.service(name.service.as_str())?;
-        let partitions = service.replicated.as_ref()?.groups();
-        Some((service, name.partitions, partitions))
+        let service = config.service(GroupName::service_of(name));
+        service.filter(|service| service.replicated.is_some())
     };
+    if let Some((_, reason)) = config.misdivided(services.iter().copied()).pop_first() {
+        let file = config.path.display();
+        return Err(Failure::usage(format!(
+            "{file} does not fit the backup: {reason}"
+        )));
+    }
     for name in services {
-        if let Some((service, kept, partitions)) = service_of(name)
-            && kept != partitions
-        {
-            return Err(Failure::usage(format!(
-                "the backup has {name}, and {} has {partitions} partitions in {}; write partitions = {kept} there",
-                service.name,
-                config.path.display()
-            )));
-        }
         if service_of(name).is_none() {
             return Err(Failure::usage(format!(
                 "the backup has {name}, which is no replicated service of {}; add it there, or name those to restore, each with --service",
@@ -190,7 +185,7 @@ fn beginners(
     for host in hosts {
         let is_placed = |name: &&&str| {
             let service = service_of(name);
-            service.is_some_and(|(service, ..)| service.is_placed_on(host))
+            service.is_some_and(|service| service.is_placed_on(host))
         };
         let services = services.iter().filter(is_placed);
         let services: Vec<String> = services.map(|name| (*name).to_owned()).collect();

@@ -2,6 +2,7 @@
 //!
 //! Each partition is a group of its own, with a leader of its own; [`values::partition`](crate::values::partition) says which one a call belongs to.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -10,12 +11,13 @@ use super::kind::Kind;
 use super::name::{ServiceName, is_kebab};
 use super::replicated::{Query, read_functions};
 use super::section::Section;
+use super::{Config, HostName, Replicated, ServiceConfig};
 use crate::values::interface::FunctionName;
 
-/// How a service is divided, if it has more than one partition.
+/// How a service is divided.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Partitions {
-    /// How many there are: 2 to 64.
+    /// How many there are: 1 to 64.
     pub count: u32,
     /// The argument, or the field of a record argument, by which calls find theirs.
     pub by: String,
@@ -47,18 +49,15 @@ impl Partitions {
             }
         }
         let is_written = |key| section.place_if_present(key);
-        if count <= 1 {
-            // One partition may say by what it is divided: nothing is yet.
-            if is_written("partitions").is_none()
-                && let Some(place) = is_written("by").or_else(|| is_written("across"))
-            {
+        if is_written("partitions").is_none() {
+            if let Some(place) = is_written("by").or_else(|| is_written("across")) {
                 let message =
                     "the service is not divided; write partitions = 8, for example, or remove this";
                 section.problem(&place, message);
             }
             return None;
         }
-        if is_written("by").is_none() {
+        if count > 1 && is_written("by").is_none() {
             let place: Place = is_written("partitions").unwrap_or_else(|| section.place.clone());
             let message = "by is missing: the name of the argument by which calls find their partition; add by = \"order-id\", for example";
             section.problem(&place, message);
@@ -71,24 +70,35 @@ impl Partitions {
     }
 }
 
-/// The name of a group: that of its service, and which partition it is if the service has several. Displays as `orders` or `orders:3-of-8`.
+/// The name of a group: that of its service, and which partition it is if the service is divided. Displays as `orders` or `orders:3`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupName {
     /// The service.
     pub service: ServiceName,
     /// The partition, from 0.
-    pub partition: u32,
-    /// How many the service has.
-    pub partitions: u32,
+    pub partition: Option<u32>,
+}
+
+impl GroupName {
+    /// The service in the name of a group.
+    #[must_use]
+    pub fn service_of(group: &str) -> &str {
+        group.split_once(':').map_or(group, |(service, _)| service)
+    }
+
+    /// Its place among the groups of its service.
+    #[must_use]
+    pub fn place(&self) -> u32 {
+        self.partition.unwrap_or(0)
+    }
 }
 
 impl fmt::Display for GroupName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}", self.service)?;
-        if self.partitions > 1 {
-            write!(formatter, ":{}-of-{}", self.partition + 1, self.partitions)?;
+        match self.partition {
+            Some(partition) => write!(formatter, "{}:{}", self.service, partition + 1),
+            None => write!(formatter, "{}", self.service),
         }
-        Ok(())
     }
 }
 
@@ -96,32 +106,72 @@ impl FromStr for GroupName {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        let Some((service, place)) = text.split_once(':') else {
-            return Ok(Self {
-                service: text.parse()?,
-                partition: 0,
-                partitions: 1,
-            });
-        };
-        let service: ServiceName = service.parse()?;
-        let place = place.split_once("-of-").and_then(|(partition, of)| {
-            let number = |digits: &str| digits.parse::<u32>().ok();
-            Some((number(partition)?, number(of)?))
+        let service: ServiceName = Self::service_of(text).parse()?;
+        let partition = text.split_once(':').map(|(_, number)| {
+            let partition = number.parse().ok().and_then(|it: u32| it.checked_sub(1));
+            partition.ok_or_else(|| InvalidValue(format!(
+                "{text:?} is not a partition; write SERVICE:NUMBER as `status` does, for example \"{service}:1\""
+            )))
         });
-        match place {
-            Some((partition, partitions))
-                if (1..=partitions).contains(&partition) && partitions > 1 =>
-            {
-                Ok(Self {
-                    service,
-                    partition: partition - 1,
-                    partitions,
-                })
-            }
-            Some(_) | None => Err(InvalidValue(format!(
-                "{text:?} is not a partition; write SERVICE:NUMBER-of-COUNT as `status` does, for example \"{service}:1-of-8\""
-            ))),
-        }
+        Ok(Self {
+            partition: partition.transpose()?,
+            service,
+        })
+    }
+}
+
+impl ServiceConfig {
+    /// The groups that keep its state, by their partitions; none if it is not replicated.
+    pub fn groups(&self) -> impl Iterator<Item = GroupName> {
+        let partitions = self.replicated.as_ref().map_or(0, Replicated::groups);
+        (0..partitions).map(move |partition| GroupName {
+            service: self.name.clone(),
+            partition: self.partitions().map(|_| partition),
+        })
+    }
+
+    /// How its state is divided, if it is.
+    #[must_use]
+    pub fn partitions(&self) -> Option<&Partitions> {
+        self.replicated.as_ref()?.partitions.as_ref()
+    }
+
+    /// The hosts of one of its groups, in the order in which they are to lead it: each partition begins with another one.
+    #[must_use]
+    pub fn hosts_of(&self, group: &GroupName) -> Vec<HostName> {
+        let mut hosts = self.hosts.clone();
+        let first = group.place() as usize % hosts.len().max(1);
+        hosts.rotate_left(first);
+        hosts
+    }
+}
+
+impl Config {
+    /// The replicated services whose calls would not find what these `groups` keep, each with why, and what to write instead.
+    pub fn misdivided<'a>(
+        &self,
+        groups: impl Iterator<Item = &'a str>,
+    ) -> BTreeMap<String, String> {
+        let mut groups: Vec<&str> = groups.collect();
+        // The last partition says how many there are.
+        groups.sort_by_key(|group| group.parse::<GroupName>().ok());
+        let misfit = |group: &str| {
+            let service = self.service(GroupName::service_of(group))?;
+            let is_divided = service.replicated.as_ref()?.partitions.is_some();
+            let reason = match group.parse::<GroupName>() {
+                Ok(name) if service.groups().any(|it| it == name) => return None,
+                Ok(name) => match (name.partition.map(|last| last + 1), is_divided) {
+                    (Some(count), true) => format!("is in {count} partitions, which cannot become fewer; write partitions = {count}, or more"),
+                    (Some(count), false) => format!("is divided; write partitions = {count}, and by as it was"),
+                    (None, _) => "was written without by, so nothing says which partition a key belongs to; remove partitions, by and across, or divide a service of another name and copy the data by its functions".to_owned(),
+                },
+                Err(_) => format!("has a group {group}, of a kind that this program cannot read; run the program that wrote it"),
+            };
+            let name = service.name.to_string();
+            let reason = format!("the state of service {name} {reason}");
+            Some((name, reason))
+        };
+        groups.into_iter().filter_map(misfit).collect()
     }
 }
 
@@ -131,23 +181,19 @@ mod tests {
 
     #[test]
     fn groups_are_named_after_service_and_partition() {
-        let check = |text: &str, partition, partitions| {
-            let name: GroupName = text.parse().expect(text);
-            assert_eq!(name.service.as_str(), "orders");
-            assert_eq!((name.partition, name.partitions), (partition, partitions));
-            assert_eq!(name.to_string(), text);
-        };
-        check("orders", 0, 1);
-        check("orders:1-of-8", 0, 8);
-        check("orders:64-of-64", 63, 64);
-        for wrong in [
-            "Orders",
-            "orders:",
-            "orders:1",
-            "orders:0-of-8",
-            "orders:9-of-8",
-            "orders:1-of-1",
+        for (text, partition) in [
+            ("orders", None),
+            ("orders:1", Some(0)),
+            ("orders:64", Some(63)),
         ] {
+            let name: GroupName = text.parse().expect(text);
+            assert_eq!(
+                (name.service.as_str(), name.partition),
+                ("orders", partition)
+            );
+            assert_eq!(name.to_string(), text);
+        }
+        for wrong in ["Orders", "orders:", "orders:0", "orders:1-of-8"] {
             assert!(wrong.parse::<GroupName>().is_err(), "{wrong}");
         }
     }

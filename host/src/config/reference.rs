@@ -254,18 +254,18 @@ const KEYS: &[KeyDoc] = &[
         "service.NAME.replicated.partitions",
         Kind::Count,
         "1",
-        "Groups among which the state is divided, each with a leader of its own, so that commands run on several cores and hosts. Cannot be changed once the service keeps something.",
+        "Groups among which the state is divided, each with a leader of its own, so that commands run on several cores and hosts. Can be raised while the service serves, and not lowered.",
     )
     .within("1", "64"),
     KeyDoc::optional(
         "service.NAME.replicated.by",
         Kind::Name,
-        "The argument by which a call finds its partition: a parameter of this name, or a field of a record; text or a whole number. Needed with partitions, and as fixed as they are.",
+        "The argument by which a call finds its partition: a parameter of this name, or a field of a record; text or a whole number. Needed with partitions. Cannot be added or changed once the service keeps something.",
     ),
     KeyDoc::optional(
         "service.NAME.replicated.across",
         Kind::Queries,
-        "Queries that ask all partitions, and answer with their lists one after the other. Every other function has to have the argument that by names.",
+        "Queries that ask all 64 slices of the state, and answer with their lists one after the other. Every other function has to have the argument that by names.",
     ),
     KeyDoc::default(
         "service.NAME.replicated.session-age",

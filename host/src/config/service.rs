@@ -11,7 +11,6 @@ use super::grant::Grant;
 use super::kind::Kind;
 use super::limits::Limits;
 use super::name::{HostName, InterfaceName, ServiceName};
-use super::partitions::GroupName;
 use super::path;
 use super::postgres::{self, Databases};
 use super::replicated::{RawReplicated, Replicated};
@@ -108,25 +107,6 @@ impl ServiceConfig {
         self.replicated
             .as_ref()
             .is_some_and(|replicated| replicated.replicas > 1)
-    }
-
-    /// The groups that keep its state, by their partitions; none if it is not replicated.
-    pub fn groups(&self) -> impl Iterator<Item = GroupName> {
-        let partitions = self.replicated.as_ref().map_or(0, Replicated::groups);
-        (0..partitions).map(move |partition| GroupName {
-            service: self.name.clone(),
-            partition,
-            partitions,
-        })
-    }
-
-    /// The hosts of one of its groups, in the order in which they are to lead it: each partition begins with another one.
-    #[must_use]
-    pub fn hosts_of(&self, group: &GroupName) -> Vec<HostName> {
-        let mut hosts = self.hosts.clone();
-        let first = group.partition as usize % hosts.len().max(1);
-        hosts.rotate_left(first);
-        hosts
     }
 
     /// Whether `function` may change state that is replicated. Not for every call: it looks through all queries.

@@ -365,7 +365,7 @@ fn with(doc: &KeyDoc, value: &str) -> String {
         let replicas = match doc.name() {
             "replicas" => "",
             // What is divided is divided by something.
-            "partitions" if !value.is_empty() => "replicas = 1\nby = \"id\"\n",
+            "partitions" if !matches!(value, "" | "1") => "replicas = 1\nby = \"id\"\n",
             _ => "replicas = 1\n",
         };
         return format!(

@@ -77,7 +77,7 @@ pub struct Trial {
 pub struct Before {
     /// Services that did not run.
     pub ailing: Vec<String>,
-    /// Services whose replica here knew who leads. A new replica knows it only once the other hosts know of it.
+    /// Groups whose replica here knew who leads. A new replica knows it only once the other hosts know of it.
     pub led: Vec<String>,
 }
 

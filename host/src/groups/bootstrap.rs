@@ -360,6 +360,10 @@ fn turn_away(parts: &mut Parts, request: Request) {
         Request::Positions(reply) => {
             let _ = reply.send(None);
         }
-        Request::Delivered(..) | Request::Folded(_) | Request::Unfreeze | Request::Heard(..) => {}
+        Request::Siblings(_)
+        | Request::Delivered(..)
+        | Request::Folded(_)
+        | Request::Unfreeze
+        | Request::Heard(..) => {}
     }
 }

@@ -97,6 +97,7 @@ mod tests {
         let id = MessageId {
             index: 7,
             ordinal: 1,
+            origin: None,
         };
         causes.continue_trace(id, &mut delivery);
         let continues = (delivery.trace_id, delivery.parent_id) == (cause.trace_id, cause.span_id);

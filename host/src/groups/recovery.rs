@@ -174,7 +174,7 @@ impl Recovered {
             let service = config.service(group.service.as_str())?;
             let replicated = service.replicated.as_ref();
             // What is left of another number of partitions has nothing, and is of no service.
-            let is_divided_so = replicated.is_none_or(|it| it.groups() == group.partitions);
+            let is_divided_so = replicated.is_none() || service.groups().any(|it| it == *group);
             is_divided_so.then_some(service)
         });
         let replicated = service.and_then(|service| service.replicated.as_ref());
@@ -237,7 +237,7 @@ impl Recovered {
         let thread = self.replicas.len() % self.threads;
         let service = service.map_or_else(|| name.clone(), |service| service.name.to_string());
         let published = match replicated {
-            Some(replicated) if replicated.groups() > 1 => {
+            Some(replicated) if replicated.partitions.is_some() => {
                 Published::part_of(self.wholes.entry(service.clone()).or_default())
             }
             Some(_) | None => Published::default(),

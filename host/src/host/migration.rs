@@ -12,7 +12,8 @@ use crate::services::version::Version;
 use crate::services::{Services, Slot};
 use crate::telemetry::Log;
 use crate::values::interface::FunctionName;
-use std::collections::BTreeMap;
+use crate::values::partition::{SLICES, Slice};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -39,9 +40,18 @@ pub struct Migrator {
 
 /// Whether all that is kept of a service here is in one form.
 fn has_form(slot: &Slot, form: u64) -> bool {
-    let shown = slot.groups.iter().map(|group| group.published().asked());
-    let mut forms = shown.map(|shown| shown.map(|shown| shown.meta.form));
-    !slot.groups.is_empty() && forms.all(|it| it == Some(form))
+    let shown = slot.groups.iter().filter_map(|it| it.published().asked());
+    let states = shown.flat_map(|shown| shown.states());
+    let migrated: BTreeSet<_> = states
+        .filter(|meta| meta.form == form)
+        .map(|meta| meta.slice)
+        .collect();
+    migrated.len()
+        == slot
+            .service
+            .config
+            .partitions()
+            .map_or(1, |_| SLICES.into())
 }
 
 impl Migrator {
@@ -87,25 +97,42 @@ impl Migrator {
         let Some(shown) = group.published().asked() else {
             return Ok(());
         };
-        let form = shown.meta.form;
         if !group.serves() {
             return Ok(());
         }
-        if slot.writer(form).is_none() {
-            return Err("its state is of a version that this host does not have".into());
+        let mut is_migrated = false;
+        for meta in shown.states() {
+            if slot.writer(meta.form).is_none() {
+                return Err("its state is of a version that this host does not have".into());
+            }
+            if let Some(name) = version
+                .migration
+                .as_ref()
+                .filter(|_| meta.form != version.form)
+            {
+                is_migrated = self
+                    .migrate(slot, Arc::clone(name), group, meta.slice)
+                    .await?;
+                if !is_migrated {
+                    break;
+                }
+            }
         }
-        match &version.migration {
-            Some(name) if form != version.form => self.migrate(slot, Arc::clone(name), group).await,
-            Some(_) | None => Ok(()),
+        if is_migrated {
+            let line = "its state is of the version that runs now";
+            self.log.info(Some(&slot.service.name), line);
         }
+        Ok(())
     }
 
+    /// Whether it was done.
     async fn migrate(
         &self,
         slot: &Slot,
         function: Arc<FunctionName>,
         group: &GroupHandle,
-    ) -> Result<(), String> {
+        slice: Option<Slice>,
+    ) -> Result<bool, String> {
         let limits = &slot.service.config.limits;
         let clock = self.os.clock.as_ref();
         let deadline = clock.monotonic().saturating_add(limits.time);
@@ -115,6 +142,7 @@ impl Migrator {
         let command = Command {
             function,
             types: None,
+            slice,
             arguments: vec![Val::Option(None)],
             envelope: Envelope::enter(entropy, &CALLER.into(), deadline, hops_max),
             permit: None,
@@ -125,18 +153,14 @@ impl Migrator {
             replied.await
         };
         match timeout_at(clock, deadline, answered).await {
-            Ok(Ok(Ok(_))) => {
-                let line = "its state is of the version that runs now";
-                self.log.info(Some(&slot.service.name), line);
-                Ok(())
-            }
+            Ok(Ok(Ok(_))) => Ok(true),
             Ok(Ok(Err(
                 error @ (CallError::Trapped { .. } | CallError::DeadlineExceeded { .. }),
             ))) => Err(format!(
                 "what an older version wrote could not be migrated: {error}"
             )),
             // Another host leads now, or this one stops, or its disk is full.
-            Ok(Ok(Err(_)) | Err(_)) | Err(_) => Ok(()),
+            Ok(Ok(Err(_)) | Err(_)) | Err(_) => Ok(false),
         }
     }
 }

@@ -36,6 +36,7 @@ mod rollout;
 mod room;
 mod serving;
 mod shared;
+mod slices;
 mod start;
 mod whose;
 

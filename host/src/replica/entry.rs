@@ -24,6 +24,8 @@ pub enum Kind {
     Timer,
     /// The handler of a message's answer, or the end of a message that nobody handles.
     Reply,
+    /// A step by which slices move between partitions.
+    Move,
 }
 
 /// What one call changed.
@@ -66,6 +68,7 @@ impl Entry {
             Kind::Command => 0,
             Kind::Timer => 1,
             Kind::Reply => 2,
+            Kind::Move => 3,
         });
         writer.number(self.time_ms);
         writer.raw(&self.version);
@@ -97,6 +100,7 @@ impl Entry {
             0 => Kind::Command,
             1 => Kind::Timer,
             2 => Kind::Reply,
+            3 => Kind::Move,
             _ => return Err(Unreadable.into()),
         };
         let time_ms = reader.number()?;

@@ -2,9 +2,12 @@
 
 use super::keyspace::{KeyHash, MessageId, Meta};
 use super::sessions::{Recorded, SessionKey};
+use super::slices::moves::Siblings;
 use super::work::{Effects, Message};
 use crate::storage::state::View;
+use crate::values::partition::Slice;
 use bytes::Bytes;
+use std::sync::Arc;
 
 /// A caller's command, by the number that its owner gave it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,7 +21,11 @@ pub enum Event {
         id: CommandId,
         /// Its idempotency key, if it has one.
         key: Option<SessionKey>,
+        /// Its slice, if the service is divided.
+        slice: Option<Slice>,
     },
+    /// How far the other partitions of the service are with moving slices.
+    Siblings(Arc<Siblings>),
     /// What was to be run by [`Action::Run`] is done.
     Ran(Outcome),
     /// This replica leads from now on, and has applied everything of earlier leaders.
@@ -140,6 +147,9 @@ pub enum Refusal {
     /// Another replica leads, or none does.
     #[error("its replica on this host does not lead")]
     NotLeading,
+    /// Another partition has its slice, or is about to.
+    #[error("its slice is not in this partition")]
+    Moved,
 }
 
 /// A message on its way.

@@ -10,23 +10,28 @@
 
 use super::draft::DraftError;
 use super::entry::{Entry, EntryError, Write};
-use super::event::{Action, Answer, CommandId, Delivery, Doubt, Event, Outgoing, Refusal};
-use super::keyspace::{self, MESSAGE, META, MessageId, Meta, TIMER_ORDER};
-use super::messages;
+use super::event::{Action, Answer, CommandId, Delivery, Doubt, Event, Refusal};
+use super::keyspace::{META, MessageId, Meta};
 use super::mutant::Mutant;
 use super::published::Snapshot;
 use super::schedule::Schedule;
 use super::sessions::{Bounds, Oldest, SessionKey};
+use super::slices::moves::Siblings;
 use super::time::{GroupTime, Now};
+use crate::config::GroupName;
 use crate::storage::state::View;
+use crate::values::partition::Slice;
 use bytes::Bytes;
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
 mod checkpoints;
 mod execution;
 mod leading;
 mod members;
+mod moving;
+mod unfinished;
 
 /// Commands that wait for their turn. Admission bounds them too, by the service's own limits; this bounds what a bug there could do.
 const QUEUE_MAX: usize = 100_000;
@@ -57,7 +62,7 @@ pub enum GroupError {
 /// What a group is made with.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// The service's name; part of the keys of its messages.
+    /// Its name, which says its service and partition.
     pub name: String,
     /// How long and in how much room answers are kept.
     pub sessions: Bounds,
@@ -84,11 +89,13 @@ enum Cause {
     Reply(MessageId),
     /// Its members change; nothing of the service's.
     Members,
+    /// Slices move.
+    Move,
 }
 
 /// Something that waits for its turn.
 enum Waiting {
-    Command(CommandId, Option<SessionKey>),
+    Command(CommandId, Option<SessionKey>, Option<Slice>),
     Timer((u64, Bytes)),
     Reply(MessageId),
 }
@@ -124,6 +131,10 @@ pub struct Group {
     messages: Schedule<MessageId>,
     /// Of the speculative state.
     oldest_session: Oldest,
+    /// Which one it is, if the service is divided.
+    partition: Option<u32>,
+    /// The other partitions, until the job that runs has ended.
+    siblings: Option<Arc<Siblings>>,
 }
 
 impl Group {
@@ -148,6 +159,12 @@ impl Group {
             timers: Schedule::default(),
             messages: Schedule::default(),
             oldest_session: Oldest::default(),
+            partition: options
+                .name
+                .parse()
+                .ok()
+                .and_then(|name: GroupName| name.partition),
+            siblings: None,
             options,
         };
         group.look_around()?;
@@ -192,6 +209,7 @@ impl Group {
             view: self.committed.clone(),
             meta: self.meta,
             index: self.index,
+            partition: self.partition,
         }
     }
 
@@ -281,14 +299,19 @@ impl Group {
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
         match event {
-            Event::Command { id, key } => {
+            Event::Command { id, mut key, slice } => {
+                if let (Some(key), Some(slice)) = (&mut key, slice) {
+                    // So the sessions of a slice lie together, and can move with it.
+                    key.hash[0] = slice.byte();
+                }
                 if let Some(refusal) = self.refusal() {
                     let answer = Answer::Refused(refusal);
                     actions.push(Action::Answer { id, answer });
                 } else {
-                    self.queue.push_back(Waiting::Command(id, key));
+                    self.queue.push_back(Waiting::Command(id, key, slice));
                 }
             }
+            Event::Siblings(siblings) => self.see(siblings),
             Event::Ran(outcome) => self.ran(now, outcome, actions)?,
             Event::Leads => self.lead(),
             Event::Follows => self.follow(actions),
@@ -304,6 +327,8 @@ impl Group {
             },
         }
         if !self.leads() || self.is_closing || self.is_full {
+            // Not kept for later: the state store uses no page again that they see.
+            self.siblings = None;
             return Ok(());
         }
         self.fire(now);
@@ -320,83 +345,6 @@ impl Group {
             return Some(Refusal::DiskFull);
         }
         (self.queue.len() >= QUEUE_MAX).then_some(Refusal::Overloaded)
-    }
-
-    /// Timers and messages that were not done when the state was left.
-    fn find_unfinished(&mut self) -> Result<(), GroupError> {
-        let mut writes = Vec::new();
-        for prefix in [TIMER_ORDER, MESSAGE] {
-            let forgotten = match self.options.mutant {
-                Some(Mutant::ForgetMessages) => Some(MESSAGE),
-                Some(Mutant::ForgetTimers) => Some(TIMER_ORDER),
-                Some(_) | None => None,
-            };
-            if forgotten == Some(prefix) {
-                continue;
-            }
-            for pair in self.committed.scan(&[prefix], Some(&[prefix + 1]), false) {
-                let (key, value) = pair.map_err(DraftError::from)?;
-                writes.push((key, Some(value)));
-            }
-        }
-        self.note(&writes)
-    }
-
-    /// Keeps the schedules in step with what was committed.
-    fn note(&mut self, writes: &[Write]) -> Result<(), GroupError> {
-        for (key, value) in writes {
-            match key.first() {
-                Some(&TIMER_ORDER) => {
-                    let timer = keyspace::split_numbered(key).map_err(DraftError::from)?;
-                    match value {
-                        Some(_) => self.timers.add(timer),
-                        None => self.timers.remove(&timer),
-                    }
-                }
-                Some(&MESSAGE) => {
-                    let id = MessageId::from_key(key).map_err(DraftError::from)?;
-                    match value {
-                        Some(_) => self.messages.add(id),
-                        None => self.messages.remove(&id),
-                    }
-                }
-                Some(_) | None => {}
-            }
-        }
-        Ok(())
-    }
-
-    /// Queues the handlers of timers that are due.
-    fn fire(&mut self, now: Now) {
-        let mut time_ms = self.time.at(now);
-        if self.has(Mutant::FireEarly) {
-            time_ms += 300;
-        }
-        while self.timers.busy() < TIMERS_BUSY_MAX
-            && let Some(timer) = self
-                .timers
-                .take(now.monotonic, |(due_ms, _)| *due_ms <= time_ms)
-        {
-            self.queue.push_back(Waiting::Timer(timer));
-        }
-    }
-
-    /// Sends messages, the oldest first.
-    fn deliver(&mut self, now: Now, actions: &mut Vec<Action>) -> Result<(), GroupError> {
-        while self.messages.busy() < MESSAGES_BUSY_MAX
-            && let Some(id) = self.messages.take(now.monotonic, |_| true)
-        {
-            let Some(message) = messages::read(&self.committed, id)? else {
-                self.messages.remove(&id);
-                continue;
-            };
-            let mut key = messages::key(&self.options.name, id);
-            if self.has(Mutant::FreshMessageKey) {
-                key[..8].copy_from_slice(&(now.monotonic.as_micros() as u64).to_le_bytes());
-            }
-            actions.push(Action::Deliver(Outgoing { id, message, key }));
-        }
-        Ok(())
     }
 
     /// What is known of the speculative state as a whole.
@@ -451,7 +399,7 @@ impl Group {
             self.pending_bytes = self.pending_bytes.saturating_sub(pending.bytes);
             self.meta = pending.meta;
             match &pending.cause {
-                Cause::Command | Cause::Members => {}
+                Cause::Command | Cause::Members | Cause::Move => {}
                 Cause::Timer(timer) => self.timers.remove(timer),
                 Cause::Reply(id) => self.messages.remove(id),
             }

@@ -12,14 +12,20 @@
 //! | `T` | time in ms, the timer's key | empty |
 //! | `v` | | digest of the version that migrated the state last |
 //! | `o` | index of the entry (8 bytes), ordinal in it (4 bytes) | a message |
+//! | `p` | a slice | its [`Record`](super::slices::Record) |
+//!
+//! In a partition, the byte of the slice follows `d`, `t`, `v` and `o`, and is the first byte of a session's hash. A message's key ends with the partition that made it.
 //!
 //! Numbers in keys have their highest byte first, so that keys are in the order of the numbers.
 
 use super::bytes::{Reader, Unreadable, Writer};
+use crate::values::partition::Slice;
 use bytes::{BufMut, Bytes, BytesMut};
 
-/// The key of the digest of the version that migrated the state last.
-pub const MIGRATED: &[u8] = b"v";
+/// First byte of the key of the digest of the version that migrated the state last.
+pub const MIGRATED: u8 = b'v';
+/// First byte of what a partition keeps about slices.
+pub const SLICE: u8 = b'p';
 /// First byte of the service's own keys.
 pub const DATA: u8 = b'd';
 /// The key of [`Meta`].
@@ -45,8 +51,15 @@ pub type KeyHash = [u8; 16];
 /// A key that begins with a byte.
 #[must_use]
 pub fn prefixed(prefix: u8, key: &[u8]) -> Bytes {
-    let mut bytes = BytesMut::with_capacity(1 + key.len());
+    sliced(prefix, None, key)
+}
+
+/// A key that begins with a byte, and with its slice if it has one.
+#[must_use]
+pub fn sliced(prefix: u8, slice: Option<Slice>, key: &[u8]) -> Bytes {
+    let mut bytes = BytesMut::with_capacity(1 + usize::from(slice.is_some()) + key.len());
     bytes.put_u8(prefix);
+    bytes.extend(slice.map(Slice::byte));
     bytes.put_slice(key);
     bytes.freeze()
 }
@@ -71,6 +84,9 @@ pub fn split_numbered(key: &Bytes) -> Result<(u64, Bytes), Unreadable> {
     Ok((u64::from_be_bytes(number), key.slice(9..)))
 }
 
+/// Length of the key of a message without an origin.
+const MESSAGE_KEY_BYTES: usize = 13;
+
 /// The identity of a message: the entry that sent it, and its place among that entry's messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageId {
@@ -78,13 +94,24 @@ pub struct MessageId {
     pub index: u64,
     /// From 0.
     pub ordinal: u32,
+    /// Of a divided service, its slice and the partition that made the entry: it keeps its identity when the slice moves.
+    pub origin: Option<(Slice, u32)>,
 }
 
 impl MessageId {
     /// The key under which the message is kept.
     #[must_use]
     pub fn key(self) -> Bytes {
-        numbered(MESSAGE, self.index, &self.ordinal.to_be_bytes())
+        let ordinal = self.ordinal.to_be_bytes();
+        let Some((slice, partition)) = self.origin else {
+            return numbered(MESSAGE, self.index, &ordinal);
+        };
+        let rest = [
+            &self.index.to_be_bytes()[..],
+            &ordinal,
+            &partition.to_be_bytes(),
+        ];
+        sliced(MESSAGE, Some(slice), &rest.concat())
     }
 
     /// Reads it from the key.
@@ -92,11 +119,19 @@ impl MessageId {
     /// # Errors
     /// [`Unreadable`]: it is the key of something else.
     pub fn from_key(key: &Bytes) -> Result<Self, Unreadable> {
-        let (index, ordinal) = split_numbered(key)?;
+        let (origin, (index, ordinal)) = match key.split_last_chunk() {
+            Some((rest, partition)) if key.len() > MESSAGE_KEY_BYTES => {
+                let slice = Slice::of_key(&rest[1..]).ok_or(Unreadable)?;
+                let origin = (slice, u32::from_be_bytes(*partition));
+                (Some(origin), split_numbered(&key.slice(1..rest.len()))?)
+            }
+            Some(_) | None => (None, split_numbered(key)?),
+        };
         let ordinal = ordinal.as_ref().try_into().map_err(|_| Unreadable)?;
         Ok(Self {
             index,
             ordinal: u32::from_be_bytes(ordinal),
+            origin,
         })
     }
 }
@@ -120,6 +155,8 @@ pub struct Meta {
     pub message_bytes: u64,
     /// Which version has given the service's own keys and values their form: the mark of the one that migrated them last; 0 if none did.
     pub form: u64,
+    /// The slice that a call is confined to, whose `form` that is then. Never stored.
+    pub slice: Option<Slice>,
 }
 
 /// What a key that was used, and whose answer is gone, takes; and about what a timer does.
@@ -189,6 +226,7 @@ impl Meta {
                 META_FORMAT => 0,
                 _ => reader.number()?,
             },
+            slice: None,
         })
     }
 }
@@ -213,11 +251,14 @@ mod tests {
 
     #[test]
     fn a_message_is_found_by_its_key() {
-        let id = MessageId {
-            index: 9,
-            ordinal: 3,
-        };
-        assert_eq!(MessageId::from_key(&id.key()), Ok(id));
+        for origin in [None, Some((Slice::of("a"), 5))] {
+            let id = MessageId {
+                index: 9,
+                ordinal: 3,
+                origin,
+            };
+            assert_eq!(MessageId::from_key(&id.key()), Ok(id));
+        }
         assert_eq!(MessageId::from_key(&"o1".into()), Err(Unreadable));
     }
 
@@ -232,6 +273,7 @@ mod tests {
             messages: 6,
             message_bytes: 70_000,
             form: 0,
+            slice: None,
         };
         for form in [0, 1, u64::MAX] {
             let meta = Meta { form, ..meta };

@@ -47,12 +47,12 @@ pub fn end(draft: &mut Draft<'_>, id: MessageId) -> Result<(), DraftError> {
 
 /// The idempotency key of a message: the same however often it is sent, and no other message's.
 #[must_use]
-pub fn key(group: &str, id: MessageId) -> KeyHash {
+pub fn key(service: &str, id: MessageId) -> KeyHash {
     let mut hash = Sha256::new();
     hash.update(b"bookshop outbox\0");
     // The length first: no two different pairs hash the same bytes.
-    hash.update((group.len() as u64).to_be_bytes());
-    hash.update(group);
+    hash.update((service.len() as u64).to_be_bytes());
+    hash.update(service);
     hash.update(id.key());
     let mut key = KeyHash::default();
     key.copy_from_slice(&hash.finalize()[..16]);
@@ -70,7 +70,7 @@ fn to_bytes(message: &Message) -> Bytes {
     writer.finish()
 }
 
-fn from_bytes(bytes: Bytes) -> Result<Message, Unreadable> {
+pub(super) fn from_bytes(bytes: Bytes) -> Result<Message, Unreadable> {
     let mut reader = Reader::new(bytes);
     if reader.byte()? != FORMAT {
         return Err(Unreadable);

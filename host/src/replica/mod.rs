@@ -23,6 +23,7 @@ pub mod published;
 pub mod roster;
 pub mod schedule;
 pub mod sessions;
+pub mod slices;
 pub mod standing;
 pub mod time;
 pub mod timers;

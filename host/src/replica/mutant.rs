@@ -49,11 +49,17 @@ pub enum Mutant {
     FreshMessageKey,
     /// A message that did not get through is not sent again.
     SendOnce,
+    /// A partition takes a slice over without what changed since it copied it.
+    TrustCopy,
+    /// A partition takes a slice over without its newest sessions.
+    LeaveSessions,
+    /// A partition goes on serving a slice that it has given away.
+    ServeGiven,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 26] = [
         Self::AnswerBeforeCommit,
         Self::FoldUncommitted,
         Self::ForgetSession,
@@ -77,6 +83,9 @@ impl Mutant {
         Self::ForgetExpired,
         Self::FreshMessageKey,
         Self::SendOnce,
+        Self::TrustCopy,
+        Self::LeaveSessions,
+        Self::ServeGiven,
     ];
 
     /// Its name on the command line.
@@ -106,7 +115,19 @@ impl Mutant {
             Self::ForgetExpired => "forget-expired",
             Self::FreshMessageKey => "fresh-message-key",
             Self::SendOnce => "send-once",
+            Self::TrustCopy => "trust-copy",
+            Self::LeaveSessions => "leave-sessions",
+            Self::ServeGiven => "serve-given",
         }
+    }
+
+    /// Whether only slices that move can show it.
+    #[must_use]
+    pub fn needs_partitions(self) -> bool {
+        matches!(
+            self,
+            Self::TrustCopy | Self::LeaveSessions | Self::ServeGiven
+        )
     }
 
     /// Whether only several replicas can show it.
@@ -135,7 +156,10 @@ impl Mutant {
             | Self::TrustClock
             | Self::ForgetExpired
             | Self::FreshMessageKey
-            | Self::SendOnce => false,
+            | Self::SendOnce
+            | Self::TrustCopy
+            | Self::LeaveSessions
+            | Self::ServeGiven => false,
         }
     }
 }

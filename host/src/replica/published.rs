@@ -1,13 +1,16 @@
 //! What a group shows to those who only read: its committed state, and how far it is.
 
 use super::keyspace::Meta;
+use super::slices::{Record, Stage};
 use crate::storage::state::View;
+use crate::values::partition::Slice;
 use arc_swap::ArcSwapOption;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
 
 /// The committed state at one moment.
+#[derive(Clone)]
 pub struct Snapshot {
     /// The state.
     pub view: View,
@@ -15,6 +18,45 @@ pub struct Snapshot {
     pub meta: Meta,
     /// The last entry in it.
     pub index: u64,
+    /// Which partition it is of, if the service is divided.
+    pub partition: Option<u32>,
+}
+
+/// What cannot be read counts as absent here; the group stops its host when it meets that.
+impl Snapshot {
+    /// What the partition has of a slice.
+    #[must_use]
+    pub fn stage(&self, slice: Slice) -> Option<Stage> {
+        Some(self.record(slice)?.stage)
+    }
+
+    /// What a query of `slice` sees; none if that is not served here.
+    #[must_use]
+    pub fn confined(self: Arc<Self>, slice: Option<Slice>) -> Option<Arc<Self>> {
+        let Some(slice) = slice else {
+            return Some(self);
+        };
+        let meta = self.record(slice)?.confine(self.meta, slice)?;
+        Some(Arc::new(Self {
+            meta,
+            ..Self::clone(&self)
+        }))
+    }
+
+    /// One for each state that calls see here: the whole one, or the slices that the partition owns.
+    #[must_use]
+    pub fn states(&self) -> Vec<Meta> {
+        let Some(partition) = self.partition else {
+            return vec![self.meta];
+        };
+        let records = Record::read_all(&self.view, partition).unwrap_or_default();
+        let confine = |(slice, record): (Slice, Record)| record.confine(self.meta, slice);
+        Slice::all().zip(records).filter_map(confine).collect()
+    }
+
+    fn record(&self, slice: Slice) -> Option<Record> {
+        Record::read(&self.view, self.partition?, slice).ok()
+    }
 }
 
 /// A handle to the newest snapshot of a group; clones show the same one.

@@ -5,9 +5,11 @@
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
+use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{
     EXPIRED_ORDER, KeyHash, SESSION, SESSION_ORDER, numbered, prefixed, split_numbered,
 };
+use super::work::ENTRY_BYTES_RESERVED;
 use crate::config::Replicated;
 use crate::storage::state::View;
 use bytes::Bytes;
@@ -170,16 +172,44 @@ pub fn record(
     writer.raw(&key.call);
     writer.raw(&recorded.type_hash);
     writer.raw(&recorded.reply);
-    let bytes = SESSION_BYTES + recorded.reply.len() as u64;
-    let mut size = Writer::default();
-    size.number(bytes);
-    draft.set(prefixed(SESSION, &key.hash), writer.finish());
-    draft.set(numbered(SESSION_ORDER, time_ms, &key.hash), size.finish());
-    draft.meta.session_bytes += bytes;
+    keep_answer(
+        draft,
+        &key.hash,
+        writer.finish(),
+        time_ms,
+        recorded.reply.len(),
+    );
     if oldest.may_go(draft.meta.session_bytes, time_ms, bounds) {
         *oldest = expire(draft, time_ms, bounds)?;
     }
     forget(draft, time_ms, bounds)
+}
+
+/// Takes over a session of another partition.
+pub(super) fn adopt(draft: &mut Draft<'_>, hash: &[u8], session: Bytes) -> Result<(), DraftError> {
+    match kept(session.clone())? {
+        // One that filled an entry by itself leaves no room for what a move notes.
+        Kept::Answer { time_ms, bytes } if bytes <= ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED => {
+            keep_answer(draft, hash, session, time_ms, bytes);
+        }
+        Kept::Answer { .. } | Kept::Used => keep_used(draft, hash, draft.meta.time_ms),
+    }
+    Ok(())
+}
+
+fn keep_answer(draft: &mut Draft<'_>, hash: &[u8], session: Bytes, at_ms: u64, reply_bytes: usize) {
+    let bytes = SESSION_BYTES + reply_bytes as u64;
+    let mut size = Writer::default();
+    size.number(bytes);
+    draft.set(prefixed(SESSION, hash), session);
+    draft.set(numbered(SESSION_ORDER, at_ms, hash), size.finish());
+    draft.meta.session_bytes += bytes;
+}
+
+fn keep_used(draft: &mut Draft<'_>, hash: &[u8], at_ms: u64) {
+    draft.set(prefixed(SESSION, hash), Bytes::from_static(&[EXPIRED]));
+    draft.set(numbered(EXPIRED_ORDER, at_ms, hash), Bytes::new());
+    draft.meta.expired_sessions += 1;
 }
 
 /// Throws answers away. Returns what is known of the oldest that stays.
@@ -191,13 +221,11 @@ fn expire(draft: &mut Draft<'_>, time_ms: u64, bounds: Bounds) -> Result<Oldest,
             return Ok(Oldest(Some(at_ms)));
         }
         draft.delete(order);
-        draft.set(prefixed(SESSION, &hash), Bytes::from_static(&[EXPIRED]));
-        draft.set(numbered(EXPIRED_ORDER, at_ms, &hash), Bytes::new());
+        keep_used(draft, &hash, at_ms);
         draft.meta.session_bytes = draft
             .meta
             .session_bytes
             .saturating_sub(Reader::new(size).number()?);
-        draft.meta.expired_sessions += 1;
     }
     Ok(Oldest::default())
 }

@@ -1,6 +1,6 @@
 //! Timers as they are kept: one record by key, and one line by time.
 
-use super::bytes::{Reader, Writer};
+use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{TIMER, TIMER_ORDER, numbered, prefixed};
 use super::work::Alarm;
@@ -18,12 +18,21 @@ pub fn read(view: &View, (due_ms, key): &Timer) -> Result<Option<(String, Bytes)
     let Some(bytes) = view.get(&prefixed(TIMER, key))? else {
         return Ok(None);
     };
-    let mut reader = Reader::new(bytes);
-    if reader.number()? != *due_ms {
+    let alarm = alarm(bytes)?;
+    if alarm.due_ms != *due_ms {
         return Ok(None);
     }
-    let key = String::from_utf8(key.to_vec()).map_err(|_| super::bytes::Unreadable)?;
-    Ok(Some((key, reader.rest())))
+    let key = String::from_utf8(key.to_vec()).map_err(|_| Unreadable)?;
+    Ok(Some((key, alarm.payload)))
+}
+
+/// Reads the record of a timer.
+pub(super) fn alarm(bytes: Bytes) -> Result<Alarm, Unreadable> {
+    let mut reader = Reader::new(bytes);
+    Ok(Alarm {
+        due_ms: reader.number()?,
+        payload: reader.rest(),
+    })
 }
 
 /// A timer has gone off.

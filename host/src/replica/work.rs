@@ -3,13 +3,17 @@
 //! Made for each call by whoever runs it, worked on by the guest's imports, and turned into [`Effects`] when the call succeeds.
 //! Dropping it undoes everything.
 
-use super::entry::{ENTRY_BYTES_MAX, Write, write_bytes};
-use super::keyspace::{DATA, MIGRATED, Meta, TIMER, prefixed};
+use super::entry::{ENTRY_BYTES_MAX, write_bytes};
+use super::keyspace::{DATA, MIGRATED, Meta, TIMER, prefixed, sliced};
 use crate::storage::quota::Change;
 use crate::storage::state::{ReadError, View};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::ops::Bound;
+
+mod effects;
+
+pub use effects::{Alarm, Effects, Message};
 
 /// Longest key of the service's own, in bytes: the state store's bound, less the group's prefix.
 pub const KEY_BYTES_MAX: usize = 4_000;
@@ -24,7 +28,7 @@ pub const TAG_BYTES_MAX: usize = 256;
 /// Bytes of messages on their way. A service whose callee is gone for long stops here, instead of filling the disk.
 pub const MESSAGES_BYTES_MAX: u64 = 64 << 20;
 /// Part of an entry that the group needs for itself: the session's keys, and what it throws away for them.
-const ENTRY_BYTES_RESERVED: usize = 16 << 10;
+pub(super) const ENTRY_BYTES_RESERVED: usize = 16 << 10;
 /// What a pair takes besides its key and value, about; counts towards `limits.storage`.
 const PAIR_BYTES: u64 = 64;
 
@@ -69,65 +73,6 @@ pub enum Access {
     Write,
     /// A query, beside others.
     Read,
-}
-
-/// A timer to be set.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Alarm {
-    /// When it goes off, in the group's time.
-    pub due_ms: u64,
-    /// For its handler.
-    pub payload: Bytes,
-}
-
-/// A message to be sent.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Message {
-    /// The service that is called.
-    pub service: String,
-    /// Its interface, by compatible version.
-    pub interface: String,
-    /// The function.
-    pub function: String,
-    /// A JSON array of the arguments.
-    pub arguments: String,
-    /// For the handler of the answer.
-    pub tag: String,
-}
-
-impl Message {
-    /// Bytes it takes, about; in an entry no more than this.
-    #[must_use]
-    pub fn bytes(&self) -> usize {
-        32 + self.service.len()
-            + self.interface.len()
-            + self.function.len()
-            + self.arguments.len()
-            + self.tag.len()
-    }
-}
-
-/// What a call changes.
-#[derive(Debug, Default)]
-pub struct Effects {
-    /// Writes of the service's own keys, each once.
-    pub writes: Vec<Write>,
-    /// What the service's own keys take then.
-    pub data_bytes: u64,
-    /// Timers set, and cancelled where there is none.
-    pub timers: Vec<(String, Option<Alarm>)>,
-    /// Messages to be sent, in their order.
-    pub messages: Vec<Message>,
-    /// The form that the state gets, if the call has migrated it.
-    pub form: Option<u64>,
-}
-
-impl Effects {
-    /// Whether nothing changes.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.writes.is_empty() && self.timers.is_empty() && self.messages.is_empty()
-    }
 }
 
 /// The work of one call.
@@ -199,7 +144,7 @@ impl Work {
     /// # Errors
     /// [`WorkError::Read`].
     pub fn migrated(&self) -> Result<Option<String>, WorkError> {
-        let digest = self.view.get(MIGRATED)?;
+        let digest = self.view.get(&self.key(MIGRATED, &[]))?;
         Ok(digest.map(|digest| String::from_utf8_lossy(&digest).into_owned()))
     }
 
@@ -210,7 +155,7 @@ impl Work {
     pub fn set_migrated(&mut self, digest: &str, form: u64) -> Result<(), WorkError> {
         self.form = Some(form);
         let digest = Bytes::copy_from_slice(digest.as_bytes());
-        self.write(Bytes::from_static(MIGRATED), Some(digest))
+        self.write(self.key(MIGRATED, &[]), Some(digest))
     }
 
     /// The group's time: the same throughout the call.
@@ -236,7 +181,7 @@ impl Work {
     /// # Errors
     /// [`WorkError::Read`].
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, WorkError> {
-        let key = prefixed(DATA, key);
+        let key = self.key(DATA, key);
         if let Some(written) = self.writes.get(&key) {
             return Ok(written.clone());
         }
@@ -249,7 +194,7 @@ impl Work {
     /// See [`WorkError`].
     pub fn set(&mut self, key: &[u8], value: Vec<u8>) -> Result<(), WorkError> {
         check_length("the key", key.len(), KEY_BYTES_MAX)?;
-        self.write(prefixed(DATA, key), Some(value.into()))
+        self.write(self.key(DATA, key), Some(value.into()))
     }
 
     /// Deletes `key`; whether there was a value.
@@ -261,7 +206,7 @@ impl Work {
         if self.get(key)?.is_none() {
             return Ok(false);
         }
-        self.write(prefixed(DATA, key), None)?;
+        self.write(self.key(DATA, key), None)?;
         Ok(true)
     }
 
@@ -276,11 +221,13 @@ impl Work {
         limit: usize,
         reverse: bool,
     ) -> Result<Vec<(Bytes, Bytes)>, WorkError> {
-        let low = prefixed(DATA, low);
-        let high = high.map_or_else(
-            || Bytes::from_static(&[DATA + 1]),
-            |high| prefixed(DATA, high),
-        );
+        let low = self.key(DATA, low);
+        let high = match (high, self.meta.slice) {
+            (Some(high), _) => self.key(DATA, high),
+            (None, Some(slice)) => prefixed(DATA, &[slice.byte() + 1]),
+            (None, None) => Bytes::from_static(&[DATA + 1]),
+        };
+        let own = 1 + usize::from(self.meta.slice.is_some());
         if high <= low {
             return Ok(Vec::new());
         }
@@ -310,7 +257,7 @@ impl Work {
             if !takes_written {
                 if let Some(pair) = kept.next() {
                     let (key, value) = pair?;
-                    found.push((key.slice(1..), value));
+                    found.push((key.slice(own..), value));
                 }
                 continue;
             }
@@ -320,7 +267,7 @@ impl Work {
                     kept.next();
                 }
                 if let Some(value) = value {
-                    found.push((key.slice(1..), value.clone()));
+                    found.push((key.slice(own..), value.clone()));
                 }
             }
             next_written = written.next();
@@ -348,7 +295,7 @@ impl Work {
             due_ms: self.time_ms.saturating_add(after_ms),
             payload: payload.into(),
         };
-        self.change_timer(key, Some(alarm))
+        self.change_timer(self.timer_key(key), Some(alarm))
     }
 
     /// Cancels a timer; whether it was set.
@@ -357,6 +304,7 @@ impl Work {
     /// See [`WorkError`].
     pub fn cancel_timer(&mut self, key: String) -> Result<bool, WorkError> {
         self.check_writable()?;
+        let key = self.timer_key(key);
         let was_set = match self.timers.get(&key) {
             Some(changed) => changed.is_some(),
             None => self.view.get(&prefixed(TIMER, key.as_bytes()))?.is_some(),
@@ -430,6 +378,17 @@ impl Work {
             messages: self.messages,
             form: self.form,
         })
+    }
+
+    fn key(&self, prefix: u8, key: &[u8]) -> Bytes {
+        sliced(prefix, self.meta.slice, key)
+    }
+
+    fn timer_key(&self, mut key: String) -> String {
+        if let Some(slice) = self.meta.slice {
+            key.insert(0, slice.byte().into());
+        }
+        key
     }
 
     fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), WorkError> {

@@ -17,6 +17,7 @@ use crate::services::waits::{Place, RETRY_AFTER};
 use crate::services::{Slot, not_running};
 use crate::transport::outgoing::leading::{Attempted, Prepared};
 use crate::values::interface::FunctionName;
+use crate::values::partition::Slice;
 use crate::values::payload::Payload;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,19 +64,16 @@ impl Router {
     pub(super) async fn run_on_leader(
         self: Arc<Self>,
         slot: &Slot,
-        partition: u32,
+        slice: Option<Slice>,
         mut invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
         let (types, reach) = (types(slot, &invocation)?, invocation.reach);
         invocation.types = Some(Arc::clone(&types));
-        let called = Called::of(slot, invocation)?;
+        let called = Called::of(slot, slice, invocation)?;
         let executed = match reach {
-            Reach::Cluster => {
-                self.find_leader_and_run((slot, partition), called, types, started)
-                    .await
-            }
-            Reach::Here => self.run_as_leader((slot, partition), called, started).await,
+            Reach::Cluster => self.find_leader_and_run(slot, called, types, started).await,
+            Reach::Here => self.run_as_leader(slot, called, started).await,
         };
         executed.map(Payload::Values)
     }
@@ -83,11 +81,11 @@ impl Router {
     /// Another host takes this one for the leader. If it is not, that host hears who is.
     async fn run_as_leader(
         &self,
-        (slot, partition): (&Slot, u32),
+        slot: &Slot,
         called: Called,
         started: Duration,
     ) -> Result<Vec<Val>, CallError> {
-        let group = slot.group(partition);
+        let group = slot.group(slot.locate(called.slice));
         let Some(group) = group.filter(|_| slot.running().is_some()) else {
             return Err(not_running(slot));
         };
@@ -107,7 +105,7 @@ impl Router {
 
     async fn find_leader_and_run(
         &self,
-        (slot, partition): (&Slot, u32),
+        slot: &Slot,
         called: Called,
         types: Arc<Signature>,
         started: Duration,
@@ -116,15 +114,18 @@ impl Router {
             function,
             envelope,
             arguments,
+            slice,
             ..
         } = called;
         let prepared = Prepared::new(slot, Arc::clone(&types), &arguments)?;
         let mut arguments = Some(arguments);
-        let mut watching = self.outgoing.watch(slot, partition);
-        let group = slot.group(partition);
         let (mut asked, mut last, mut was_maybe_executed) = (Vec::new(), None, false);
         let mut place = None;
         loop {
+            // Each time anew: the slice may have moved.
+            let partition = slot.locate(slice);
+            let mut watching = self.outgoing.watch(slot, partition);
+            let group = slot.group(partition);
             let serves_here = watching.serves_here();
             let leader = || self.outgoing.reachable(&mut watching);
             let others = || match group {
@@ -143,6 +144,7 @@ impl Router {
                         function: Arc::clone(&function),
                         types: Some(Arc::clone(&types)),
                         envelope: envelope.clone(),
+                        slice,
                         arguments: match arguments.take() {
                             Some(arguments) => arguments,
                             None => prepared.arguments(slot)?,
@@ -222,8 +224,32 @@ impl Router {
         })
     }
 
-    /// The state that a query is to see.
+    /// The state that a query is to see. Waits while its slice is between two partitions.
     pub(super) async fn read(
+        &self,
+        slot: &Slot,
+        slice: Option<Slice>,
+        envelope: &Envelope,
+    ) -> Result<Arc<Snapshot>, CallError> {
+        let clock = self.os.clock.as_ref();
+        loop {
+            let group = slot
+                .group(slot.locate(slice))
+                .ok_or_else(|| not_running(slot))?;
+            if let Some(snapshot) = self
+                .read_group(slot, group, envelope)
+                .await?
+                .confined(slice)
+            {
+                return Ok(snapshot);
+            }
+            let _place = self.undecided(slot)?;
+            let paused = timeout_at(clock, envelope.deadline, sleep(clock, LOOK)).await;
+            paused.map_err(|Elapsed| unmoved(slot))?;
+        }
+    }
+
+    async fn read_group(
         &self,
         slot: &Slot,
         group: &GroupHandle,
@@ -248,13 +274,13 @@ impl Router {
     pub(super) async fn read_soon(
         &self,
         slot: &Slot,
-        group: &GroupHandle,
+        slice: Option<Slice>,
         function: &FunctionName,
         envelope: &Envelope,
     ) -> Result<(Arc<Version>, Arc<Snapshot>), CallError> {
         let clock = self.os.clock.as_ref();
         loop {
-            let snapshot = self.read(slot, group, envelope).await?;
+            let snapshot = self.read(slot, slice, envelope).await?;
             if let Some(version) = slot.reader(&snapshot.meta, function) {
                 return Ok((version, snapshot));
             }
@@ -280,6 +306,15 @@ fn unreadable(slot: &Slot) -> CallError {
         message:
             "its state was not migrated to the running version in time; the call was not executed"
                 .into(),
+        maybe_executed: false,
+    }
+}
+
+fn unmoved(slot: &Slot) -> CallError {
+    CallError::Unavailable {
+        service: slot.service.name.to_string(),
+        message: "its slice did not reach its next partition in time; the call was not executed"
+            .into(),
         maybe_executed: false,
     }
 }

@@ -24,6 +24,7 @@ use crate::services::{Services, Slot, not_running};
 use crate::telemetry::traces::Recorder;
 use crate::transport::outgoing::{self, Outgoing};
 use crate::values::interface::FunctionName;
+use crate::values::partition::Slice;
 use crate::values::payload::Payload;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
@@ -138,9 +139,9 @@ impl Router {
                     Box::pin(router.split(slot, version, &canary, invocation, started)).await
                 }
             },
-            Route::Query(version, group) => {
+            Route::Query(version, slice) => {
                 router
-                    .query(slot, version, group, invocation, started)
+                    .query(slot, version, slice, invocation, started)
                     .await
             }
             Route::Command(version, group) => {
@@ -149,8 +150,8 @@ impl Router {
             Route::Across(version) => {
                 return Box::pin(router.across(slot, version, invocation, started)).await;
             }
-            Route::Leader(partition) => {
-                return Box::pin(router.run_on_leader(slot, partition, invocation, started)).await;
+            Route::Leader(slice) => {
+                return Box::pin(router.run_on_leader(slot, slice, invocation, started)).await;
             }
             Route::Remote(partition) => {
                 return Box::pin(self.elsewhere(slot, partition, invocation, started)).await;
@@ -225,15 +226,15 @@ impl Router {
         self: Arc<Self>,
         slot: &Slot,
         mut version: Arc<Version>,
-        group: &GroupHandle,
+        slice: Option<Slice>,
         invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
         let (function, envelope) = (&invocation.function, &invocation.envelope);
-        let mut snapshot = self.read(slot, group, envelope).await?;
+        let mut snapshot = self.read(slot, slice, envelope).await?;
         if !version.reads(&snapshot.meta) {
             // Boxed, so that other calls do not make room for it.
-            (version, snapshot) = Box::pin(self.read_soon(slot, group, function, envelope)).await?;
+            (version, snapshot) = Box::pin(self.read_soon(slot, slice, function, envelope)).await?;
         }
         self.run(slot, version, Some(snapshot), invocation, started)
             .await
@@ -248,7 +249,7 @@ impl Router {
         invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        let called = Called::of(slot, invocation)?;
+        let called = Called::of(slot, None, invocation)?;
         let permit = self
             .admit(slot, called.envelope.deadline, started, false)
             .await?;
@@ -392,6 +393,7 @@ impl Router {
         let command = Command {
             function: called.function,
             types: called.types,
+            slice: called.slice,
             arguments: called.arguments,
             envelope: called.envelope,
             permit: Some(shared),
@@ -433,10 +435,11 @@ struct Called {
     types: Option<Arc<Signature>>,
     envelope: Envelope,
     arguments: Vec<Val>,
+    slice: Option<Slice>,
 }
 
 impl Called {
-    fn of(slot: &Slot, invocation: Invocation) -> Result<Self, CallError> {
+    fn of(slot: &Slot, slice: Option<Slice>, invocation: Invocation) -> Result<Self, CallError> {
         let Payload::Values(arguments) = invocation.arguments else {
             return Err(not_an_argument(slot));
         };
@@ -444,6 +447,7 @@ impl Called {
             function: invocation.function,
             types: invocation.types,
             envelope: invocation.envelope,
+            slice,
             arguments,
         })
     }

@@ -1,24 +1,24 @@
-//! Queries that ask all partitions of a service: they run where all of its replicas are, once for each partition, and their answers are joined.
+//! Queries that ask all slices of a service: they run where all of its replicas are, once for each slice, and their answers are joined.
 
 use super::Router;
 use crate::call::call_error::CallError;
 use crate::call::dispatch::Invocation;
 use crate::services::Slot;
 use crate::services::version::Version;
-use crate::values::partition;
+use crate::values::partition::{self, Slice};
 use crate::values::payload::{Payload, values_bytes};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-/// Partitions that one query asks at once: each takes a place of the service, and other calls want some too.
+/// Slices that one query asks at once: each takes a place of the service, and other calls want some too.
 const AT_ONCE_MAX: usize = 8;
 
 type Asking<'a> = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send + 'a>>;
 
 impl Router {
-    /// Asks all partitions.
+    /// Asks all slices.
     pub(super) async fn across(
         self: Arc<Self>,
         slot: &Slot,
@@ -26,12 +26,12 @@ impl Router {
         mut invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        // What it calls in one partition is not what it calls in another.
+        // What it calls in one slice is not what it calls in another.
         invocation.envelope.idempotency_key = None;
         let Payload::Values(arguments) = &invocation.arguments else {
             return Err(super::not_an_argument(slot));
         };
-        let ask = |group| -> Asking<'_> {
+        let ask = |slice: &Slice| -> Asking<'_> {
             let invocation = Invocation {
                 service: invocation.service,
                 function: Arc::clone(&invocation.function),
@@ -41,32 +41,28 @@ impl Router {
                 reach: invocation.reach,
             };
             let version = Arc::clone(&version);
-            Box::pin(Arc::clone(&self).query(slot, version, group, invocation, started))
+            Box::pin(Arc::clone(&self).query(slot, version, Some(*slice), invocation, started))
         };
-        let mut answers = Vec::new();
-        for groups in slot.groups.chunks(AT_ONCE_MAX) {
-            let asking = groups.iter().map(ask).collect();
-            for answer in all(asking).await? {
+        let (mut answers, mut bytes) = (Vec::new(), 0);
+        let bytes_max = slot.service.config.limits.result_bytes;
+        for slices in Slice::all().collect::<Vec<_>>().chunks(AT_ONCE_MAX) {
+            for answer in all(slices.iter().map(ask).collect()).await? {
                 let Payload::Values(values) = answer else {
                     return Err(super::not_an_argument(slot));
                 };
+                bytes += values_bytes(&values) as u64;
                 answers.push(values);
             }
+            if bytes > bytes_max {
+                return Err(CallError::Incompatible {
+                    service: slot.service.name.to_string(),
+                    message: format!(
+                        "the answers of all partitions take at least {bytes} bytes, its limit is {bytes_max}; raise limits.result"
+                    ),
+                });
+            }
         }
-        let joined = partition::join(answers);
-        let (bytes, bytes_max) = (
-            values_bytes(&joined) as u64,
-            slot.service.config.limits.result_bytes,
-        );
-        if bytes > bytes_max {
-            return Err(CallError::Incompatible {
-                service: slot.service.name.to_string(),
-                message: format!(
-                    "the answers of all partitions take {bytes} bytes, its limit is {bytes_max}; raise limits.result"
-                ),
-            });
-        }
-        Ok(Payload::Values(joined))
+        Ok(Payload::Values(partition::join(answers)))
     }
 }
 

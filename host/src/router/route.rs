@@ -7,22 +7,23 @@ use crate::services::Slot;
 use crate::services::group::GroupHandle;
 use crate::services::partitions::Extent;
 use crate::services::version::Version;
+use crate::values::partition::Slice;
 use crate::values::payload::Payload;
 use std::sync::Arc;
 
-/// The ways that a call can take. Numbers are those of partitions.
+/// The ways that a call can take.
 pub(super) enum Route<'a> {
     /// An instance on this host, of this version or of its canary.
     Local(Arc<Version>),
     /// An instance on this host, on the state of its replica once that is current.
-    Query(Arc<Version>, &'a GroupHandle),
-    /// A query of every partition.
+    Query(Arc<Version>, Option<Slice>),
+    /// A query of every slice.
     Across(Arc<Version>),
     /// A command of the only replica, which is here.
     Command(Arc<Version>, &'a GroupHandle),
-    /// A command for the leader of several replicas, here or elsewhere.
-    Leader(u32),
-    /// Another host.
+    /// A command for the leader of several replicas or of a partition, here or elsewhere.
+    Leader(Option<Slice>),
+    /// Another host, if possible the leader of this partition.
     Remote(u32),
     /// The service runs on no host that this call may reach.
     Nowhere,
@@ -40,11 +41,12 @@ impl Router {
             Reach::Cluster | Reach::Here => Route::Nowhere,
         };
         // A replica that was removed knows nothing of what is committed now.
-        let Extent::One(partition) = extent(slot, invocation)? else {
+        let Extent::One(slice) = extent(slot, invocation)? else {
             let has_all = !slot.groups.iter().any(GroupHandle::is_removed);
             let running = slot.running().filter(|_| has_all);
             return Ok(running.map_or_else(|| not_here(0), Route::Across));
         };
+        let partition = slot.locate(slice);
         let group = slot.group(partition);
         let is_removed = group.is_some_and(GroupHandle::is_removed);
         let running = slot.running().filter(|_| !is_removed);
@@ -53,24 +55,25 @@ impl Router {
             config.replicated.is_some() && is_command(slot, running.as_deref(), invocation);
         let is_function = matches!(invocation.arguments, Payload::Values(_));
         Ok(match (running, group.filter(|_| is_function)) {
-            _ if is_command && config.has_several_replicas() => Route::Leader(partition),
+            _ if is_command && (config.has_several_replicas() || slice.is_some()) => {
+                Route::Leader(slice)
+            }
             (None, _) => not_here(partition),
             (Some(version), Some(group)) if is_command => Route::Command(version, group),
-            (Some(version), Some(group)) => Route::Query(version, group),
+            (Some(version), Some(_)) => Route::Query(version, slice),
             (Some(version), None) => Route::Local(version),
         })
     }
 }
 
-/// Which partitions a call concerns. A request concerns none, and is not made to services that have any.
+/// Which slices a call concerns. A request concerns none, and is not made to services that have any.
 fn extent(slot: &Slot, invocation: &Invocation) -> Result<Extent, CallError> {
-    let replicated = slot.service.config.replicated.as_ref();
-    let is_divided = replicated.is_some_and(|replicated| replicated.partitions.is_some());
+    let is_divided = slot.service.config.partitions().is_some();
     match &invocation.arguments {
         Payload::Values(arguments) if is_divided => {
             slot.extent(&*super::types(slot, invocation)?, arguments)
         }
-        Payload::Values(_) | Payload::Request(_) | Payload::Response(_) => Ok(Extent::One(0)),
+        Payload::Values(_) | Payload::Request(_) | Payload::Response(_) => Ok(Extent::One(None)),
     }
 }
 

@@ -1,30 +1,30 @@
-//! Which partitions of a service a call concerns.
+//! Which slice of a service a call concerns, and which partition has it.
 
 use super::Slot;
 use crate::call::call_error::CallError;
 use crate::call::signature::Signature;
-use crate::values::partition::{self, Argument};
+use crate::config::Replicated;
+use crate::replica::slices;
+use crate::values::partition::{Argument, Slice};
 use wasmtime::component::Val;
 
 /// What a call reads or changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// One partition, by its place among them; the only one, 0, of a service that is not divided.
-    One(u32),
-    /// All of them.
+    /// One slice, or the whole state of a service that is not divided.
+    One(Option<Slice>),
+    /// All slices.
     All,
 }
 
 impl Slot {
-    /// Which partitions a call of `function` concerns. The same on every host, whichever version of the service its caller knows.
+    /// Which slices a call of `function` concerns. The same on every host, whichever version of the service its caller knows.
     ///
     /// # Errors
     /// [`CallError::Incompatible`]: the argument is missing, which linking has refused; or a bug of whoever made the arguments.
     pub fn extent(&self, function: &Signature, arguments: &[Val]) -> Result<Extent, CallError> {
-        let replicated = self.service.config.replicated.as_ref();
-        let Some(partitions) = replicated.and_then(|replicated| replicated.partitions.as_ref())
-        else {
-            return Ok(Extent::One(0));
+        let Some(partitions) = self.service.config.partitions() else {
+            return Ok(Extent::One(None));
         };
         if partitions.is_across(&function.name) {
             return Ok(Extent::All);
@@ -38,6 +38,30 @@ impl Slot {
                 function.name, partitions.by
             ),
         })?;
-        Ok(Extent::One(partition::of(&text, partitions.count)))
+        Ok(Extent::One(Some(Slice::of(&text))))
+    }
+
+    /// How many groups its state has.
+    #[must_use]
+    pub fn partitions(&self) -> u32 {
+        self.service
+            .config
+            .replicated
+            .as_ref()
+            .map_or(0, Replicated::groups)
+    }
+
+    /// The place of the group to ask for a slice. A host without replicas guesses, and the one that it asks knows better.
+    #[must_use]
+    pub fn locate(&self, slice: Option<Slice>) -> u32 {
+        let Some(slice) = slice.filter(|_| self.partitions() > 1) else {
+            return 0;
+        };
+        if self.group(0).is_none_or(super::GroupHandle::is_removed) {
+            return slice.home(self.partitions());
+        }
+        slices::locate(slice, self.partitions(), |partition| {
+            self.group(partition)?.published().asked()?.stage(slice)
+        })
     }
 }

@@ -3,16 +3,17 @@
 use super::events::{Local, SimEvent};
 use super::history::{Caller, Cause};
 use super::jobs::result;
-use super::look::{find, query, time_ms};
+use super::look::{find, query, slice, time_ms};
 use super::node::{From, Pending, Query, Sender};
 use super::workload::{Heard, Looked, Request};
 use super::world::{Step, Stop, World, violated};
 use crate::call::call_error::CallError;
+use crate::config::GroupName;
 use crate::groups::{replica_task, run};
 use crate::replica::event::{Answer, CommandId, Delivery, Event, Outgoing, Refusal};
 use crate::replica::keyspace::MessageId;
 use crate::replica::member::Input;
-use crate::services::{FunctionType, Slot, address};
+use crate::services::{FunctionType, address};
 use crate::storage::state::GroupId;
 use crate::values::interface;
 use serde_json::Value;
@@ -100,18 +101,20 @@ impl World<'_> {
             Ok(values) => values,
             Err(text) => return violated(format!("{service}.{function}: {text}")),
         };
-        let is_query = services
-            .find(service)
-            .and_then(|slot| slot.service.config.replicated.as_ref())
-            .is_some_and(|replicated| replicated.is_query(&types.name));
+        let Some(slot) = services.find(service) else {
+            return violated(format!("{service} does not run"));
+        };
+        let is_query = !slot.service.config.is_command(&types.name);
+        let slice = slice(slot, &types, &values).map_err(Stop::Violated)?;
+        let name = self.hosts[host].locate(slot, slice);
         let Some(node) = &mut self.hosts[host].node else {
             return Ok(());
         };
-        if node.missing.values().any(|name| name == service) {
+        if node.missing.values().any(|it| *it == name) {
             self.reply(host, from, Reply::Elsewhere(None));
             return Ok(());
         }
-        let Some(group) = node.find(service) else {
+        let Some(group) = node.find(&name) else {
             return violated(format!("{service} has no group"));
         };
         let Some(replica) = node.replicas.get_mut(&group) else {
@@ -124,7 +127,8 @@ impl World<'_> {
                 from,
                 cause,
                 types,
-                version: services.find(service).and_then(Slot::running),
+                version: slot.running(),
+                slice,
                 arguments: values,
                 since: self
                     .histories
@@ -156,7 +160,11 @@ impl World<'_> {
                 seen: (0, 0),
             },
         );
-        let event = Event::Command { id, key: session };
+        let event = Event::Command {
+            id,
+            key: session,
+            slice,
+        };
         self.step(host, group, Input::Group(event))
     }
 
@@ -170,10 +178,9 @@ impl World<'_> {
         };
         let name = replica.name.clone();
         let services = Arc::clone(&self.hosts[host].services);
-        let published = services
-            .find(&name)
-            .and_then(|slot| slot.service.published.as_ref()?.newest());
-        let shown = published.map_or(0, |published| published.index);
+        let service = GroupName::service_of(&name);
+        let published = self.hosts[host].shown_of(&name);
+        let shown = published.as_ref().map_or(0, |published| published.index);
         let at = format!("{name} on {}", self.names[host]);
         if shown < index {
             return violated(format!(
@@ -186,15 +193,22 @@ impl World<'_> {
                 asked.since
             ));
         }
-        let Some(version) = self.reader(host, &name, &asked) else {
-            // Another version runs here in a moment, or is made the state's own.
+        let reading = published.and_then(|published| {
+            let state = published.confined(asked.slice)?;
+            Some((
+                self.reader(services.find(service)?, &state.meta, &asked)?,
+                state,
+            ))
+        });
+        let Some(reading) = reading else {
+            // The slice is moving; or another version runs here in a moment, or makes the state its own.
             self.send_elsewhere(host, group, asked.from);
             return Ok(());
         };
         let caller = asked.from.caller(self.workload);
         let state = &self.hosts[host];
         let time_ms = time_ms(state, &name);
-        let answer = query(state, caller, version, &asked.types, asked.arguments)?;
+        let answer = query(state, caller, reading, &asked.types, asked.arguments)?;
         if let (Ok(values), Cause::Client(caller, _, request)) = (&answer, &asked.cause) {
             let result = result(&asked.types, values);
             let through = self
@@ -203,7 +217,7 @@ impl World<'_> {
                 .map_or(0, |(_, history)| history.through);
             if through == shown {
                 let looked = Looked {
-                    service: &name,
+                    service,
                     client: caller.0,
                     request,
                     is_query: true,
@@ -248,7 +262,17 @@ impl World<'_> {
         };
         let name = replica.name.clone();
         let wrong = |what: String| Stop::Violated(format!("{name}: {what}"));
-        if let Some((_, history)) = self.histories.get_mut(&group) {
+        // A kept answer may have come with its slice, from the partition that gave it.
+        let service = GroupName::service_of(&name);
+        let gave = self.histories.iter().find(|(_, (other, history))| {
+            matches!(answer, Answer::Recorded(_))
+                && GroupName::service_of(other) == service
+                && pending
+                    .key
+                    .is_some_and(|key| history.entry_of(&key).is_some())
+        });
+        let gave = gave.map_or(group, |(group, _)| *group);
+        if let Some((_, history)) = self.histories.get_mut(&gave) {
             match &answer {
                 // Its own entry, or the last one that it saw.
                 Answer::Own => {
@@ -278,7 +302,7 @@ impl World<'_> {
                     }
                 }
             }
-            Answer::Refused(Refusal::NotLeading) => {
+            Answer::Refused(Refusal::NotLeading | Refusal::Moved) => {
                 self.send_elsewhere(host, group, pending.from);
                 return Ok(());
             }
@@ -386,10 +410,10 @@ impl World<'_> {
         });
         let any = self.any_host();
         let life = self.hosts[host].life;
+        let receiver = self.hosts[host].receiver(&outgoing.message);
         let Some(node) = &mut self.hosts[host].node else {
             return;
         };
-        let receiver = node.find(&outgoing.message.service);
         let Some(replica) = node.replicas.get_mut(&group) else {
             return;
         };

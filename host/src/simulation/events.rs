@@ -51,6 +51,8 @@ pub(super) enum SimEvent {
     Removal,
     /// Some host goes on with taking up another version of a service, or with migrating what the one before wrote.
     Upgrade,
+    /// Some host goes on with moving slices.
+    Move,
     /// Leaders look who gets a vote.
     Promote,
     /// Everything should long be over.
@@ -84,6 +86,8 @@ pub(super) enum Local {
     Synced(Vec<(GroupId, u64)>),
     /// A step of an upgrade is taken in the middle of a job of this group.
     Upgrade(GroupId),
+    /// It shows a partition how far the others are.
+    Move,
     /// What had no room is tried again.
     Retry,
     /// The log has no room for a group's saves, or has some again.
@@ -153,6 +157,7 @@ impl World<'_> {
             SimEvent::Heard(client, attempt, reply) => self.answered(client, attempt, reply),
             SimEvent::Impatient(client, attempt) => self.impatient(client, attempt),
             SimEvent::Overdue => self.overdue(),
+            SimEvent::Move => self.move_some(),
             SimEvent::Promote => self.promote(),
             SimEvent::Upgrade => self.upgrade_some(),
             SimEvent::Endless if !self.is_settling => self.overdue(),
@@ -214,6 +219,7 @@ impl World<'_> {
             Local::Sync => self.sync(host),
             Local::Synced(durable) => self.synced(host, &durable),
             Local::Upgrade(group) => self.upgrade_amid(host, group),
+            Local::Move => self.move_on(host),
             Local::Retry => self.retry(host),
             Local::Full(group, is_full) => self.step(host, group, Input::Full(is_full)),
             Local::Tick(group) | Local::Turn(group) => self.turn(host, group),

@@ -7,6 +7,7 @@ use crate::replica::keyspace::{KeyHash, MESSAGE, MessageId, ROSTER, TIMER_ORDER,
 use crate::replica::roster::Roster;
 use crate::replica::wit::Members;
 use crate::storage::state::{GroupId, View};
+use crate::values::partition::Slice;
 use bytes::Bytes;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,8 +34,8 @@ pub enum Cause {
     },
     /// A version has come to lead, and migrates what another one wrote.
     Migration,
-    /// A timer.
-    Timer(String),
+    /// A timer, and its slice.
+    Timer(String, Option<Slice>),
     /// The answer of a message.
     Reply {
         /// Which.
@@ -51,7 +52,7 @@ impl fmt::Display for Cause {
                 write!(f, "client {client} called {}", request.function)
             }
             Self::Message { from, function, .. } => {
-                let (group, MessageId { index, ordinal }) = from;
+                let (group, MessageId { index, ordinal, .. }) = from;
                 write!(
                     f,
                     "group {} sent {function} with entry {index}, message {ordinal}",
@@ -59,7 +60,7 @@ impl fmt::Display for Cause {
                 )
             }
             Self::Migration => write!(f, "a migration"),
-            Self::Timer(key) => write!(f, "timer {key}"),
+            Self::Timer(key, _) => write!(f, "timer {key}"),
             Self::Reply { tag, .. } => write!(f, "the answer for {tag}"),
         }
     }
@@ -202,6 +203,9 @@ impl History {
             writes,
             ..
         } = Entry::from_bytes(data.clone()).map_err(|error| error.to_string())?;
+        if kind == Kind::Move {
+            return self.apply(&writes).map(|()| None);
+        }
         let Some(origin) = origin else {
             return Err(format!("entry {index} of term {term} was made by nobody"));
         };
@@ -260,8 +264,10 @@ impl History {
             }
         }
         match &origin.cause {
-            Cause::Timer(key) => {
-                let due = made_due(&self.timers, key, time_ms);
+            Cause::Timer(key, slice) => {
+                let slice = slice.iter().map(|slice| char::from(slice.byte()));
+                let kept: String = slice.chain(key.chars()).collect();
+                let due = made_due(&self.timers, &kept, time_ms);
                 if !due.is_some_and(|due| self.timers.remove(&due)) {
                     return Err(format!(
                         "timer {key:?} went off without being set, at entry {index}"

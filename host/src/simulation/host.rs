@@ -115,12 +115,8 @@ impl SimHost {
 
     /// Shows queries the newest state.
     pub fn publish(&self, group: GroupId) {
-        let Some(replica) = self.replica(group) else {
-            return;
-        };
-        let slot = self.services.find(&replica.name);
-        if let Some(published) = slot.and_then(|slot| slot.service.published.as_ref()) {
-            published.publish(replica.member.group().snapshot());
+        if let Some(replica) = self.replica(group) {
+            replica.published.publish(replica.member.group().snapshot());
         }
     }
 }

@@ -10,6 +10,7 @@ use super::world::{Step, Stop, World, violated};
 use crate::call::call_error::CallError;
 use crate::call::dispatch::Dispatch;
 use crate::call::envelope::Envelope;
+use crate::config::GroupName;
 use crate::groups::run::{self, Call};
 use crate::os::Os;
 use crate::replica::event::{CommandId, Event, Job, Outcome};
@@ -73,7 +74,8 @@ impl World<'_> {
     fn was_replaced(&self, host: usize, group: GroupId, ran: &Ran) -> bool {
         let host = &self.hosts[host];
         let replica = host.replica(group);
-        let slot = replica.and_then(|replica| host.services.find(&replica.name));
+        let slot =
+            replica.and_then(|replica| host.services.find(GroupName::service_of(&replica.name)));
         slot.is_some_and(|slot| serving(slot) != ran.serving)
     }
 
@@ -175,7 +177,7 @@ impl World<'_> {
             return Ok(ran);
         };
         ran.job = replica.job;
-        let Some(slot) = services.find(&replica.name) else {
+        let Some(slot) = services.find(GroupName::service_of(&replica.name)) else {
             return violated(format!("{} does not run", replica.name));
         };
         ran.serving = serving(slot);
@@ -216,7 +218,7 @@ impl World<'_> {
             }
             Job::Timer { key, payload } => {
                 let call = Call::timer(key.clone(), &payload, envelope(&os, CALLER, None));
-                (Cause::Timer(key), call)
+                (Cause::Timer(key, meta.slice), call)
             }
             Job::Reply { id, tag } if !version.handles(run::OUTBOX_HANDLER) => {
                 ran.outcome = run::unchanged(meta);

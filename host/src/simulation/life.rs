@@ -7,6 +7,7 @@ use super::invariants::durable::Terms;
 use super::invariants::entries::Place;
 use super::node::{self, Begun, Node};
 use super::world::{Step, Stop, World, violated};
+use crate::config::GroupName;
 use crate::replica::member;
 use crate::storage::state::GroupId;
 
@@ -21,7 +22,7 @@ const START_LATE_US: u64 = 3_000_000;
 
 /// How long a group has to know a key that was used.
 fn remembered_ms(host: &SimHost, name: &str) -> u64 {
-    let slot = host.services.find(name);
+    let slot = host.services.find(GroupName::service_of(name));
     let replicated = slot.and_then(|slot| slot.service.config.replicated.as_ref());
     let age_ms = replicated.map_or(u64::MAX, |it| {
         u64::try_from(it.session_age.as_millis()).unwrap_or(u64::MAX)

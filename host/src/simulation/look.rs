@@ -6,11 +6,14 @@ use super::workload::{CALLER, Look};
 use super::world::Stop;
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Dispatch, Invocation, Reach};
+use crate::replica::published::Snapshot;
+use crate::services::partitions::Extent;
 use crate::services::pool;
 use crate::services::version::Version;
-use crate::services::{FunctionType, Services, address};
+use crate::services::{FunctionType, Services, Slot, address};
 use crate::values::interface;
 use crate::values::interface::FunctionName;
+use crate::values::partition::Slice;
 use crate::values::payload::Payload;
 use serde_json::Value;
 use std::sync::Arc;
@@ -34,30 +37,30 @@ pub(super) fn find(
         .cloned()
 }
 
-/// The time of a query on the state that a host shows.
-pub(super) fn time_ms(host: &SimHost, service: &str) -> u64 {
-    let slot = host.services.find(service);
-    let shown = slot.and_then(|slot| slot.service.published.as_ref()?.newest());
-    let time_ms = shown.map_or(0, |shown| shown.meta.time_ms);
+/// The slice of a call.
+pub(super) fn slice(
+    slot: &Slot,
+    types: &FunctionType,
+    arguments: &[Val],
+) -> Result<Option<Slice>, String> {
+    match slot.extent(types, arguments) {
+        Ok(Extent::One(slice)) => Ok(slice),
+        Ok(Extent::All) => Err("queries across all slices are not simulated".into()),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// The time of a query on the state that a host shows of a group.
+pub(super) fn time_ms(host: &SimHost, group: &str) -> u64 {
+    let time_ms = host.shown_of(group).map_or(0, |shown| shown.meta.time_ms);
     time_ms.max(host.now().wall_ms)
 }
 
-/// The version that reads the state which a host shows.
-pub(super) fn reader(
-    host: &SimHost,
-    service: &str,
-    function: &FunctionName,
-) -> Option<Arc<Version>> {
-    let slot = host.services.find(service)?;
-    let shown = slot.service.published.as_ref()?.newest()?;
-    slot.reader(&shown.meta, function)
-}
-
-/// Runs a query on the state that a host shows.
+/// Runs a query on a state that a host shows.
 pub(super) fn query(
     host: &SimHost,
     caller: &str,
-    version: Arc<Version>,
+    (version, shown): (Arc<Version>, Arc<Snapshot>),
     types: &FunctionType,
     arguments: Vec<Val>,
 ) -> Result<Result<Vec<Val>, CallError>, Stop> {
@@ -74,7 +77,12 @@ pub(super) fn query(
     let mut reply = Some(reply);
     let dispatch: Arc<dyn Dispatch> = Arc::clone(&host.dispatch) as Arc<dyn Dispatch>;
     let ended = block(pool::call(
-        version, invocation, arguments, None, &mut reply, dispatch,
+        version,
+        invocation,
+        arguments,
+        Some(shown),
+        &mut reply,
+        dispatch,
     ))?;
     Ok(ended.and_then(|()| {
         replied.try_recv().map_err(|_| CallError::Trapped {
@@ -108,9 +116,17 @@ impl Look for Looker<'_> {
         let types = find(&self.0.services, service, interface, function)
             .ok_or_else(|| trapped(format!("no function {interface}.{function}")))?;
         let values = address::arguments(&types, &arguments.to_string()).map_err(trapped)?;
-        let version = reader(self.0, service, &types.name)
+        let missing = || trapped("no replica shows the state".into());
+        let slot = self.0.services.find(service).ok_or_else(missing)?;
+        let slice = slice(slot, &types, &values).map_err(trapped)?;
+        let shown = self.0.shown_of(&self.0.locate(slot, slice));
+        let shown = shown
+            .and_then(|it| it.confined(slice))
+            .ok_or_else(missing)?;
+        let version = slot
+            .reader(&shown.meta, &types.name)
             .ok_or_else(|| trapped("no version reads the state".into()))?;
-        match query(self.0, CALLER, version, &types, values) {
+        match query(self.0, CALLER, (version, shown), &types, values) {
             Ok(answer) => answer.map(|values| result(&types, &values)),
             Err(Stop::Violated(what)) => Err(trapped(what)),
             Err(Stop::Ended) => Err(trapped("the host ended".into())),

@@ -9,7 +9,7 @@ use super::plan::{AnyMutant, HostMutant, Plan};
 use super::random::Random;
 use super::workload::{CALLER, Workload};
 use crate::call::call_error::CallError;
-use crate::config::HostName;
+use crate::config::{GroupName, HostName};
 use crate::groups::RecoveryError;
 use crate::groups::backlog::Backlog;
 use crate::groups::consensus::Engines;
@@ -21,12 +21,14 @@ use crate::replica::group;
 use crate::replica::identity::{Birth, Identity};
 use crate::replica::keyspace::{KeyHash, MessageId};
 use crate::replica::member::{self, Boot, Member, MemberError, Output, Timing};
+use crate::replica::published::Published;
 use crate::replica::roster::Roster;
 use crate::replica::sessions::Bounds;
 use crate::services::FunctionType;
 use crate::services::version::Version;
 use crate::storage::state::{self, Fold, GroupId, Store, View};
 use crate::storage::wal::{self, Log};
+use crate::values::partition::Slice;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -94,6 +96,7 @@ pub struct Query {
     /// What served when it came.
     pub version: Option<Arc<Version>>,
     pub arguments: Vec<Val>,
+    pub slice: Option<Slice>,
     /// What callers had been told of when it came.
     pub since: u64,
 }
@@ -102,6 +105,7 @@ pub struct Query {
 pub struct Replica {
     pub name: String,
     pub member: Member<Engine>,
+    pub published: Published,
     pub commands: BTreeMap<CommandId, Pending>,
     pub next_command: u64,
     pub queries: BTreeMap<u64, Query>,
@@ -206,11 +210,12 @@ impl Node {
             state: STATE_FOLDER.into(),
             log_options,
         };
-        let names: Vec<&str> = host
+        let names = host
             .services
             .iter()
-            .map(|slot| &*slot.service.name)
-            .collect();
+            .flat_map(|slot| slot.service.config.groups());
+        let names: Vec<String> = names.map(|name| name.to_string()).collect();
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let Opened {
             store,
             mut log,
@@ -261,7 +266,7 @@ impl Node {
             return Ok(None);
         };
         let is_added = identity.first.hosts.is_empty();
-        let slot = host.services.find(&name);
+        let slot = host.services.find(GroupName::service_of(&name));
         let replicated = slot.and_then(|slot| slot.service.config.replicated.as_ref());
         let options = group::Options {
             name: name.clone(),
@@ -290,6 +295,7 @@ impl Node {
         let replica = Replica {
             name,
             member,
+            published: Published::default(),
             commands: BTreeMap::new(),
             next_command: 0,
             queries: BTreeMap::new(),

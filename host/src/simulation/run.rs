@@ -49,9 +49,10 @@ impl World<'_> {
         let term = replica.member.standing().term;
         let mut outputs = Vec::new();
         let taken = replica.member.take(now, input, &mut outputs);
-        let after = replica.member.group().last_index();
+        let after = before + 1;
         if let Some(Made { command, origin }) = made
-            && after == before + 1
+            && replica.member.group().last_index() >= after
+            && !replica.member.group().is_move(after)
         {
             if let Some(pending) = command.and_then(|id| replica.commands.get_mut(&id)) {
                 pending.seen = (after, term);

@@ -3,6 +3,7 @@
 use super::history::{Caller, Cause, Made};
 use super::workload::{Committed, Looked, Request};
 use super::world::{Step, Stop, World, violated};
+use crate::config::GroupName;
 use crate::replica::wit::EntryKind;
 use crate::storage::state::GroupId;
 use serde_json::Value;
@@ -127,11 +128,11 @@ impl World<'_> {
             } => message = Some((function.as_str(), arguments.as_str())),
             // For those who call it, nothing changes.
             Cause::Migration => return Ok(()),
-            Cause::Timer(key) => timer = Some(key.as_str()),
+            Cause::Timer(key, _) => timer = Some(key.as_str()),
             Cause::Reply { tag, .. } => reply = Some(tag.as_str()),
         }
         let committed = Committed {
-            service: name,
+            service: GroupName::service_of(name),
             index: made.index,
             kind: made.kind,
             time_ms: made.time_ms,
@@ -172,7 +173,7 @@ impl World<'_> {
             return Ok(());
         }
         let looked = Looked {
-            service: name,
+            service: GroupName::service_of(name),
             client: sight.caller.0,
             request: &sight.request,
             is_query: false,

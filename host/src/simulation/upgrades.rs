@@ -10,6 +10,7 @@ use super::node::{From, Pending, Query};
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, World};
 use crate::replica::event::{CommandId, Event};
+use crate::replica::keyspace::Meta;
 use crate::replica::member::Input;
 use crate::replica::standing::Role;
 use crate::services::version::Version;
@@ -219,15 +220,19 @@ impl World<'_> {
             seen: (0, 0),
         };
         replica.commands.insert(id, pending);
-        let event = Event::Command { id, key: None };
+        let event = Event::Command {
+            id,
+            key: None,
+            slice: None,
+        };
         self.step(host, group, Input::Group(event))
     }
 
     /// The version on which a query runs.
-    pub(super) fn reader(&self, host: usize, service: &str, query: &Query) -> Option<Arc<Version>> {
+    pub(super) fn reader(&self, slot: &Slot, meta: &Meta, query: &Query) -> Option<Arc<Version>> {
         match self.has(HostMutant::VersionMixed) {
             true => query.version.clone(),
-            false => super::look::reader(&self.hosts[host], service, &query.types.name),
+            false => slot.reader(meta, &query.types.name),
         }
     }
 }

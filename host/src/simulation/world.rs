@@ -195,6 +195,7 @@ impl<'a> World<'a> {
             self.soon(50_000, SimEvent::Client(client));
         }
         self.begin_faults();
+        self.begin_moves();
         self.after(WORK_MAX, SimEvent::Endless);
     }
 
@@ -300,11 +301,13 @@ impl<'a> World<'a> {
                     })
                 })
         }) && !self.histories.is_empty()
+            && self.is_divided()
     }
 
     fn finish(&mut self) -> Step {
         self.check_states(true)?;
         self.check_proportion()?;
+        self.check_slices()?;
         for host in 0..self.hosts.len() {
             let mut look = super::look::Looker::on(&self.hosts[host]);
             self.workload.settled(&mut look).map_err(Stop::Violated)?;

@@ -210,21 +210,20 @@ impl Incoming {
         let (slot, function) = self.find(path)?;
         // Of a service with partitions only the arguments say which one it is.
         let mut extent = match slot.groups.len() {
-            0 | 1 => Extent::One(0),
+            0 | 1 => Extent::One(None),
             _ => Extent::All,
         };
         let called = self
             .carry_out(slot, function, envelope, request, unread, &mut extent)
             .await;
-        let group = match extent {
-            Extent::One(partition) => slot.group(partition),
-            Extent::All => None,
-        };
-        match (group, called) {
+        match (extent, called) {
             // The caller may have asked the wrong one, and learns here which is the right one.
-            (Some(group), Err(error)) => {
-                let led = Led::from(&*group.standing().borrow());
-                Ok(message::refusal(&error, Some(&led)))
+            (Extent::One(slice), Err(error)) => {
+                let partition = slot.locate(slice);
+                let led = slot
+                    .group(partition)
+                    .map(|it| Led::from(&*it.standing().borrow()));
+                Ok(message::refusal(&error, led.as_ref(), partition))
             }
             (_, called) => called,
         }

@@ -151,13 +151,14 @@ pub fn unknown_types(error: &CallError) -> Response<Body> {
 /// An answer that says why there is no other.
 #[must_use]
 pub fn failure(error: &CallError) -> Response<Body> {
-    refusal(error, None)
+    refusal(error, None, 0)
 }
 
 /// The same of a host that has a replica of the service, with who leads it.
 #[must_use]
-pub fn refusal(error: &CallError, led: Option<&Led>) -> Response<Body> {
-    let body = json!({ "error": error_wire::to_json(error), "led": led }).to_string();
+pub fn refusal(error: &CallError, led: Option<&Led>, partition: u32) -> Response<Body> {
+    let body = json!({ "error": error_wire::to_json(error), "led": led, "partition": partition })
+        .to_string();
     let mut response = Response::new(full(body.into()));
     *response.status_mut() = error_wire::status(error);
     let headers = response.headers_mut();

@@ -297,9 +297,11 @@ impl Outgoing {
             let error = error_wire::from_json(&value["error"]).ok()?;
             // Hosts of an older version do not say it.
             let led = serde_json::from_value(value["led"].take()).unwrap_or_default();
-            Some((error, led))
+            // While slices move it may be another one than this host had in mind.
+            let partition = serde_json::from_value(value["partition"].take()).unwrap_or(partition);
+            Some((error, led, partition))
         });
-        let Some((error, led)): Option<(CallError, Option<Led>)> = said else {
+        let Some((error, led, partition)): Option<(CallError, Option<Led>, u32)> = said else {
             return Failed {
                 error: self.unavailable(
                     index,

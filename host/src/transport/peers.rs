@@ -93,7 +93,7 @@ impl Peers {
                 .map(ServiceId)
                 .zip(&config.services)
                 .flat_map(|(id, service)| service.groups().map(move |group| (id, group)))
-                .map(|(id, group)| (group.to_string(), (id, group.partition)))
+                .map(|(id, group)| (group.to_string(), (id, group.place())))
                 .collect(),
             leads: Leads::new(
                 config

@@ -1,20 +1,76 @@
-//! Which partition of a service a call belongs to: by one of its arguments, the same on every host and in every version of this program.
+//! Which slice of a divided service a call belongs to, by one of its arguments, and which partition is to have that slice.
 //!
-//! The partition is the first eight bytes of the SHA-256 of the argument's text, read as a big-endian number, modulo the number of partitions. A whole
-//! number has the text of its decimal digits, so it may get a wider type. What is kept lies where this says: it must never change.
+//! The slice is the first eight bytes of the SHA-256 of the argument's text, read as a big-endian number, modulo 64. A whole number has the text of its
+//! decimal digits, so it may get a wider type. What is kept lies where this file says: it must never change.
 
 use super::codec::Shape;
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
+use std::sync::LazyLock;
 use wasmtime::component::Val;
 
-/// The partition, from 0, of `count` to which `text` belongs.
-#[must_use]
-pub fn of(text: &str, count: u32) -> u32 {
-    let digest = Sha256::digest(text);
-    let first = digest.iter().take(8);
-    let number = first.fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
-    u32::try_from(number % u64::from(count.max(1))).expect("it is less than a u32")
+/// Slices of every divided service, and so the most partitions.
+pub const SLICES: u8 = 64;
+
+/// For 1 to 64 partitions, the partition of each slice. Each further one takes its share, slice by slice, from the one that has most.
+static HOMES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
+    let mut homes = vec![0; SLICES.into()];
+    let mut shares = vec![SLICES];
+    let mut all = vec![homes.clone()];
+    for new in 1..SLICES {
+        let share = SLICES / (new + 1);
+        for _ in 0..share {
+            let others = homes.iter_mut().filter(|home| **home != new);
+            if let Some(home) = others.max_by_key(|home| shares[usize::from(**home)]) {
+                shares[usize::from(*home)] -= 1;
+                *home = new;
+            }
+        }
+        shares.push(share);
+        all.push(homes.clone());
+    }
+    all
+});
+
+/// A part of a service's state that its calls see as if it were all. So it can move to another partition, whatever the service keeps in it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Slice(u8);
+
+impl Slice {
+    /// The slice to which `text` belongs.
+    #[must_use]
+    pub fn of(text: &str) -> Self {
+        Self(Sha256::digest(text)[7] % SLICES)
+    }
+
+    /// The slice whose [byte](Self::byte) a key begins with.
+    #[must_use]
+    pub fn of_key(key: &[u8]) -> Option<Self> {
+        key.first().copied().filter(|it| *it < SLICES).map(Self)
+    }
+
+    /// All of them, in their order.
+    pub fn all() -> impl Iterator<Item = Self> {
+        (0..SLICES).map(Self)
+    }
+
+    /// What its keys begin with.
+    #[must_use]
+    pub fn byte(self) -> u8 {
+        self.0
+    }
+
+    /// Its place among all.
+    #[must_use]
+    pub fn index(self) -> usize {
+        self.0.into()
+    }
+
+    /// The partition, from 0, that is to have it when there are `count`. With more it is the same one, or a new one.
+    #[must_use]
+    pub fn home(self, count: u32) -> u32 {
+        HOMES[count.clamp(1, SLICES.into()) as usize - 1][self.index()].into()
+    }
 }
 
 /// Where a function has the argument that decides.
@@ -146,26 +202,31 @@ mod tests {
 
     /// Where everything is that was ever written. No version may give other numbers.
     #[test]
-    fn a_key_stays_in_its_partition_for_ever() {
-        let check = |text: &str, expected: [u32; 4]| {
-            assert_eq!(
-                [2, 3, 8, 64].map(|count| of(text, count)),
-                expected,
-                "{text}"
-            );
-        };
-        check("", [0, 1, 4, 20]);
-        check("17", [1, 0, 7, 23]);
-        check("-17", [0, 2, 2, 2]);
-        check("order-1", [0, 2, 4, 12]);
-        check("Öö", [0, 0, 0, 40]);
+    fn a_key_stays_in_its_slice_for_ever() {
+        let slices = ["", "17", "-17", "order-1", "Öö"].map(Slice::of);
+        assert_eq!(slices.map(Slice::byte), [20, 23, 2, 12, 40]);
+        assert_eq!(slices.map(|slice| slice.home(8)), [3, 2, 0, 5, 7]);
+    }
+
+    #[test]
+    fn partitions_have_equal_shares_and_only_a_new_one_takes_slices() {
+        for count in 2..=64 {
+            for partition in 0..count {
+                let share = Slice::all().filter(|it| it.home(count) == partition);
+                let even = 64 / count as usize;
+                assert!((even..=even + 1).contains(&share.count()), "{count}");
+            }
+            for slice in Slice::all() {
+                assert!([slice.home(count - 1), count - 1].contains(&slice.home(count)));
+            }
+        }
     }
 
     #[test]
     fn keys_are_spread_evenly() {
         let mut counts = [0_u32; 8];
         for number in 0..8000 {
-            counts[of(&format!("order-{number}"), 8) as usize] += 1;
+            counts[Slice::of(&format!("order-{number}")).home(8) as usize] += 1;
         }
         assert!(
             counts.iter().all(|count| (850..1150).contains(count)),

@@ -17,11 +17,11 @@ const WRITERS: usize = 4;
 /// What each of them books before the kill, and after it.
 const BOOKINGS: usize = 25;
 
-/// The ledger, divided into so many partitions.
-fn ledger(partitions: usize) -> String {
+/// The ledger, divided into so many partitions; 0: not divided.
+pub fn ledger(partitions: usize) -> String {
     let wasm = paths::guest("fixture-ledger");
     let divided = match partitions {
-        1 => String::new(),
+        0 => String::new(),
         count => format!(
             ", partitions = {count}, by = \"account\", across = [\"fixture:partitions/ledger.balances\"]"
         ),
@@ -32,28 +32,32 @@ fn ledger(partitions: usize) -> String {
     )
 }
 
-fn account(number: usize) -> String {
+pub fn account(number: usize) -> String {
     format!("account-{number}")
 }
 
-fn booking(account: &str) -> Value {
+pub fn booking(account: &str) -> Value {
     json!([{ "text": "a test", "account": account, "amount": 1 }])
 }
 
-/// The groups of the ledger with their leaders, as a host shows them, once all have one.
+/// The groups of the ledger with their leaders, as a host shows them, once all have one and not the same.
 async fn leaders(hosts: &Hosts, at: &str) -> BTreeMap<String, String> {
     let admin = hosts.address(at).admin.to_string();
-    until("all partitions have a leader", async || {
-        let (code, stdout, _) = run(&["status", "--json", "--admin", &admin]).await;
-        let status: Value = serde_json::from_str(&stdout).ok().filter(|_| code == 0)?;
-        let groups = status["groups"].as_array()?.iter();
-        let leader = |group: &Value| {
-            let name = group["service"].as_str()?.to_owned();
-            Some((name, group["leader"].as_str()?.to_owned()))
-        };
-        let led: BTreeMap<_, _> = groups.filter_map(leader).collect();
-        (led.len() == PARTITIONS).then_some(led)
-    })
+    until(
+        "all partitions have leaders, on several hosts",
+        async || {
+            let (code, stdout, _) = run(&["status", "--json", "--admin", &admin]).await;
+            let status: Value = serde_json::from_str(&stdout).ok().filter(|_| code == 0)?;
+            let groups = status["groups"].as_array()?.iter();
+            let leader = |group: &Value| {
+                let name = group["service"].as_str()?.to_owned();
+                Some((name, group["leader"].as_str()?.to_owned()))
+            };
+            let led: BTreeMap<_, _> = groups.filter_map(leader).collect();
+            let is_spread = led.values().min() != led.values().max();
+            (led.len() == PARTITIONS && is_spread).then_some(led)
+        },
+    )
     .await
 }
 
@@ -71,7 +75,7 @@ async fn book(hosts: &Hosts, at: &[&str], account: &str, key: &str) {
     .await;
 }
 
-async fn balances(hosts: &Hosts, at: &str) -> BTreeMap<String, u64> {
+pub async fn balances(hosts: &Hosts, at: &str) -> BTreeMap<String, u64> {
     let all = until("all partitions answer", async || {
         hosts.call(at, "ledger.balances", &json!([])).await.ok()
     })
@@ -94,8 +98,6 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
         hosts.serves(host).await;
     }
     let led = leaders(&hosts, "alpha").await;
-    let leading: BTreeSet<&String> = led.values().collect();
-    assert!(leading.len() > 1, "one host leads all partitions: {led:?}");
     let status = hosts.status("alpha").await.expect("it answers");
     let groups = status["groups"].as_array().expect("a list").iter();
     let threads: BTreeSet<u64> = groups.filter_map(|it| it["thread"].as_u64()).collect();
@@ -161,7 +163,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
         .expect("a timer");
     let passed = hosts.call(dies, "ledger.pass-on", &json!([from, to])).await;
     assert_eq!(passed.expect("a message"), json!({ "ok": null }));
-    *expected.get_mut(&from).expect("it is there") += 1;
+    *expected.get_mut(&from).expect("it is there") += 2;
     *expected.get_mut(&to).expect("it is there") += 1;
     until("timer and message took effect", async || {
         (balances(&hosts, stay[0]).await == expected).then_some(())
@@ -189,15 +191,8 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
     assert_eq!(code, 0, "{said}");
     let (code, members, said) = run(&["group", "members", "ledger", "--admin", &admin]).await;
     assert_eq!(code, 0, "{said}");
-    assert!(members.contains("ledger:8-of-8, term"), "{members}");
-    let one = [
-        "group",
-        "members",
-        "ledger:2-of-8",
-        "--json",
-        "--admin",
-        &admin,
-    ];
+    assert!(members.contains("ledger:8, term"), "{members}");
+    let one = ["group", "members", "ledger:2", "--json", "--admin", &admin];
     let (code, one, said) = run(&one).await;
     assert_eq!(code, 0, "{said}");
     let one: Value = serde_json::from_str(&one).expect("JSON");
@@ -206,18 +201,19 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
         hosts.stop(host).await;
     }
 
-    // With another number of partitions nothing would be found.
+    // With fewer partitions nothing would be found.
     write(&hosts.file, 4);
     let (code, said, _) = run(&["check", hosts.file.to_str().expect("text")]).await;
     assert_eq!(code, 1, "{said}");
     assert!(said.contains(REMEDY), "{said}");
-    for partitions in [4, 1] {
+    for partitions in [4, 0] {
         write(&hosts.file, partitions);
         hosts.launch("alpha");
         let last = hosts.ended("alpha").await;
         assert!(last.contains(REMEDY), "{last}");
     }
-    write(&hosts.file, PARTITIONS);
+    // A backup fits more of them.
+    write(&hosts.file, PARTITIONS + 1);
 
     for host in HOSTS {
         paths::remove_kept(&hosts.folder(host));

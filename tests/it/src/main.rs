@@ -58,6 +58,7 @@ mod daemons;
 mod day1;
 mod dev;
 mod divided;
+mod divided_growth;
 mod durable_disk;
 mod durable_files;
 mod durable_hosts;

@@ -55,6 +55,9 @@ impl Bug {
     pub fn kind(self) -> Option<Kind> {
         match self {
             Self::Host(OLD_PAGES) => Some(Kind::Overwrites),
+            Self::Host(AnyMutant::Group(mutant)) if mutant.needs_partitions() => {
+                Some(Kind::Partitions)
+            }
             Self::Host(mutant) => mutant.needs_upgrades().then_some(Kind::Upgrade),
             Self::Coordinator(mutant) => Some(Kind::Mistaken(mutant)),
         }

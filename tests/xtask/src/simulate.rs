@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// What is simulated unless the command line names something else.
 const CONFIG: &str = "tests/simulation/shop.toml";
-const COMPONENTS: [&str; 8] = [
+const COMPONENTS: [&str; 9] = [
     "orders",
     "order-queue",
     "database",
@@ -18,14 +18,25 @@ const COMPONENTS: [&str; 8] = [
     "fulfilment",
     "day1-node",
     "fixture-keeper",
+    "fixture-ledger",
     "fixture-neighbour",
 ];
 const PACKAGE: &str = "simulation";
 
 /// What `cargo xtask test` runs: enough to find what breaks often, in a few minutes. Of the seeds a quarter has one host.
-const USUAL: [&[&str]; 3] = [&["--seeds", "0..150"], &["--every-action"], &["--mutants"]];
+const USUAL: [&[&str]; 4] = [
+    &["--seeds", "0..150"],
+    &["--seeds", "0..30", "--workload", "partitions"],
+    &["--every-action"],
+    &["--mutants"],
+];
 const QUICK: [&[&str]; 1] = [&["--seeds", "0..60"]];
-const ALL: [&[&str]; 3] = [&["--seeds", "0..5000"], &["--every-action"], &["--mutants"]];
+const ALL: [&[&str]; 4] = [
+    &["--seeds", "0..5000"],
+    &["--seeds", "0..1000", "--workload", "partitions"],
+    &["--every-action"],
+    &["--mutants"],
+];
 
 /// Runs it with arguments of the command line, of which `--config FILE` is another application; whether nothing was found.
 ///

@@ -35,6 +35,7 @@ fn check(asked: Option<&str>, replicas: &[Replica], expected: Result<&str, &str>
         kept_out: Vec::new(),
         copies: 0,
         copies_wanted: 0,
+        slices: None,
     };
     let chosen = successor(&group, "alpha", asked.map(Into::into));
     let chosen = chosen.map_err(|error| error.to_string());

@@ -41,6 +41,10 @@ pub fn find(hosts: &[HostStatus], parts: &[HostPart], groups: &[GroupPart]) -> V
         let copies = group.replicas.iter().filter(answers);
         problems.extend(copies.filter_map(|copy| behind(&group.service, copy, newest)));
     }
+    for (service, message) in crate::admin::groups::unsettled(groups) {
+        let remedy = "they move by themselves once all of its hosts run the active cluster file";
+        problems.push(problem(service, message, remedy));
+    }
     for part in parts {
         let host = &part.host.name;
         problems.extend(part.services.iter().flat_map(|it| of_service(it, host)));

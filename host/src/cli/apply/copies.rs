@@ -1,10 +1,10 @@
 //! Waits until services that a file gives further hosts have their state there too: a file with three replicas is not what it says while there is one.
 
-use crate::admin::groups::GroupPart;
+use crate::admin::groups::{GroupPart, unsettled};
 use crate::admin::parent::HostStatus;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::config::{Config, Host, ServiceConfig};
+use crate::config::{Config, GroupName, Host, ServiceConfig};
 use crate::os::clock::sleep;
 use crate::os::{Os, console};
 use serde::Deserialize;
@@ -34,7 +34,7 @@ impl Status {
     }
 }
 
-/// Groups whose state is to be on more hosts than before.
+/// Groups whose state is to be on more hosts than before, or in more partitions.
 pub fn grown(before: &Config, after: &Config) -> Vec<String> {
     let has_more = |service: &&ServiceConfig| {
         let before = before.service(service.name.as_str());
@@ -42,6 +42,7 @@ pub fn grown(before: &Config, after: &Config) -> Vec<String> {
         let is_new = |before: &ServiceConfig| {
             let mut hosts = service.hosts.iter();
             hosts.any(|host| !before.hosts.contains(host))
+                || service.groups().count() > before.groups().count()
         };
         service.replicated.is_some() && before.is_some_and(is_new)
     };
@@ -73,8 +74,15 @@ pub async fn wait(
             ));
             return Ok(());
         }
-        for group in status.groups {
+        let moving = unsettled(&status.groups);
+        for group in &status.groups {
             if !services.contains(&group.service) {
+                continue;
+            }
+            let whole = GroupName::service_of(&group.service);
+            if let Some(progress) = moving.get(whole) {
+                lines.push(format!("{whole}: {progress}"));
+                lines.dedup();
                 continue;
             }
             let (service, wanted) = (&group.service, group.copies_wanted);

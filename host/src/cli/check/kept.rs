@@ -1,9 +1,9 @@
 //! Whether the cluster file fits what the hosts of this machine keep: what they would refuse to start with.
 
 use crate::cli::storage;
-use crate::config::{Config, GroupName};
-use crate::groups::RecoveryError;
+use crate::config::Config;
 use crate::os::Os;
+use crate::replica::keyspace::Meta;
 use std::collections::BTreeMap;
 
 /// What is wrong with services, by their names. Hosts that run are not looked at: `apply` says what they refuse. What cannot be read is for `storage
@@ -22,24 +22,9 @@ pub(super) fn misfits(config: &Config, os: &Os) -> BTreeMap<String, String> {
             continue;
         };
         let kept = folder.read(false);
-        for kept in kept.iter().flat_map(|found| &found.services) {
-            let Ok(name) = kept.name.parse::<GroupName>() else {
-                continue;
-            };
-            let service = config.service(name.service.as_str());
-            let replicated = service.and_then(|service| service.replicated.as_ref());
-            let configured = replicated.map_or(name.partitions, |it| it.groups());
-            let (_, meta, _) = kept.group.committed();
-            if configured != name.partitions && meta.total_bytes() > 0 {
-                let service = name.service.to_string();
-                let misfit = RecoveryError::Divided {
-                    service: service.clone(),
-                    kept: name.partitions,
-                    configured,
-                };
-                misfits.insert(service, misfit.to_string());
-            }
-        }
+        let groups = kept.iter().flat_map(|found| &found.services);
+        let used = groups.filter(|kept| kept.group.committed().1 != Meta::default());
+        misfits.extend(config.misdivided(used.map(|kept| kept.name.as_str())));
     }
     misfits
 }

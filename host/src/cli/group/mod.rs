@@ -180,7 +180,7 @@ pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
 
 /// The groups of a service, or the one that was named.
 async fn groups_of(name: &GroupName, admin: &Admin, os: &Os) -> Result<Vec<String>, Failure> {
-    if name.partitions > 1 {
+    if name.partition.is_some() {
         return Ok(vec![name.to_string()]);
     }
     let status: Status = admin.get(os, "/v1/status", WITHIN).await?;

@@ -50,7 +50,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
                 config.path.display()
             )));
         }
-        Some(service) if arguments.service.partitions == 1 && service.replicated.is_some() => {
+        Some(service) if arguments.service.partition.is_none() && service.replicated.is_some() => {
             service.groups().map(|group| group.to_string()).collect()
         }
         Some(_) => vec![arguments.service.to_string()],

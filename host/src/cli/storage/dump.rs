@@ -313,6 +313,7 @@ fn entries(entries: &[(u64, Bytes)], limit: usize) -> Dumped<Listed<EntryDump>> 
                         Kind::Command => "command",
                         Kind::Timer => "timer",
                         Kind::Reply => "reply",
+                        Kind::Move => "move",
                     };
                     made(kind, Some(entry))
                 }
@@ -329,7 +330,8 @@ impl WriteDump {
     fn of((key, value): &(Bytes, Option<Bytes>)) -> Self {
         let (kind, rest) = match key.split_first() {
             _ if key.as_ref() == META => ("meta", &key[1..]),
-            _ if key.as_ref() == keyspace::MIGRATED => ("migrated", &key[1..]),
+            Some((&keyspace::MIGRATED, rest)) => ("migrated", rest),
+            Some((&keyspace::SLICE, rest)) => ("slice", rest),
             Some((&DATA, rest)) => ("key", rest),
             Some((&SESSION, rest)) => ("session", rest),
             Some((&(keyspace::SESSION_ORDER | keyspace::EXPIRED_ORDER), rest)) => {

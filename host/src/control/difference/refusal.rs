@@ -60,7 +60,7 @@ pub fn refusals(
                 if let Some(message) = stranded(service, other) {
                     refuse(&[noun, name, "hosts"], message);
                 }
-                if let Some(message) = divided(service, other) {
+                if let Some(message) = divided(service, other, after) {
                     refuse(&["service", name, "replicated", "partitions"], message);
                 }
             }
@@ -82,16 +82,16 @@ pub fn refusals(
     problems
 }
 
-/// What is kept lies where the number of partitions says, and in which one by the argument that divides it.
-fn divided(before: &ServiceConfig, after: &ServiceConfig) -> Option<String> {
-    let (before, after) = (before.replicated.as_ref()?, after.replicated.as_ref()?);
-    let (was, is) = (before.groups(), after.groups());
-    if was != is {
-        return Some(format!(
-            "a service keeps the number of its partitions, since what it keeps lies where that number says; write partitions = {was}, or divide a service of another name, and have it take over what this one keeps"
-        ));
+/// Partitions can only become more, and the argument that divides stays.
+fn divided(before: &ServiceConfig, after: &ServiceConfig, file: &Config) -> Option<String> {
+    let groups: Vec<String> = before.groups().map(|group| group.to_string()).collect();
+    if let Some((_, reason)) = file
+        .misdivided(groups.iter().map(String::as_str))
+        .pop_first()
+    {
+        return Some(reason);
     }
-    let (before, after) = (before.partitions.as_ref()?, after.partitions.as_ref()?);
+    let (before, after) = (before.partitions()?, after.partitions()?);
     (before.by != after.by).then(|| {
         format!(
             "calls would look for what is kept in other partitions than where it is; write by = \"{}\"",

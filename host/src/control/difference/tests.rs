@@ -328,7 +328,7 @@ fn one_of_the_hosts_with_a_state_stays() {
 }
 
 #[test]
-fn what_is_kept_stays_divided_as_it_is() {
+fn partitions_only_become_more_and_keep_their_argument() {
     let one = file("", &["alpha"], STORE);
     let with = |divided: &str| one.replace("replicas = 1", &format!("replicas = 1{divided}"));
     let eight = with(", partitions = 8, by = \"id\"");
@@ -337,7 +337,7 @@ fn what_is_kept_stays_divided_as_it_is() {
         &eight,
         Losses::Accepted,
         expect![
-            "config/shop.toml:12:30: service.store.replicated.partitions: a service keeps the number of its partitions, since what it keeps lies where that number says; write partitions = 1, or divide a service of another name, and have it take over what this one keeps"
+            "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store was written without by, so nothing says which partition a key belongs to; remove partitions, by and across, or divide a service of another name and copy the data by its functions"
         ],
     );
     check_refused(
@@ -345,7 +345,17 @@ fn what_is_kept_stays_divided_as_it_is() {
         &one,
         Losses::Accepted,
         expect![
-            "config/shop.toml:12:1: service.store.replicated.partitions: a service keeps the number of its partitions, since what it keeps lies where that number says; write partitions = 8, or divide a service of another name, and have it take over what this one keeps"
+            "config/shop.toml:12:1: service.store.replicated.partitions: the state of service store is divided; write partitions = 8, and by as it was"
+        ],
+    );
+    let sixteen = with(", partitions = 16, by = \"id\"");
+    check_refused(&eight, &sixteen, Losses::Refused, expect![""]);
+    check_refused(
+        &sixteen,
+        &eight,
+        Losses::Accepted,
+        expect![
+            "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store is in 16 partitions, which cannot become fewer; write partitions = 16, or more"
         ],
     );
     let other = with(", partitions = 8, by = \"name\"");

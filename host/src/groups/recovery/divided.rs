@@ -1,32 +1,25 @@
-//! Refuses to go on with a service that has another number of partitions than what it keeps: calls would look for their keys where they are not.
+//! Refuses to go on with a service that has fewer partitions than what it keeps, or is divided and was not: calls would look for their keys where they are not.
 
 use super::RecoveryError;
 use super::opening::Found;
-use crate::config::{Config, GroupName};
-use crate::replica::keyspace::{META, Meta};
+use crate::config::Config;
+use crate::replica::keyspace::META;
 use crate::replica::member;
 use crate::replica::wit::EntryKind;
 use crate::storage::state::{Store, View};
 
-/// Compares what is `kept` with the configuration. Groups in which there is nothing are no reason.
+/// Compares what is `kept` with the configuration. Groups that never wrote are no reason.
 pub(super) fn check(config: &Config, kept: &[Found], store: &Store) -> Result<(), RecoveryError> {
+    let mut used = Vec::new();
     for found in kept {
-        let Ok(name) = found.name.parse::<GroupName>() else {
-            continue;
-        };
-        let service = config.service(name.service.as_str());
-        let Some(replicated) = service.and_then(|service| service.replicated.as_ref()) else {
-            continue;
-        };
-        if replicated.groups() != name.partitions && has_something(found, store)? {
-            return Err(RecoveryError::Divided {
-                service: name.service.to_string(),
-                kept: name.partitions,
-                configured: replicated.groups(),
-            });
+        if has_something(found, store)? {
+            used.push(found.name.as_str());
         }
     }
-    Ok(())
+    match config.misdivided(used.into_iter()).pop_first() {
+        Some((_, reason)) => Err(RecoveryError::Divided(reason)),
+        None => Ok(()),
+    }
 }
 
 fn has_something(found: &Found, store: &Store) -> Result<bool, RecoveryError> {
@@ -39,6 +32,5 @@ fn has_something(found: &Found, store: &Store) -> Result<bool, RecoveryError> {
     }
     let base = store.base(found.id).map_err(RecoveryError::Read)?;
     let meta = View::new(base).get(META).map_err(RecoveryError::Read)?;
-    let meta = meta.and_then(|meta| Meta::from_bytes(meta).ok());
-    Ok(meta.is_some_and(|meta| meta.total_bytes() > 0))
+    Ok(meta.is_some())
 }

@@ -86,29 +86,12 @@ pub enum RecoveryError {
         #[source]
         source: Box<crate::replica::member::MemberError>,
     },
-    /// A service has another number of partitions than what it keeps.
-    #[error(
-        "service {service} keeps its state in {}, and the cluster file says {}: what is kept lies where that number says; write partitions = {kept}, or start over with a service of another name", partitions(*.kept), partitions(*.configured)
-    )]
-    Divided {
-        /// The service.
-        service: String,
-        /// The partitions that it was divided into; 1 if it was not.
-        kept: u32,
-        /// Those that the configuration says.
-        configured: u32,
-    },
+    /// A service is divided in a way that does not fit what it keeps.
+    #[error("{0}")]
+    Divided(String),
     /// A thread cannot be started.
     #[error("cannot start a thread")]
     Thread(#[source] io::Error),
-}
-
-/// `one partition`, `8 partitions`.
-fn partitions(count: u32) -> String {
-    match count {
-        1 => "one partition".into(),
-        count => format!("{count} partitions"),
-    }
 }
 
 impl RecoveryError {

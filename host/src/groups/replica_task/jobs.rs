@@ -54,7 +54,7 @@ impl ReplicaTask {
         types: Option<Arc<Signature>>,
         key: Option<SessionKey>,
     ) -> Result<(), MemberError> {
-        let id = CommandId(self.next_command);
+        let (id, slice) = (CommandId(self.next_command), command.slice);
         self.next_command += 1;
         let waiting = Waiting {
             command,
@@ -63,7 +63,7 @@ impl ReplicaTask {
             room: 0,
         };
         self.commands.insert(id, waiting);
-        self.step(Input::Group(Event::Command { id, key }))
+        self.step(Input::Group(Event::Command { id, key, slice }))
     }
 
     pub(super) fn ran(&mut self, ran: Ran) -> Result<(), MemberError> {
@@ -155,7 +155,8 @@ impl ReplicaTask {
             Job::Timer { key, payload } => {
                 (None, Call::timer(key, &payload, self.envelope(deadline)))
             }
-            Job::Reply { .. } if !version.handles(run::OUTBOX_HANDLER) => {
+            Job::Reply { id, .. } if !version.handles(run::OUTBOX_HANDLER) => {
+                self.replies.remove(&id);
                 return Some(Event::Ran(run::unchanged(meta)));
             }
             Job::Reply { id, tag } => {
@@ -209,6 +210,10 @@ impl ReplicaTask {
             Answer::Own => Ok(waiting.results.unwrap_or_default()),
             Answer::Recorded(recorded) => self.recorded(&waiting, &recorded),
             Answer::Refused(Refusal::NotLeading) => Err(self.elsewhere()),
+            // The router looks for the slice again.
+            Answer::Refused(Refusal::Moved) => Err(CallError::Redirected {
+                to: self.parts.host.to_string(),
+            }),
             Answer::Refused(refusal) => Err(refused(service, refusal)),
             Answer::Unsure(doubt) => Err(CallError::Unavailable {
                 service,
@@ -264,10 +269,12 @@ pub fn refused(service: String, refusal: Refusal) -> CallError {
         Refusal::KeyReused => CallError::KeyReused { service, message },
         Refusal::KeyExpired => CallError::KeyExpired { service, message },
         Refusal::TooLarge { .. } => CallError::Incompatible { service, message },
-        Refusal::DiskFull | Refusal::Overloaded | Refusal::NotLeading => CallError::Unavailable {
-            service,
-            message,
-            maybe_executed: false,
-        },
+        Refusal::DiskFull | Refusal::Overloaded | Refusal::NotLeading | Refusal::Moved => {
+            CallError::Unavailable {
+                service,
+                message,
+                maybe_executed: false,
+            }
+        }
     }
 }

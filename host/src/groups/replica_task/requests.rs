@@ -65,6 +65,7 @@ impl ReplicaTask {
     pub(super) fn handle_request(&mut self, request: Request) -> Result<(), MemberError> {
         match request {
             Request::Command(command) => self.admit(command),
+            Request::Siblings(siblings) => self.step(Input::Group(Event::Siblings(siblings))),
             Request::Delivered(id, reply) => {
                 if reply.is_some() {
                     self.count(Counters::delivered);

@@ -65,13 +65,18 @@ impl Rollout {
 
     /// How the services of this host are now.
     pub(super) fn before(&self) -> Before {
-        let named = |is_such: fn(&Slot) -> bool| {
-            let such = self.services.iter().filter(|slot| is_such(slot));
-            such.map(|slot| slot.service.name.to_string()).collect()
-        };
+        let ailing = self
+            .services
+            .iter()
+            .filter(|slot| matches!(&*slot.state(), State::Failed { .. }));
+        let led = self
+            .services
+            .iter()
+            .flat_map(groups)
+            .filter(|(_, group)| group.knows_leader());
         Before {
-            ailing: named(|slot| matches!(&*slot.state(), State::Failed { .. })),
-            led: named(|slot| !slot.groups.is_empty() && slot.groups.iter().all(knows_leader)),
+            ailing: ailing.map(|slot| slot.service.name.to_string()).collect(),
+            led: led.map(|(name, _)| name).collect(),
         }
     }
 
@@ -79,9 +84,8 @@ impl Rollout {
     fn hindrance(&self, before: &Before) -> Option<Hindrance> {
         self.services.iter().find_map(|slot| {
             let name = slot.service.name.as_ref();
-            let is_among = |names: &[String]| names.iter().any(|it| it == name);
             match &*slot.state() {
-                State::Failed { reason } if !is_among(&before.ailing) => {
+                State::Failed { reason } if !before.ailing.iter().any(|it| it == name) => {
                     return Some(Hindrance::Failed(format!("service {name}: {reason}")));
                 }
                 State::Starting => {
@@ -89,10 +93,12 @@ impl Rollout {
                 }
                 _ => {}
             }
-            let mut groups = slot.groups.iter();
-            let is_well = groups.all(|group| group.is_removed() || knows_leader(group));
-            (!is_well && is_among(&before.led))
-                .then(|| Hindrance::Late(format!("the replica of {name} finds no leader")))
+            let mut leaderless =
+                groups(slot).filter(|(_, it)| !it.is_removed() && !it.knows_leader());
+            let (name, _) = leaderless.find(|(name, _)| before.led.contains(name))?;
+            Some(Hindrance::Late(format!(
+                "the replica of {name} finds no leader"
+            )))
         })
     }
 
@@ -113,6 +119,8 @@ impl Rollout {
     }
 }
 
-fn knows_leader(group: &GroupHandle) -> bool {
-    group.standing().borrow().leader.is_some()
+/// The replicas of a service on this host, with the names of their groups.
+fn groups(slot: &Slot) -> impl Iterator<Item = (String, &GroupHandle)> {
+    let names = slot.service.config.groups().map(|name| name.to_string());
+    names.zip(&slot.groups)
 }

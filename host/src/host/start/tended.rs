@@ -4,6 +4,7 @@ use super::super::exporter::Exporter;
 use super::super::leaders::Leaders;
 use super::super::migration::Migrator;
 use super::super::rollout::Rollout;
+use super::super::slices::Mover;
 use super::loaded::Loaded;
 use super::opened::{Opened, Operation};
 use super::wired::Wired;
@@ -96,6 +97,14 @@ pub fn start(
         traces,
         task::spawn(async move { services.tend(clock.as_ref()).await }),
     ]);
+    for slot in loaded.services.iter().filter(|slot| slot.groups.len() > 1) {
+        let mover = Mover {
+            services: Arc::clone(&loaded.services),
+            registry: taken.as_ref().map(|_| registry(opened, loaded, wired)),
+            os: os.clone(),
+        };
+        tasks.push(task::spawn(mover.run(slot.service.id)));
+    }
     let exporter = Exporter::new(config, &opened.host, &shared.traces, &opened.log, os);
     tasks.extend(exporter.map(|exporter| task::spawn(exporter.run())));
     if let (Some(taken), Some(spread)) = (taken, spread) {
@@ -106,6 +115,15 @@ pub fn start(
         administration,
         tasks,
     }
+}
+
+fn registry(opened: &Opened, loaded: &Loaded, wired: &Wired) -> Registry {
+    Registry::new(
+        opened.config.cluster.hops_max,
+        Arc::clone(&loaded.services),
+        Arc::clone(&wired.dispatch),
+        opened.os.clone(),
+    )
 }
 
 /// What moves the host to the cluster's active revision.
@@ -126,12 +144,7 @@ fn rollout(
         config: Arc::clone(config),
         host: opened.host.clone(),
         taken,
-        registry: Registry::new(
-            config.cluster.hops_max,
-            Arc::clone(&loaded.services),
-            Arc::clone(&wired.dispatch),
-            os.clone(),
-        ),
+        registry: registry(opened, loaded, wired),
         spread,
         compiler: loaded.compiler.clone(),
         services: Arc::clone(&loaded.services),

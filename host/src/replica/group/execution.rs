@@ -1,20 +1,26 @@
 //! From something that waits to an entry: what is run, and what is made of how it ended.
 
 use super::super::draft::Draft;
-use super::super::entry::{ENTRY_BYTES_MAX, Entry, Kind};
+use super::super::entry::{ENTRY_BYTES_MAX, Entry, Kind, Write};
 use super::super::event::{Action, Answer, Job, Outcome, Refusal};
-use super::super::keyspace::MessageId;
+use super::super::keyspace::{MessageId, Meta};
 use super::super::mutant::Mutant;
 use super::super::sessions::{self, Found};
+use super::super::slices::{Record, Stage};
 use super::super::time::Now;
 use super::super::work::Effects;
 use super::super::{messages, timers};
 use super::{Cause, Group, GroupError, PENDING_BYTES_MAX, Pending, Running, Waiting};
+use bytes::Bytes;
 
 impl Group {
     /// Begins what waits, if nothing runs.
     pub(super) fn run(&mut self, now: Now, actions: &mut Vec<Action>) -> Result<(), GroupError> {
         while self.running.is_none() && self.pending_bytes < PENDING_BYTES_MAX {
+            if let Some(siblings) = self.siblings.take() {
+                let time_ms = self.time.at(now);
+                self.move_slices(&siblings, time_ms, actions)?;
+            }
             let Some(waiting) = self.queue.pop_front() else {
                 return Ok(());
             };
@@ -32,10 +38,17 @@ impl Group {
         let Some(view) = &self.speculative else {
             return Ok(());
         };
-        let meta = self.speculative_meta();
+        let Some(meta) = self.confined(view, self.slice_of(&waiting))? else {
+            if let Waiting::Command(id, ..) = waiting {
+                let answer = Answer::Refused(Refusal::Moved);
+                actions.push(Action::Answer { id, answer });
+            }
+            self.put_off(&waiting, now);
+            return Ok(());
+        };
         let time_ms = self.time.at(now);
         let job = match &waiting {
-            Waiting::Command(id, key) => {
+            Waiting::Command(id, key, _) => {
                 if let Some(key) = key {
                     let answer = match sessions::find(view, key)? {
                         Found::New => None,
@@ -55,7 +68,12 @@ impl Group {
                 }
             }
             Waiting::Timer(timer) => match timers::read(view, timer)? {
-                Some((key, payload)) => Job::Timer { key, payload },
+                Some((mut key, payload)) => {
+                    if meta.slice.is_some() {
+                        key.remove(0);
+                    }
+                    Job::Timer { key, payload }
+                }
                 // Cancelled or set anew by something that is not committed yet; whether it goes off is known when that is.
                 None => {
                     self.timers.failed(timer, now.monotonic);
@@ -98,12 +116,7 @@ impl Group {
             return Ok(());
         };
         match outcome {
-            Outcome::Failed => match running.waiting {
-                Waiting::Command(..) => {}
-                Waiting::Timer(timer) => self.timers.failed(&timer, now.monotonic),
-                // The answer is asked for again, and is the same: the callee has seen the key.
-                Waiting::Reply(id) => self.messages.failed(&id, now.monotonic),
-            },
+            Outcome::Failed => self.put_off(&running.waiting, now),
             Outcome::Done { .. } if running.is_stale => self.queue.push_front(running.waiting),
             Outcome::Done {
                 effects,
@@ -124,7 +137,7 @@ impl Group {
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
         let (kind, cause) = match &running.waiting {
-            Waiting::Command(id, None) if effects.is_empty() => {
+            Waiting::Command(id, None, _) if effects.is_empty() => {
                 if self.pending.is_empty() && !self.is_alone && !self.has(Mutant::TrustLead) {
                     actions.push(Action::Confirm(*id));
                 } else {
@@ -144,10 +157,15 @@ impl Group {
         let mut draft = Draft::new(speculative, self.speculative_meta());
         draft.meta.time_ms = draft.meta.time_ms.max(running.time_ms);
         draft.meta.data_bytes = effects.data_bytes;
-        draft.meta.form = effects.form.unwrap_or(draft.meta.form);
+        let slice = self.slice_of(&running.waiting);
+        match (effects.form, slice) {
+            (Some(form), Some(slice)) => Record::new(Stage::Owned, form).write(&mut draft, slice),
+            (Some(form), None) => draft.meta.form = form,
+            (None, _) => {}
+        }
         draft.extend(effects.writes);
         match &running.waiting {
-            Waiting::Command(_, key) => {
+            Waiting::Command(_, key, _) => {
                 if let (Some(key), Some(answer)) = (key, &answer)
                     && !self.has(Mutant::ForgetSession)
                 {
@@ -170,7 +188,12 @@ impl Group {
             timers::change(&mut draft, &key, alarm)?;
         }
         for (ordinal, message) in (0..).zip(effects.messages) {
-            messages::begin(&mut draft, MessageId { index, ordinal }, &message);
+            let id = MessageId {
+                index,
+                ordinal,
+                origin: slice.zip(self.partition),
+            };
+            messages::begin(&mut draft, id, &message);
         }
         let (writes, meta) = draft.finish();
         let entry = Entry {
@@ -186,32 +209,52 @@ impl Group {
             self.too_large(running, bytes, actions);
             return Ok(());
         }
-        actions.push(Action::Append {
-            index,
-            entry: logged,
-        });
-        if let Some(speculative) = &mut self.speculative {
-            speculative.apply(entry.writes.iter().cloned());
-        }
+        self.append(logged, entry.writes, meta, cause, actions);
         self.oldest_session = oldest;
-        self.pending_bytes += bytes;
-        self.pending.push_back(Pending {
-            index,
-            bytes,
-            meta,
-            writes: entry.writes,
-            cause,
-            answers: Vec::new(),
-        });
-        if let Waiting::Command(id, _) = running.waiting {
+        if let Waiting::Command(id, ..) = running.waiting {
             self.answer(id, Answer::Own, actions);
         }
         Ok(())
     }
 
+    /// Proposes the next entry, and goes on as if it were committed.
+    pub(super) fn append(
+        &mut self,
+        entry: Bytes,
+        writes: Vec<Write>,
+        meta: Meta,
+        cause: Cause,
+        actions: &mut Vec<Action>,
+    ) {
+        let (index, bytes) = (self.last_index() + 1, entry.len());
+        actions.push(Action::Append { index, entry });
+        if let Some(speculative) = &mut self.speculative {
+            speculative.apply(writes.iter().cloned());
+        }
+        self.pending_bytes += bytes;
+        self.pending.push_back(Pending {
+            index,
+            bytes,
+            meta,
+            writes,
+            cause,
+            answers: Vec::new(),
+        });
+    }
+
+    /// A handler is tried again later.
+    fn put_off(&mut self, waiting: &Waiting, now: Now) {
+        match waiting {
+            Waiting::Command(..) => {}
+            Waiting::Timer(timer) => self.timers.failed(timer, now.monotonic),
+            // The answer is asked for again, and is the same: the callee has seen the key.
+            Waiting::Reply(id) => self.messages.failed(id, now.monotonic),
+        }
+    }
+
     fn too_large(&mut self, running: &Running, bytes: usize, actions: &mut Vec<Action>) {
         match &running.waiting {
-            Waiting::Command(id, _) => {
+            Waiting::Command(id, ..) => {
                 let answer = Answer::Refused(Refusal::TooLarge { bytes });
                 self.answer(*id, answer, actions);
             }

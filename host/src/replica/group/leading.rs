@@ -38,7 +38,7 @@ impl Group {
             actions.push(Action::Abandon);
         }
         for waiting in running.into_iter().chain(self.queue.drain(..)) {
-            if let Waiting::Command(id, _) = waiting {
+            if let Waiting::Command(id, ..) = waiting {
                 let answer = Answer::Refused(Refusal::NotLeading);
                 actions.push(Action::Answer { id, answer });
             }
@@ -81,7 +81,7 @@ impl Group {
         for pending in self.pending.split_off(kept) {
             self.pending_bytes -= pending.bytes;
             match &pending.cause {
-                Cause::Command | Cause::Members => {}
+                Cause::Command | Cause::Members | Cause::Move => {}
                 Cause::Timer(timer) => self.timers.release(timer),
                 Cause::Reply(id) => self.messages.release(id),
             }

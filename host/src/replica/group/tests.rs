@@ -1,5 +1,6 @@
 use super::*;
 use crate::replica::entry::ENTRY_BYTES_MAX;
+use crate::replica::event::Outgoing;
 use crate::replica::event::{Delivery, Job, Outcome};
 use crate::replica::sessions::Recorded;
 use crate::replica::work::{Access, Alarm, Effects, Message, Work};
@@ -107,7 +108,11 @@ impl Host {
 
     fn command(&mut self, id: u64, key: Option<SessionKey>) {
         let id = CommandId(id);
-        self.step(Event::Command { id, key });
+        self.step(Event::Command {
+            id,
+            key,
+            slice: None,
+        });
     }
 
     /// Runs what is to be run, and checks what it is.

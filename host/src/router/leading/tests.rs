@@ -408,10 +408,9 @@ fn a_query_waits_for_a_leaders_word_at_most_until_its_deadline() {
     Scene::run("read", async |scene| {
         let services = Arc::clone(&scene.router.services);
         let slot = services.get(ServiceId(0)).expect("it is there");
-        let group = slot.group(0).expect("it has one");
         let deadline = scene.os.clock.monotonic() + SOON;
         let envelope = Envelope::enter(scene.os.entropy.as_ref(), &"test".into(), deadline, 4);
-        let read = scene.router.read(slot, group, &envelope).await;
+        let read = scene.router.read(slot, None, &envelope).await;
         assert!(matches!(
             read,
             Err(CallError::Unavailable {

@@ -8,10 +8,12 @@ use crate::replica::discovery::ReplicaReport;
 use crate::replica::keyspace::{MessageId, Meta};
 use crate::replica::member::Change;
 use crate::replica::published::{Published, Snapshot};
+use crate::replica::slices::moves::Siblings;
 use crate::replica::standing::{Role, Standing};
 use crate::services::admission;
 use crate::storage::state::{Base, Layer};
 use crate::values::interface::FunctionName;
+use crate::values::partition::Slice;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -36,6 +38,8 @@ pub struct Command {
     pub types: Option<Arc<Signature>>,
     /// Its arguments.
     pub arguments: Vec<Val>,
+    /// Its slice, if the service is divided.
+    pub slice: Option<Slice>,
     /// Its identity and bounds.
     pub envelope: Envelope,
     /// The right to be executed; nothing once it was, as far as there is room for what it answers.
@@ -48,6 +52,8 @@ pub struct Command {
 pub enum Request {
     /// Execute a command.
     Command(Command),
+    /// How far the other partitions are with moving slices.
+    Siblings(Arc<Siblings>),
     /// A message has an answer; none: it is to be sent again later.
     Delivered(MessageId, Option<Result<String, CallError>>),
     /// Take out what came since the last checkpoint, which may be nothing; none if there is no state.
@@ -143,6 +149,9 @@ pub struct GroupStatus {
     /// Which of the host's threads runs its commands, from 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<usize>,
+    /// How many slices a partition serves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slices: Option<usize>,
 }
 
 /// What is known of the state of a replica besides what it is.
@@ -239,6 +248,18 @@ impl GroupHandle {
         }
         // A failed send drops the reply, which is how the caller learns of it.
         let _ = self.requests.send(Request::Command(command)).await;
+    }
+
+    /// Has a partition that leads take its next step of moving slices.
+    pub async fn show(&self, siblings: Arc<Siblings>) {
+        // Fails only when the host stops.
+        let _ = self.requests.send(Request::Siblings(siblings)).await;
+    }
+
+    /// Whether it knows which replica leads.
+    #[must_use]
+    pub fn knows_leader(&self) -> bool {
+        self.standing.borrow().leader.is_some()
     }
 
     /// A way to its task that does not keep it alive.
@@ -399,6 +420,7 @@ impl GroupHandle {
             is_disk_full: compared.is_disk_full,
             fetching: self.fetching.borrow().clone(),
             thread: Some(self.thread),
+            slices: snapshot.partition.map(|_| snapshot.states().len()),
         })
     }
 }

@@ -7,10 +7,8 @@ use crate::call::envelope::Envelope;
 use crate::component::short_digest;
 use crate::config::Pinned;
 use crate::os::clock::timeout;
-use crate::replica::keyspace::MIGRATED;
 use crate::replica::work::{Access, Work};
 use crate::services::Slot;
-use crate::services::group::GroupHandle;
 use crate::services::pool;
 use crate::services::version::{MIGRATION_INTERFACE, Version};
 use std::sync::Arc;
@@ -65,8 +63,22 @@ impl SupervisorTask {
     /// Whether a version can read the state that this host has of its service: has it migrate a copy, which is thrown away, if it can do that.
     async fn try_migrations(&self, slot: &Slot, version: Version) -> Result<(), String> {
         let version = Arc::new(version);
+        let limits = &slot.service.config.limits;
         for group in &slot.groups {
-            self.try_migration(slot, &version, group).await?;
+            let read = timeout(self.options.os.clock.as_ref(), limits.time, group.read()).await;
+            let Ok(Ok(snapshot)) = read else {
+                if version.migration.is_none() {
+                    continue;
+                }
+                return Err(
+                    "its state cannot be read here now, to try its migration on a copy".into(),
+                );
+            };
+            for meta in snapshot.states() {
+                let (view, bytes_max) = (snapshot.view.clone(), limits.storage_bytes);
+                let work = Work::new(view, meta, meta.time_ms, bytes_max, Access::Write);
+                self.try_migration(slot, &version, work).await?;
+            }
         }
         Ok(())
     }
@@ -75,38 +87,21 @@ impl SupervisorTask {
         &self,
         slot: &Slot,
         version: &Arc<Version>,
-        group: &GroupHandle,
+        work: Work,
     ) -> Result<(), String> {
         let limits = &slot.service.config.limits;
         let (clock, entropy) = (&self.options.os.clock, &self.options.os.entropy);
-        let read = timeout(clock.as_ref(), limits.time, group.read()).await;
-        let Ok(Ok(snapshot)) = read else {
-            return match &version.migration {
-                Some(_) => {
-                    Err("its state cannot be read here now, to try its migration on a copy".into())
-                }
-                None => Ok(()),
-            };
-        };
-        let migrated = snapshot.view.get(MIGRATED).ok().flatten();
+        let migrated = work.migrated().ok().flatten();
         let Some(name) = version.migration.clone() else {
             return match migrated {
                 Some(digest) => Err(format!(
                     "the state is in the form of version {}, and this one exports no {} to make it its own",
-                    short_digest(&String::from_utf8_lossy(&digest)),
+                    short_digest(&digest),
                     MIGRATION_INTERFACE
                 )),
                 None => Ok(()),
             };
         };
-        let (view, meta) = (snapshot.view.clone(), snapshot.meta);
-        let work = Work::new(
-            view,
-            meta,
-            meta.time_ms,
-            limits.storage_bytes,
-            Access::Write,
-        );
         let deadline = clock.monotonic().saturating_add(limits.time);
         let envelope = Envelope::enter(
             entropy.as_ref(),

@@ -5,6 +5,7 @@ pub mod entries;
 pub mod leaders;
 pub mod promises;
 pub mod proportion;
+pub mod slices;
 
 use crate::config::HostName;
 use crate::storage::state::GroupId;

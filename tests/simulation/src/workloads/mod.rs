@@ -9,6 +9,7 @@ mod database;
 mod database_model;
 mod day1;
 mod flow;
+mod ledger;
 mod orders;
 mod orders_model;
 mod queue;
@@ -50,6 +51,8 @@ pub enum Kind {
     Day1,
     /// The two counters, which other versions take the place of that keep counts in another form.
     Upgrade,
+    /// A divided service that gets more partitions.
+    Partitions,
 }
 
 impl Kind {
@@ -90,6 +93,7 @@ impl Kind {
             Self::Store => "store",
             Self::Day1 => "day1",
             Self::Upgrade => "upgrade",
+            Self::Partitions => "partitions",
         }
     }
 
@@ -117,6 +121,7 @@ impl Kind {
             Self::Counter => Box::new(counter::Counter::default()),
             Self::Upgrade => Box::new(counter::Counter::upgraded()),
             Self::Control => Box::new(control::Control::new(clients)),
+            Self::Partitions => Box::new(ledger::Ledger::default()),
             Self::Store => Box::new(store::Store::default()),
             Self::Day1 => Box::new(day1::Day1::default()),
         }

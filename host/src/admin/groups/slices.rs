@@ -1,0 +1,51 @@
+//! How far the slices of a service are divided among its partitions.
+
+use super::GroupPart;
+use crate::config::{GroupName, ServiceConfig};
+use crate::services::group::GroupStatus;
+use crate::values::partition::{SLICES, Slice};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The slices of one partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Slices {
+    /// How many it serves.
+    pub owned: usize,
+    /// How many it is to serve, by the cluster file.
+    pub wanted: usize,
+}
+
+impl Slices {
+    /// By the replica that is furthest.
+    pub(super) fn of<'a>(
+        service: &ServiceConfig,
+        name: &GroupName,
+        replicas: impl Iterator<Item = &'a GroupStatus>,
+    ) -> Option<Self> {
+        let count = service.partitions()?.count;
+        let newest = replicas.max_by_key(|status| status.position);
+        let wanted = Slice::all().filter(|slice| slice.home(count) == name.place());
+        Some(Self {
+            owned: newest.and_then(|status| status.slices).unwrap_or(0),
+            wanted: wanted.count(),
+        })
+    }
+}
+
+/// The services whose slices are still moving, each with how far that is.
+#[must_use]
+pub fn unsettled(groups: &[GroupPart]) -> BTreeMap<&str, String> {
+    let mut missing: BTreeMap<&str, usize> = BTreeMap::new();
+    for group in groups {
+        if let Some(slices) = group.slices.filter(|it| it.owned < it.wanted) {
+            let service = GroupName::service_of(&group.service);
+            *missing.entry(service).or_default() += slices.wanted - slices.owned;
+        }
+    }
+    let line = |count| format!("{count} of its {SLICES} slices have yet to reach their partitions");
+    let missing = missing.into_iter();
+    missing
+        .map(|(service, count)| (service, line(count)))
+        .collect()
+}

@@ -1,0 +1,98 @@
+//! Shows the partitions that this host leads how far the others are, until the slices of their service are divided among all of them.
+
+use crate::call::dispatch::ServiceId;
+use crate::control::registry::{Outcome, Registry};
+use crate::os::Os;
+use crate::os::clock::sleep;
+use crate::replica::draft::DraftError;
+use crate::replica::published::Published;
+use crate::replica::slices::moves::Siblings;
+use crate::services::group::GroupHandle;
+use crate::services::{Services, Slot};
+use crate::values::error_chain::chain;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+/// What one entry copies: commands of its partition wait a millisecond or two for it.
+const STEP_BYTES: usize = 256 << 10;
+/// Between two steps.
+const STEP_PAUSE: Duration = Duration::from_millis(4);
+/// While a partition has no leader, or a host is not certain to keep it.
+const WAIT_PAUSE: Duration = Duration::from_millis(100);
+/// While nothing is to be moved. Only `group recover` changes that.
+const SETTLED_PAUSE: Duration = Duration::from_secs(5);
+
+/// The task's means.
+pub struct Mover {
+    /// What runs here.
+    pub services: Arc<Services>,
+    /// The cluster's state, if it keeps one.
+    pub registry: Option<Registry>,
+    /// The outside.
+    pub os: Os,
+}
+
+impl Mover {
+    /// Looks after one service for as long as the host runs.
+    pub async fn run(self, service: ServiceId) {
+        let Some(slot) = self.services.get(service) else {
+            return;
+        };
+        // Until then no move begins. Those under way end all the same: calls wait for them.
+        let count = AtomicU32::new(1);
+        let adopted = async {
+            while !self.is_adopted(slot).await {
+                sleep(self.os.clock.as_ref(), WAIT_PAUSE).await;
+            }
+            count.store(slot.partitions(), Ordering::Relaxed);
+        };
+        let moving = async {
+            loop {
+                if let Err(error) = self.settle(slot, &count).await {
+                    let line = format!("its slices cannot be moved: {}", chain(&error));
+                    slot.service.log.warn(&line);
+                }
+                sleep(self.os.clock.as_ref(), SETTLED_PAUSE).await;
+            }
+        };
+        tokio::join!(adopted, moving);
+    }
+
+    async fn settle(&self, slot: &Slot, count: &AtomicU32) -> Result<(), DraftError> {
+        // Replicas show each entry at once while their position is watched.
+        let _watch = slot.service.published.as_ref().map(Published::position);
+        loop {
+            let shown = slot.groups.iter().map(|group| group.published().asked());
+            let count = count.load(Ordering::Relaxed);
+            let siblings = Arc::new(Siblings::new(shown, count, STEP_BYTES)?);
+            if siblings.are_settled() {
+                return Ok(());
+            }
+            for group in slot.groups.iter().filter(|group| group.serves()) {
+                group.show(Arc::clone(&siblings)).await;
+            }
+            let can_move = count > 1 && slot.groups.iter().all(GroupHandle::knows_leader);
+            let pause = if can_move { STEP_PAUSE } else { WAIT_PAUSE };
+            sleep(self.os.clock.as_ref(), pause).await;
+        }
+    }
+
+    /// Whether all hosts of the service have all partitions for good. A host with a revision on trial may still go back to fewer.
+    async fn is_adopted(&self, slot: &Slot) -> bool {
+        // A group begins only when all of its hosts have it.
+        let has_begun = |group: &GroupHandle| group.knows_leader() || group.is_removed();
+        if !slot.groups.iter().all(has_begun) {
+            return false;
+        }
+        let Some(registry) = &self.registry else {
+            return true;
+        };
+        let hosts = &slot.service.config.hosts;
+        registry.standings().await.is_ok_and(|standings| {
+            let standings = standings.iter();
+            let mut own = standings.filter(|it| hosts.iter().any(|host| host.as_str() == it.host));
+            own.all(|standing| standing.outcome == Outcome::Running)
+        })
+    }
+}

@@ -1,0 +1,99 @@
+//! Timers and messages of a group: which there are, and when their turn has come.
+
+use super::super::draft::DraftError;
+use super::super::entry::Write;
+use super::super::event::{Action, Outgoing};
+use super::super::keyspace::{self, MESSAGE, MessageId, TIMER_ORDER};
+use super::super::messages;
+use super::super::mutant::Mutant;
+use super::super::time::Now;
+use super::{Group, GroupError, MESSAGES_BUSY_MAX, TIMERS_BUSY_MAX, Waiting};
+use crate::config::GroupName;
+
+impl Group {
+    /// Timers and messages that were not done when the state was left.
+    pub(super) fn find_unfinished(&mut self) -> Result<(), GroupError> {
+        let mut writes = Vec::new();
+        for prefix in [TIMER_ORDER, MESSAGE] {
+            let forgotten = match self.options.mutant {
+                Some(Mutant::ForgetMessages) => Some(MESSAGE),
+                Some(Mutant::ForgetTimers) => Some(TIMER_ORDER),
+                Some(_) | None => None,
+            };
+            if forgotten == Some(prefix) {
+                continue;
+            }
+            for pair in self.committed.scan(&[prefix], Some(&[prefix + 1]), false) {
+                let (key, value) = pair.map_err(DraftError::from)?;
+                writes.push((key, Some(value)));
+            }
+        }
+        self.note(&writes)
+    }
+
+    /// Keeps the schedules in step with what was committed.
+    pub(super) fn note(&mut self, writes: &[Write]) -> Result<(), GroupError> {
+        for (key, value) in writes {
+            match key.first() {
+                Some(&TIMER_ORDER) => {
+                    let timer = keyspace::split_numbered(key).map_err(DraftError::from)?;
+                    match value {
+                        Some(_) => self.timers.add(timer),
+                        None => self.timers.remove(&timer),
+                    }
+                }
+                Some(&MESSAGE) => {
+                    let id = MessageId::from_key(key).map_err(DraftError::from)?;
+                    match value {
+                        Some(_) => self.messages.add(id),
+                        None => self.messages.remove(&id),
+                    }
+                }
+                Some(_) | None => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Queues the handlers of timers that are due.
+    pub(super) fn fire(&mut self, now: Now) {
+        let mut time_ms = self.time.at(now);
+        if self.has(Mutant::FireEarly) {
+            time_ms += 300;
+        }
+        while self.timers.busy() < TIMERS_BUSY_MAX
+            && let Some(timer) = self
+                .timers
+                .take(now.monotonic, |(due_ms, _)| *due_ms <= time_ms)
+        {
+            self.queue.push_back(Waiting::Timer(timer));
+        }
+    }
+
+    /// Sends messages, the oldest first.
+    pub(super) fn deliver(
+        &mut self,
+        now: Now,
+        actions: &mut Vec<Action>,
+    ) -> Result<(), GroupError> {
+        while self.messages.busy() < MESSAGES_BUSY_MAX
+            && let Some(id) = self.messages.take(now.monotonic, |_| true)
+        {
+            let Some(message) = messages::read(&self.committed, id)? else {
+                self.messages.remove(&id);
+                continue;
+            };
+            let slice = id.origin.map(|(slice, _)| slice);
+            if self.confined(&self.committed, slice)?.is_none() {
+                self.messages.failed(&id, now.monotonic);
+                continue;
+            }
+            let mut key = messages::key(GroupName::service_of(&self.options.name), id);
+            if self.has(Mutant::FreshMessageKey) {
+                key[..8].copy_from_slice(&(now.monotonic.as_micros() as u64).to_le_bytes());
+            }
+            actions.push(Action::Deliver(Outgoing { id, message, key }));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,160 @@
+//! Which slices of a divided service a partition has.
+//!
+//! The first partition begins with all of them. A slice only ever moves to a later partition, and each partition notes its own part of that in its own
+//! log: [`moves`] says what comes next, [`mirror`] copies.
+
+use super::bytes::{Reader, Unreadable, Writer};
+use super::draft::{Draft, DraftError};
+use super::keyspace::{Meta, SLICE, sliced};
+use crate::storage::state::View;
+use crate::values::partition::Slice;
+use bytes::Bytes;
+
+mod mirror;
+pub mod moves;
+
+/// What a partition has of a slice, in the order in which that comes about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    /// Nothing.
+    Absent,
+    /// A part of a copy. The owner goes on serving.
+    Copying,
+    /// A copy that lacks only what was changed meanwhile.
+    Ready,
+    /// The slice itself: its calls run here.
+    Owned,
+    /// Its last state, which that partition is taking over. No call of it runs here any more.
+    Given(u32),
+    /// Nothing any more: that partition took it over.
+    Gone(u32),
+}
+
+impl Stage {
+    /// The partition that the slice went to.
+    #[must_use]
+    pub fn successor(self) -> Option<u32> {
+        match self {
+            Self::Given(to) | Self::Gone(to) => Some(to),
+            Self::Absent | Self::Copying | Self::Ready | Self::Owned => None,
+        }
+    }
+
+    fn was_owned(self) -> bool {
+        self == Self::Owned || self.successor().is_some()
+    }
+}
+
+/// What a partition keeps about a slice.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record {
+    /// What it has of it.
+    pub stage: Stage,
+    /// As [`Meta::form`]: each slice is migrated by itself.
+    pub form: u64,
+    /// The key at which copying or deleting goes on; empty at the beginning of a stage.
+    cursor: Bytes,
+}
+
+impl Record {
+    /// That of one slice in the state of `partition`.
+    ///
+    /// # Errors
+    /// The state cannot be read.
+    pub fn read(view: &View, partition: u32, slice: Slice) -> Result<Self, DraftError> {
+        Ok(match view.get(&sliced(SLICE, Some(slice), &[]))? {
+            Some(bytes) => Self::from_bytes(bytes)?,
+            None => Self::first(partition),
+        })
+    }
+
+    /// Those of all slices, in their order.
+    ///
+    /// # Errors
+    /// The state cannot be read.
+    pub fn read_all(view: &View, partition: u32) -> Result<Vec<Self>, DraftError> {
+        let mut records: Vec<Self> = Slice::all().map(|_| Self::first(partition)).collect();
+        for pair in view.scan(&[SLICE], Some(&[SLICE + 1]), false) {
+            let (key, value) = pair?;
+            let slice = Slice::of_key(&key[1..]).ok_or(Unreadable)?;
+            records[slice.index()] = Self::from_bytes(value)?;
+        }
+        Ok(records)
+    }
+
+    /// A partition's `meta` as calls of the slice see it; none unless they run there.
+    #[must_use]
+    pub fn confine(&self, meta: Meta, slice: Slice) -> Option<Meta> {
+        (self.stage == Stage::Owned).then_some(Meta {
+            form: self.form,
+            slice: Some(slice),
+            ..meta
+        })
+    }
+
+    /// At the beginning of a stage.
+    pub(super) fn new(stage: Stage, form: u64) -> Self {
+        Self {
+            stage,
+            form,
+            cursor: Bytes::new(),
+        }
+    }
+
+    fn first(partition: u32) -> Self {
+        match partition {
+            0 => Self::new(Stage::Owned, 0),
+            _ => Self::new(Stage::Absent, 0),
+        }
+    }
+
+    pub(super) fn write(&self, draft: &mut Draft<'_>, slice: Slice) {
+        let mut writer = Writer::with_capacity(16 + self.cursor.len());
+        writer.byte(match self.stage {
+            Stage::Absent => 0,
+            Stage::Copying => 1,
+            Stage::Ready => 2,
+            Stage::Owned => 3,
+            Stage::Given(_) => 4,
+            Stage::Gone(_) => 5,
+        });
+        writer.number(self.stage.successor().unwrap_or(0).into());
+        writer.number(self.form);
+        writer.raw(&self.cursor);
+        draft.set(sliced(SLICE, Some(slice), &[]), writer.finish());
+    }
+
+    fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
+        let mut reader = Reader::new(bytes);
+        let stage = reader.byte()?;
+        let to = u32::try_from(reader.number()?).map_err(|_| Unreadable)?;
+        Ok(Self {
+            stage: match stage {
+                0 => Stage::Absent,
+                1 => Stage::Copying,
+                2 => Stage::Ready,
+                3 => Stage::Owned,
+                4 => Stage::Given(to),
+                5 => Stage::Gone(to),
+                _ => return Err(Unreadable),
+            },
+            form: reader.number()?,
+            cursor: reader.rest(),
+        })
+    }
+}
+
+/// The partition, of `count`, to ask for a slice, by the `stage` that a host's replica of each shows. Where that is out of date the partition refuses.
+pub fn locate(slice: Slice, count: u32, stage: impl Fn(u32) -> Option<Stage>) -> u32 {
+    let home = slice.home(count);
+    if stage(home) == Some(Stage::Owned) {
+        return home;
+    }
+    let mut partition = 0;
+    while let Some(to) = stage(partition).and_then(Stage::successor)
+        && (partition + 1..count).contains(&to)
+    {
+        partition = to;
+    }
+    partition
+}

@@ -1,0 +1,46 @@
+//! When slices have moved, a partition has nothing of those that it does not own, and counts what it has.
+
+use crate::replica::keyspace::{
+    DATA, EXPIRED_ORDER, MESSAGE, MIGRATED, SESSION, SESSION_ORDER, TIMER, TIMER_ORDER,
+};
+use crate::replica::published::Snapshot;
+use crate::replica::slices::Stage;
+use crate::replica::work::pair_bytes;
+use crate::values::partition::Slice;
+
+/// # Errors
+/// What must not be so.
+pub fn check(partition: &Snapshot) -> Result<(), String> {
+    let (mut keys, mut data_bytes) = ([0_u64; 256], 0);
+    for pair in partition.view.scan(&[], None, false) {
+        let (key, value) = pair.map_err(|error| error.to_string())?;
+        keys[usize::from(key[0])] += 1;
+        if key[0] == DATA {
+            data_bytes += pair_bytes(&key, &value);
+        }
+        let stage = || partition.stage(Slice::of_key(&key[1..])?);
+        if [DATA, MESSAGE, TIMER, MIGRATED].contains(&key[0]) && stage() != Some(Stage::Owned) {
+            return Err(format!("{key:?} is left of a slice that is {:?}", stage()));
+        }
+    }
+    let (count, meta) = (|kind: u8| keys[usize::from(kind)], partition.meta);
+    for (what, counted, found) in [
+        ("bytes", meta.data_bytes, data_bytes),
+        ("messages", meta.messages, count(MESSAGE)),
+        ("timers", meta.timers, count(TIMER)),
+        ("listed timers", meta.timers, count(TIMER_ORDER)),
+        ("used keys", meta.expired_sessions, count(EXPIRED_ORDER)),
+        (
+            "sessions",
+            count(SESSION_ORDER) + count(EXPIRED_ORDER),
+            count(SESSION),
+        ),
+    ] {
+        if counted != found {
+            return Err(format!(
+                "a partition counts {counted} {what}, and has {found}"
+            ));
+        }
+    }
+    Ok(())
+}

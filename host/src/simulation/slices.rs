@@ -1,0 +1,137 @@
+//! Divided services on simulated hosts. Each begins in one partition, and gets the others amid the calls and faults.
+
+use super::events::{Local, SimEvent};
+use super::host::SimHost;
+use super::world::{Step, Stop, World};
+use super::{invariants, look};
+use crate::replica::event::Event;
+use crate::replica::member::Input;
+use crate::replica::published::Snapshot;
+use crate::replica::slices::{self, moves::Siblings};
+use crate::replica::work::Message;
+use crate::services::{Slot, address};
+use crate::storage::state::GroupId;
+use crate::values::interface::without_version;
+use crate::values::partition::Slice;
+use std::sync::Arc;
+
+/// Within so many microseconds the next leader takes a step.
+const STEP_US: u64 = 60_000;
+/// What a step copies, at most: so little that one slice takes several.
+const STEP_BYTES_MAX: u64 = 1_000;
+
+impl SimHost {
+    /// The name of the group to ask for a slice.
+    pub(super) fn locate(&self, slot: &Slot, slice: Option<Slice>) -> String {
+        let place = slice.map_or(0, |slice| {
+            let stage = |partition| self.shown(slot, partition)?.stage(slice);
+            slices::locate(slice, slot.partitions(), stage)
+        });
+        group_name(slot, place)
+    }
+
+    /// The group that a message is for.
+    pub(super) fn receiver(&self, message: &Message) -> Option<GroupId> {
+        let slot = self.services.find(&message.service)?;
+        let interface = without_version(&message.interface);
+        let types = look::find(
+            &self.services,
+            &message.service,
+            interface,
+            &message.function,
+        )?;
+        let arguments = address::arguments(&types, &message.arguments).ok()?;
+        let slice = look::slice(slot, &types, &arguments).ok()?;
+        self.node.as_ref()?.find(&self.locate(slot, slice))
+    }
+
+    /// What its replica of a group shows to queries.
+    pub(super) fn shown_of(&self, group: &str) -> Option<Arc<Snapshot>> {
+        self.replica(self.node.as_ref()?.find(group)?)?
+            .published
+            .newest()
+    }
+
+    fn shown(&self, slot: &Slot, partition: u32) -> Option<Arc<Snapshot>> {
+        self.shown_of(&group_name(slot, partition))
+    }
+
+    fn partition(&self, slot: &Slot, partition: u32) -> Option<GroupId> {
+        self.node.as_ref()?.find(&group_name(slot, partition))
+    }
+
+    fn divided(&self) -> impl Iterator<Item = &Slot> {
+        self.services.iter().filter(|slot| is_divided(slot))
+    }
+
+    /// None if its disk fails, which ends the host when its replicas notice.
+    fn siblings(&self, slot: &Slot, count: u32, step_bytes: usize) -> Option<Siblings> {
+        let shown = (0..slot.partitions()).map(|partition| self.shown(slot, partition));
+        Siblings::new(shown, count, step_bytes).ok()
+    }
+}
+
+fn is_divided(slot: &Slot) -> bool {
+    slot.service.config.partitions().is_some()
+}
+
+fn group_name(slot: &Slot, place: u32) -> String {
+    let name = slot.service.config.groups().nth(place as usize);
+    name.map(|name| name.to_string()).unwrap_or_default()
+}
+
+impl World<'_> {
+    pub(super) fn begin_moves(&mut self) {
+        if self.hosts[0].divided().next().is_some() {
+            self.soon(STEP_US / self.hosts.len() as u64, SimEvent::Move);
+        }
+    }
+
+    /// One replica is shown the other partitions, and another one later.
+    pub(super) fn move_some(&mut self) -> Step {
+        self.begin_moves();
+        let host = self.any_host();
+        self.on(host, self.now, Local::Move);
+        Ok(())
+    }
+
+    pub(super) fn move_on(&mut self, host: usize) -> Step {
+        let services = Arc::clone(&self.hosts[host].services);
+        for slot in services.iter().filter(|slot| is_divided(slot)) {
+            let all = u64::from(slot.partitions());
+            let count = (1 + all * self.begun / self.plan.calls.max(1)).min(all);
+            let step_bytes = self.random.below(STEP_BYTES_MAX) as usize;
+            let state = &self.hosts[host];
+            let group = state.partition(slot, self.random.below(all) as u32);
+            if let Some((group, siblings)) =
+                group.zip(state.siblings(slot, count as u32, step_bytes))
+            {
+                self.step(
+                    host,
+                    group,
+                    Input::Group(Event::Siblings(Arc::new(siblings))),
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether every slice is where it is to be in the end.
+    pub(super) fn is_divided(&self) -> bool {
+        let host = &self.hosts[0];
+        host.divided().all(|slot| {
+            let siblings = host.siblings(slot, slot.partitions(), 0);
+            siblings.is_some_and(|siblings| siblings.are_settled())
+        })
+    }
+
+    pub(super) fn check_slices(&self) -> Step {
+        let host = &self.hosts[0];
+        for slot in host.divided() {
+            for shown in (0..slot.partitions()).filter_map(|it| host.shown(slot, it)) {
+                invariants::slices::check(&shown).map_err(Stop::Violated)?;
+            }
+        }
+        Ok(())
+    }
+}
