@@ -28,13 +28,14 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let client = ShopClient::new()?;
     let mut loads: BTreeMap<(usize, &str), Vec<Load>> = BTreeMap::new();
     let mut load = |what, servers: &[u32], http: SocketAddr| -> Outcome {
-        for clients in CLIENTS {
+        for &clients in scale.clients(&CLIENTS) {
             let url = format!("http://{http}/checkout");
             let load = wrk::measure(servers, &url, Request::Checkout, clients, scale)?;
             loads.entry((clients, what)).or_default().push(load);
         }
         // A rejection is a 200 as well, so the load generator would not have noticed.
-        client.checkout(http)
+        // Twice: a native peer may still be busy with the calls that `wrk` broke off.
+        client.checkout(http).or_else(|_| client.checkout(http))
     };
     for _ in 0..scale.rounds {
         for (what, draft) in [

@@ -41,7 +41,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     Cluster::prepare(&scale.program, &Draft::hello()?.write()?)?;
     let mut loads: BTreeMap<(usize, &str), Vec<Load>> = BTreeMap::new();
     let mut load = |what, server: u32, address: SocketAddr| -> Outcome {
-        for clients in CLIENTS {
+        for &clients in scale.clients(&CLIENTS) {
             let load = wrk::measure(
                 &[server],
                 &format!("http://{address}/"),

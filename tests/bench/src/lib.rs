@@ -21,6 +21,8 @@ pub mod native;
 pub mod noise;
 pub mod order;
 pub mod pair;
+pub mod partitions;
+pub mod partitions_load;
 pub mod paths;
 #[path = "../../it/src/ports.rs"]
 pub mod ports;

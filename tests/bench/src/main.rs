@@ -3,8 +3,9 @@
 use bench::report::Report;
 use bench::scale::Scale;
 use bench::{
-    Outcome, calls, checkout, child, executions, hello, hop, languages, memory, noise, paths,
-    remote, replicas, replicas_failover, sockets, spread, start, state, swap, traces, upgrade,
+    Outcome, calls, checkout, child, executions, hello, hop, languages, memory, noise, partitions,
+    paths, remote, replicas, replicas_failover, sockets, spread, start, state, swap, traces,
+    upgrade,
 };
 use bookshop_host::values::error_chain::chain;
 use clap::{Parser, ValueEnum};
@@ -66,6 +67,8 @@ enum Name {
     State,
     /// Services with three replicas, beside etcd and JetStream (R1 to R4).
     Replicas,
+    /// What partitions cost, and doubling them while a large state is written to (P1, P2).
+    Partitions,
     /// How long writes wait when the leader is killed, or cut off (R5).
     Failover,
     /// Elections that nobody needs (R6).
@@ -162,6 +165,7 @@ fn one(name: Name, scale: &Scale, report: &mut Report) -> Outcome {
         Name::Remote => remote::measure(scale, report),
         Name::State => state::measure(scale, report),
         Name::Replicas => replicas::measure(scale, report),
+        Name::Partitions => partitions::measure(scale, report),
         Name::Failover => replicas_failover::failover(scale, report),
         Name::Elections => replicas_failover::elections(scale, report),
         Name::Spread => spread::measure(scale, report),

@@ -17,6 +17,23 @@ pub fn cpu(pid: u32) -> Outcome<Duration> {
     time(&pid.to_string(), OWN_TIME)
 }
 
+/// CPU time of those threads of a process whose names begin with `name`.
+///
+/// # Errors
+/// There is no such process.
+pub fn threads_cpu(pid: u32, name: &str) -> Outcome<Duration> {
+    let mut sum = Duration::ZERO;
+    for thread in std::fs::read_dir(format!("/proc/{pid}/task"))? {
+        let thread = format!("{pid}/task/{}", thread?.file_name().display());
+        if std::fs::read_to_string(format!("/proc/{thread}/comm"))
+            .is_ok_and(|it| it.starts_with(name))
+        {
+            sum += time(&thread, OWN_TIME)?;
+        }
+    }
+    Ok(sum)
+}
+
 /// CPU time that the children of this process have used which it has waited for.
 ///
 /// # Errors

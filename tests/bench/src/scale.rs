@@ -93,6 +93,15 @@ impl Scale {
         }
     }
 
+    /// The numbers of clients to measure with: at a glance only the last.
+    #[must_use]
+    pub fn clients<'a>(&self, all: &'a [usize]) -> &'a [usize] {
+        match self.divisor {
+            1 => all,
+            _ => &all[all.len().saturating_sub(1)..],
+        }
+    }
+
     /// What is left of a fixed time.
     #[must_use]
     pub fn time(&self, fixed: Duration) -> Duration {

@@ -47,7 +47,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             let http = file.hosts.first().ok_or("the file has no hosts")?.http;
             cluster.until(PATIENCE, || client.checkout(http))?;
             let hosts = cluster.host_pids()?;
-            for clients in CLIENTS {
+            for &clients in scale.clients(&CLIENTS) {
                 let url = format!("http://{http}/checkout");
                 let load = wrk::measure(&hosts, &url, Request::Checkout, clients, scale)?;
                 loads.entry((clients, what)).or_default().push(load);

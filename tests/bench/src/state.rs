@@ -9,7 +9,7 @@ use crate::process::Memory;
 use crate::report::{Report, Row, grouped};
 use crate::scale::Scale;
 use crate::state_floor::synced_writes;
-use crate::state_host::{self, Checkpoints, Services, VALUE_BYTES, Work};
+use crate::state_host::{self, Checkpoints, PAIRS, Services, VALUE_BYTES, Work};
 use crate::state_load::{Variant, cells, median, run};
 use crate::statistics::Samples;
 use crate::two_hosts::Bytes;
@@ -28,8 +28,6 @@ const CHECKPOINT_CLIENTS: usize = 64;
 const LOG_BYTES: u64 = 64 << 20;
 /// Keys of the database whose memory is read.
 const KEYS: u32 = 100_000;
-/// Pairs of one call that loads them.
-const PAIRS: u32 = 500;
 /// Pause before memory is read, so that what starts and ends in the background is over.
 const SETTLE: Duration = Duration::from_secs(2);
 
@@ -71,7 +69,7 @@ fn commands(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut R
         (Work::Cycle, &QUEUE_CLIENTS[..]),
     ] {
         for is_pooled in [false, true] {
-            variants.extend(counts.iter().map(|clients| Variant {
+            variants.extend(scale.clients(counts).iter().map(|clients| Variant {
                 work,
                 is_pooled,
                 clients: *clients,
@@ -271,7 +269,7 @@ fn start(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut Repo
     );
     let [short, long] = times;
     for (what, samples) in [
-        ("20,000 entries to replay".to_owned(), short),
+        ("20,000 keys to replay".to_owned(), short),
         (format!("{} MiB to replay", log_bytes >> 20), long),
     ] {
         let (count, samples) = (samples.count(), samples.sorted());
@@ -337,7 +335,9 @@ fn memory(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut Rep
     runtime.block_on(async {
         let services = Services::connect(state_host::api(file)?, true).await?;
         for first in (0..keys).step_by(PAIRS as usize) {
-            services.load(first..first + PAIRS).await?;
+            services
+                .load(first..first + PAIRS, |number| format!("loaded-{number}"))
+                .await?;
         }
         Outcome::Ok(())
     })?;

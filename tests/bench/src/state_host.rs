@@ -16,6 +16,8 @@ pub const HOST: &str = "keeper";
 const DEADLINE: Duration = Duration::from_secs(5);
 /// Keys that are written and read, in turn.
 const KEYS: u64 = 10_000;
+/// Pairs of one call that loads many.
+pub const PAIRS: u32 = 500;
 /// Bytes of a value.
 pub const VALUE_BYTES: usize = 256;
 
@@ -150,32 +152,20 @@ impl Services {
     /// # Errors
     /// The database refuses.
     pub async fn fill(&self) -> Outcome {
-        let mut under_way = Vec::new();
-        for number in 0..KEYS {
-            let services = self.clone();
-            under_way.push(tokio::spawn(
-                async move { services.set(number, None).await },
-            ));
-            if under_way.len() == 64 {
-                for set in under_way.drain(..) {
-                    set.await??;
-                }
-            }
-        }
-        for set in under_way {
-            set.await??;
+        for first in (0..u32::try_from(KEYS)?).step_by(PAIRS as usize) {
+            self.load(first..first + PAIRS, name).await?;
         }
         Ok(())
     }
 
-    /// Gives many keys a value in one call: others than those that are written and read in turn.
+    /// Gives many keys a value in one call.
     ///
     /// # Errors
     /// The database refuses.
-    pub async fn load(&self, numbers: std::ops::Range<u32>) -> Outcome {
+    pub async fn load(&self, numbers: std::ops::Range<u32>, name: fn(u64) -> String) -> Outcome {
         let pair = |number| {
             Val::Record(vec![
-                ("key".into(), Val::String(format!("loaded-{number}"))),
+                ("key".into(), Val::String(name(number))),
                 ("value".into(), value(number)),
             ])
         };

@@ -58,7 +58,9 @@ pub fn measure(
     clients: usize,
     scale: &Scale,
 ) -> Outcome<Load> {
-    run(url, request, clients, scale.warm_up)?;
+    if scale.warm_up.as_secs() > 0 {
+        run(url, request, clients, scale.warm_up)?;
+    }
     let (server_before, client_before, machine_before) = (
         server_cpu(servers)?,
         process::children_cpu()?,

@@ -1,13 +1,11 @@
-//! Measurements that rest on nothing but calls work: each runs once, for a moment. Their numbers mean nothing here. The others also need a machine that is not busy.
+//! All measurements work: each runs once, for a moment. Their numbers mean nothing here.
 
 use bench::paths;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// What is measured.
-const NAMES: [&str; 4] = ["hop", "calls", "start", "checkout"];
-/// All of them together take less than half of this on a machine that is busy with other tests.
-const PATIENCE: Duration = Duration::from_secs(600);
+/// All of them together take less than a third of this.
+const PATIENCE: Duration = Duration::from_secs(900);
 
 #[test]
 fn measurements_work() {
@@ -16,8 +14,7 @@ fn measurements_work() {
     let data = data.with_file_name("bench-glance-data");
     std::fs::create_dir_all(&data).expect("the folder can be made");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_bench"))
-        .args(NAMES)
-        .arg("--glance")
+        .args(["all", "--glance"])
         .env(paths::DATA, &data)
         .env_remove("RUST_BACKTRACE")
         .spawn()
