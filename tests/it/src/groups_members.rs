@@ -59,6 +59,30 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
 }
 
 #[tokio::test]
+async fn a_replica_that_the_majority_needs_is_not_removed() {
+    let mut hosts = three().await;
+    until_voters(&hosts, "alpha", &HOSTS).await;
+    hosts.kill("gamma").await;
+    enqueue(&hosts, "alpha", "one").await;
+    let follower = until("the leader misses gamma", async || {
+        let group = members(&hosts, "alpha").await?;
+        let follower = ["alpha", "beta"]
+            .into_iter()
+            .find(|it| group["leader"] != *it);
+        follower.filter(|_| replica(&group, "gamma")["active"] == false)
+    })
+    .await;
+    let admin = hosts.address("alpha").admin.to_string();
+    let (code, _, said) = run(&["group", "remove", QUEUE, follower, "--admin", &admin]).await;
+    assert_eq!(code, 1, "{said}");
+    enqueue(&hosts, "alpha", "two").await;
+    operate(&hosts, "alpha", &["group", "remove", QUEUE, "gamma"]).await;
+    until_voters(&hosts, "alpha", &["alpha", "beta"]).await;
+    assert_eq!(depth(&hosts, "beta").await, 2);
+    hosts.stop_all().await;
+}
+
+#[tokio::test]
 async fn a_group_grows_and_shrinks_with_the_file_as_hosts_are_started_again() {
     let mut hosts = Hosts::start(&HOSTS, &queue(&["alpha"])).await;
     enqueue(&hosts, "gamma", "one").await;

@@ -15,6 +15,7 @@ pub const BEHIND_MAX: u64 = 1_000;
 const CHANGE_TIME: Duration = Duration::from_secs(10);
 /// Changes that wait at once: an operator makes one after the other.
 const CHANGES_MAX: usize = 16;
+const NO_MAJORITY: &str = "too few of the other voters answer to go on without it; start them and let them catch up, or remove them first";
 
 /// A change that somebody waits for.
 pub(super) struct Changing {
@@ -83,6 +84,13 @@ impl ReplicaTask {
             if changing.id.is_none() {
                 let id = roster.next_id;
                 match self.member.check_change(&changing.change) {
+                    // It waits: a replica that is catching up may get its vote in time.
+                    Ok(()) if self.loses_majority(&changing.change) => {
+                        if now >= changing.until {
+                            let _ = changing.reply.send(Err(NO_MAJORITY.into()));
+                            continue;
+                        }
+                    }
                     Ok(()) => {
                         changing.id = Some(id);
                         self.step(Input::Change(changing.change.clone()))?;
@@ -109,6 +117,26 @@ impl ReplicaTask {
             self.changing.push(changing);
         }
         Ok(())
+    }
+
+    /// Whether the voters that stay and answer would be too few to commit anything, the way back included.
+    fn loses_majority(&mut self, change: &Change) -> bool {
+        let (Change::Remove(host) | Change::KeepOut(host)) = change else {
+            return false;
+        };
+        let Ok(status) = self.member.status() else {
+            return true;
+        };
+        let roster = self.member.roster();
+        let voters = roster.members.voters.iter();
+        let staying = voters.filter(|id| roster.hosts.get(id) != Some(host));
+        let answers = |id: &&u64| {
+            status
+                .progress
+                .iter()
+                .any(|it| it.id == **id && it.is_active)
+        };
+        2 * staying.clone().filter(answers).count() <= staying.count()
     }
 
     /// Adds a replica for a host that has none, or none any more.
