@@ -74,17 +74,20 @@ impl Router {
             let clock = Arc::clone(&self.os.clock);
             Pace::new(clock, started, deadline, limits.time, limits.stall)
         });
+        let turnstile = &self.turnstiles[slot.service.id.0 as usize];
+        let pass = turnstile.enter(self.os.clock.as_ref(), deadline).await;
         let method = request.method().clone();
         let (service, id) = (Arc::clone(&slot.service), slot.service.id);
         let (sender, replied) = oneshot::channel();
         let (reply, kept) = (HttpReply::new(sender), Arc::clone(&pace));
+        let router = Arc::clone(&self);
         let task = task::spawn(async move {
             let _permit = permit;
             let others_wait = || {
-                let slot = self.services.get(id);
+                let slot = router.services.get(id);
                 slot.is_some_and(|slot| slot.admission.waiting() > 0)
             };
-            let dispatch: Arc<dyn Dispatch> = Arc::clone(&self) as Arc<dyn Dispatch>;
+            let dispatch: Arc<dyn Dispatch> = Arc::clone(&router) as Arc<dyn Dispatch>;
             let served = tokio::select! {
                 // Work that is done is not thrown away.
                 biased;
@@ -102,7 +105,7 @@ impl Router {
             message,
         };
         // A guest that fails drops its end of the reply, so waiting for the reply alone never hangs.
-        match replied.await {
+        match pass.wait_for(replied).await {
             Ok(Ok(response)) => Ok(Payload::Response(answer(response, &method, pace, handling))),
             Ok(Err(code)) => {
                 handling.release();

@@ -40,10 +40,12 @@ mod partitions;
 mod recorded;
 mod request_body;
 mod route;
+mod turnstile;
 mod waiting;
 
 use failures::{failure, host_failed, late, may_call, not_an_argument, too_far, too_late};
 use route::Route;
+use turnstile::Turnstile;
 
 /// Shortest wait asked of a caller that was refused: less would only make it knock again before anything changed.
 const RETRY_AFTER_MIN: Duration = Duration::from_millis(10);
@@ -54,6 +56,8 @@ pub struct Router {
     outgoing: Outgoing,
     /// Calls that wait for a leader, or for its word.
     undecided: AtomicU32,
+    /// One for each service.
+    turnstiles: Box<[Turnstile]>,
     recorder: Recorder,
     os: Os,
 }
@@ -91,6 +95,7 @@ impl Router {
     #[must_use]
     pub fn new(services: Arc<Services>, outgoing: Outgoing, recorder: Recorder, os: Os) -> Self {
         Self {
+            turnstiles: services.iter().map(|_| Turnstile::new()).collect(),
             services,
             outgoing,
             undecided: AtomicU32::new(0),

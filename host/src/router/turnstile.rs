@@ -1,0 +1,109 @@
+//! Lets a busy thread go on with the requests that it has begun before it begins more.
+//!
+//! Tasks run in the order in which they became ready. Sixty requests that begin together therefore take each step together, and the instances of one have
+//! left the processor's caches before its next step. A turnstile staggers them. It is no limit on requests under way: one that waits for anything gives
+//! its pass back.
+
+use crate::os::clock::{Clock, timeout};
+use crate::os::task;
+use std::pin::pin;
+use std::time::Duration;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// Requests that begin in one turn of the thread, beside those that are answered within it.
+const PASSES: usize = 1;
+/// After this a request begins without a pass: guests that compute for long make the turns long.
+const WAIT_MAX: Duration = Duration::from_millis(200);
+/// Nor does it wait for more than this part of the time that it has left.
+const WAIT_DIVISOR: u32 = 10;
+
+/// Of one service on one thread.
+pub(super) struct Turnstile(Semaphore);
+
+impl Turnstile {
+    pub fn new() -> Self {
+        Self(Semaphore::new(PASSES))
+    }
+
+    /// Waits for a pass, but not for long.
+    pub async fn enter(&self, clock: &dyn Clock, deadline: Duration) -> Pass<'_> {
+        if let Ok(permit) = self.0.try_acquire() {
+            return Pass {
+                _permit: Some(permit),
+            };
+        }
+        let left = deadline.saturating_sub(clock.monotonic());
+        let waited = timeout(clock, WAIT_MAX.min(left / WAIT_DIVISOR), self.0.acquire()).await;
+        Pass {
+            _permit: waited.ok().and_then(Result::ok),
+        }
+    }
+}
+
+/// Keeps the next request back.
+pub(super) struct Pass<'a> {
+    _permit: Option<SemaphorePermit<'a>>,
+}
+
+impl Pass<'_> {
+    /// Waits for `answer`. The next request begins when that is there, or when this turn of the thread is over.
+    pub async fn wait_for<T>(self, answer: impl Future<Output = T>) -> T {
+        let mut answer = pin!(answer);
+        tokio::select! {
+            biased;
+            answer = &mut answer => return answer,
+            () = task::yield_now() => drop(self),
+        }
+        answer.await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::os::clock::ManualClock;
+    use std::future::{pending, ready};
+    use std::pin::Pin;
+    use std::task::{Context, Poll, Waker};
+
+    const LATE: Duration = Duration::from_secs(60);
+
+    fn poll<T>(future: Pin<&mut impl Future<Output = T>>) -> Option<T> {
+        match future.poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(output) => Some(output),
+            Poll::Pending => None,
+        }
+    }
+
+    #[test]
+    fn the_next_request_begins_after_an_answer_or_after_a_turn() {
+        let (turnstile, clock) = (Turnstile::new(), ManualClock::default());
+        let first = poll(pin!(turnstile.enter(&clock, LATE))).unwrap();
+        let mut second = pin!(turnstile.enter(&clock, LATE));
+        let mut third = pin!(turnstile.enter(&clock, LATE));
+        assert!(poll(second.as_mut()).is_none());
+        assert_eq!(poll(pin!(first.wait_for(ready(7)))), Some(7));
+
+        let mut unanswered = pin!(poll(second).unwrap().wait_for(pending::<()>()));
+        assert!(poll(unanswered.as_mut()).is_none());
+        assert!(poll(third.as_mut()).is_none());
+        assert!(poll(unanswered.as_mut()).is_none());
+        assert!(poll(third).is_some());
+    }
+
+    #[test]
+    fn a_long_turn_keeps_requests_back_only_for_a_part_of_their_time() {
+        let ms = Duration::from_millis;
+        for (deadline, wait) in [(LATE, WAIT_MAX), (ms(50), ms(5))] {
+            let (turnstile, clock) = (Turnstile::new(), ManualClock::default());
+            let _held = poll(pin!(turnstile.enter(&clock, LATE))).unwrap();
+            let enter = |_| Box::pin(turnstile.enter(&clock, deadline));
+            let mut waiting: Vec<_> = (0..1_000).map(enter).collect();
+            for step in [wait - ms(1), ms(1)] {
+                assert!(waiting.iter_mut().all(|it| poll(it.as_mut()).is_none()));
+                clock.advance(step);
+            }
+            assert!(waiting.iter_mut().all(|it| poll(it.as_mut()).is_some()));
+        }
+    }
+}
