@@ -2,8 +2,11 @@
 //!
 //! The task of the replica takes all of them at once and asks the others once for all, so that one more costs it next to nothing.
 
+use crate::os::task;
 use std::mem;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::oneshot::error::RecvError;
 use tokio::sync::{Notify, oneshot};
 
 /// Those who wait to be taken at once. Each thread has fewer calls that wait for a leader's word, so this only bounds what a bug there could do.
@@ -15,6 +18,8 @@ pub type Reader = oneshot::Sender<()>;
 struct Shared {
     /// None once nobody takes them any more.
     waiting: Mutex<Option<Vec<Reader>>>,
+    /// Whether those who wait are to be taken.
+    is_announced: AtomicBool,
     came: Notify,
 }
 
@@ -36,6 +41,7 @@ pub struct Readers(Arc<Shared>);
 pub fn readers() -> (Door, Readers) {
     let shared = Arc::new(Shared {
         waiting: Mutex::new(Some(Vec::new())),
+        is_announced: AtomicBool::new(false),
         came: Notify::new(),
     });
     (Door(Arc::clone(&shared)), Readers(shared))
@@ -43,7 +49,7 @@ pub fn readers() -> (Door, Readers) {
 
 impl Door {
     /// Resolves when the state is new enough, and fails when nobody can say that any more.
-    pub fn enter(&self) -> oneshot::Receiver<()> {
+    pub async fn enter(&self) -> Result<(), RecvError> {
         let (reader, read) = oneshot::channel();
         let is_first = self.0.change(|waiting| match waiting {
             Some(waiting) if waiting.len() < READERS_MAX => {
@@ -54,15 +60,30 @@ impl Door {
         });
         // Whoever is first has the others taken as well: they are all in the list by the time it is looked at, or are first in the next one.
         if is_first {
-            self.0.came.notify_one();
+            // Requests that the thread has read already join it first: a question costs more than a query.
+            let _announcement = Announcement(&self.0);
+            task::yield_now().await;
         }
-        read
+        read.await
+    }
+}
+
+/// Announces the readers when it is dropped, so also if the first of them is cancelled.
+struct Announcement<'a>(&'a Shared);
+
+impl Drop for Announcement<'_> {
+    fn drop(&mut self) {
+        self.0.is_announced.store(true, Ordering::Release);
+        self.0.came.notify_one();
     }
 }
 
 impl Readers {
-    /// Takes all who came.
+    /// Takes all who came, once they are announced.
     pub fn take(&self) -> Vec<Reader> {
+        if !self.0.is_announced.swap(false, Ordering::Acquire) {
+            return Vec::new();
+        }
         self.0.change(|waiting| {
             let waiting = waiting.as_mut();
             waiting.map(mem::take).unwrap_or_default()
@@ -86,58 +107,62 @@ impl Drop for Readers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::future::Future;
-    use std::pin::pin;
+    use std::pin::{Pin, pin};
     use std::task::{Context, Poll, Waker};
 
-    fn is_ready(future: impl Future<Output = ()>) -> bool {
-        let mut context = Context::from_waker(Waker::noop());
-        pin!(future).poll(&mut context) == Poll::Ready(())
+    type Entered<'a> = Pin<Box<dyn Future<Output = bool> + 'a>>;
+
+    fn poll<T>(future: impl Future<Output = T>) -> Poll<T> {
+        pin!(future).poll(&mut Context::from_waker(Waker::noop()))
+    }
+
+    /// A reader that waits; it ends with whether it was let through.
+    fn enter(door: &Door) -> Entered<'_> {
+        let mut entered = Box::pin(async { door.enter().await.is_ok() });
+        assert!(poll(&mut entered).is_pending());
+        entered
     }
 
     #[test]
-    fn those_who_come_are_taken_together_and_announced_once() {
+    fn readers_of_one_turn_are_taken_together_and_announced_once() {
         let (door, readers) = readers();
-        assert!(!is_ready(readers.wait()));
-        let mut entered = [door.enter(), door.clone().enter()];
-        assert!(is_ready(readers.wait()));
-        assert!(!is_ready(readers.wait()));
-        let taken = readers.take();
-        assert_eq!(taken.len(), 2);
-        assert!(entered.iter_mut().all(|read| read.try_recv().is_err()));
-        for reader in taken {
-            reader.send(()).unwrap();
+        for _ in 0..2 {
+            let mut entered = [enter(&door), enter(&door)];
+            assert!(poll(readers.wait()).is_pending() && readers.take().is_empty());
+            assert!(entered.iter_mut().all(|read| poll(read).is_pending()));
+            assert!(poll(readers.wait()).is_ready());
+            assert!(poll(readers.wait()).is_pending());
+            for reader in readers.take() {
+                reader.send(()).unwrap();
+            }
+            assert_eq!(entered.map(poll), [Poll::Ready(true); 2]);
         }
-        assert!(entered.iter_mut().all(|read| read.try_recv() == Ok(())));
-        assert!(readers.take().is_empty());
     }
 
     #[test]
-    fn whoever_comes_after_a_taking_is_announced_again() {
+    fn readers_are_announced_although_the_first_is_cancelled() {
         let (door, readers) = readers();
-        let _first = door.enter();
-        assert_eq!(readers.take().len(), 1);
-        let _second = door.enter();
-        assert!(is_ready(readers.wait()));
-        assert_eq!(readers.take().len(), 1);
+        let (first, _second) = (enter(&door), enter(&door));
+        drop(first);
+        assert!(poll(readers.wait()).is_ready());
+        assert_eq!(readers.take().len(), 2);
     }
 
     #[test]
     fn nobody_waits_for_a_task_that_has_ended() {
         let (door, readers) = readers();
-        let mut before = door.enter();
+        let before = enter(&door);
         drop(readers);
-        assert_eq!(before.try_recv(), Err(oneshot::error::TryRecvError::Closed));
-        let mut after = door.enter();
-        assert_eq!(after.try_recv(), Err(oneshot::error::TryRecvError::Closed));
+        assert_eq!(poll(before), Poll::Ready(false));
+        assert!(matches!(poll(door.enter()), Poll::Ready(Err(_))));
     }
 
     #[test]
     fn too_many_are_sent_away() {
         let (door, readers) = readers();
-        let mut entered: Vec<_> = (0..=READERS_MAX).map(|_| door.enter()).collect();
-        let closed = Err(oneshot::error::TryRecvError::Closed);
-        assert_eq!(entered.last_mut().unwrap().try_recv(), closed);
+        let entered: Vec<_> = (0..READERS_MAX).map(|_| enter(&door)).collect();
+        assert!(matches!(poll(door.enter()), Poll::Ready(Err(_))));
+        drop(entered);
         assert_eq!(readers.take().len(), READERS_MAX);
     }
 }
