@@ -8,7 +8,7 @@ use crate::groups_scene::{
 use crate::paths;
 use bookshop_host::groups::recovery::STATE_FOLDER;
 use bookshop_host::os::Os;
-use bookshop_host::storage::state::{Fold, Layer, Store};
+use bookshop_host::storage::state::{Base, Fold, Store, View};
 use serde_json::Value;
 use std::cell::Cell;
 
@@ -82,8 +82,9 @@ async fn a_state_that_is_not_that_of_the_others_is_noticed_and_fetched_anew() {
         let store = Store::open(os.blocks.as_ref(), &folder).expect("it was closed");
         let group = store.groups().into_iter().find(|group| group.name == QUEUE);
         let group = group.expect("it has the queue");
-        let mut layer = Layer::new();
-        layer.insert("dnobody wrote this".into(), Some("1".into()));
+        let mut view = View::new(Base::empty());
+        view.apply([("dnobody wrote this".into(), Some("1".into()))]);
+        let layer = view.freeze();
         let fold = Fold {
             group: group.id,
             applied: group.applied,

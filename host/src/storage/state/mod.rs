@@ -35,6 +35,7 @@ mod error;
 mod hash;
 mod holes;
 mod identity;
+mod key;
 mod open;
 mod pages;
 mod scan;
@@ -51,13 +52,14 @@ pub use check::{GroupReport, Report, Show, check, dump};
 pub use chunk::Chunk;
 pub use error::{OpenError, ReadError, StoreError};
 pub use hash::ViewHash;
+pub use key::Key;
 pub use scan::Scan;
 pub use staging::Staging;
 pub use store::{Fold, Group, Store};
 pub use view::View;
 
 /// Writes that are not in the store: a value, or none for a deletion.
-pub type Layer = imbl::OrdMap<Bytes, Option<Bytes>>;
+pub type Layer = imbl::OrdMap<Key, Option<Bytes>>;
 
 /// A group's number in the store of this host; of no meaning to other hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

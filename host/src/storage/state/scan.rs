@@ -2,7 +2,7 @@
 
 use super::base::{BaseRange, Pair};
 use super::holes::Holes;
-use super::{Base, Layer, ReadError};
+use super::{Base, Key, Layer, ReadError};
 use bytes::Bytes;
 use std::cmp::Ordering;
 use std::ops::Bound;
@@ -32,9 +32,9 @@ pub struct Scan<'a> {
 /// A layer's writes in the range, and the next of them.
 struct Layered<'a> {
     range: Option<
-        imbl::ordmap::RangedIter<'a, Bytes, Option<Bytes>, imbl::shared_ptr::DefaultSharedPtr>,
+        imbl::ordmap::RangedIter<'a, Key, Option<Bytes>, imbl::shared_ptr::DefaultSharedPtr>,
     >,
-    head: Option<(&'a Bytes, &'a Option<Bytes>)>,
+    head: Option<(&'a Key, &'a Option<Bytes>)>,
 }
 
 impl<'a> Layered<'a> {
@@ -169,7 +169,7 @@ impl<'a> Scan<'a> {
             None
         };
         let passed = match (written, &self.base_head) {
-            (Some((key, Some(value))), _) => Passed::Pair(key.clone(), value.clone()),
+            (Some((key, Some(value))), _) => Passed::Pair(key.to_bytes(), value.clone()),
             (Some((key, None)), _) => Passed::Hidden(key.clone()),
             (None, Some(pair)) => Passed::Pair(
                 Bytes::copy_from_slice(pair.key()),
@@ -205,7 +205,7 @@ enum Passed {
     /// A pair.
     Pair(Bytes, Bytes),
     /// A key that was deleted.
-    Hidden(Bytes),
+    Hidden(Key),
     /// The end of the range.
     End,
 }

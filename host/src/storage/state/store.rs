@@ -359,7 +359,7 @@ impl Inner {
             match value {
                 Some(value) => self.insert(&mut table, fold.group, key, value)?,
                 None => {
-                    let removed = table.remove(key.as_ref());
+                    let removed = table.remove(&key[..]);
                     removed.map_err(|error| explain(error.into()))?;
                 }
             }

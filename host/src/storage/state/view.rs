@@ -81,9 +81,9 @@ impl View {
         for (key, value) in writes {
             if value.is_some() {
                 self.holes.fill(&key);
-                self.recent.insert(key, value);
+                self.recent.insert(key.into(), value);
             } else {
-                self.recent.insert(key.clone(), None);
+                self.recent.insert(key.clone().into(), None);
                 self.deleted(key);
             }
         }
@@ -110,12 +110,14 @@ impl View {
             .range::<_, [u8]>((Unbounded, Excluded(key)))
             .next_back();
         let (first, end) = match (hole, written) {
-            (Some((first, end)), Some((written, _))) if written < end => (first, end.clone()),
-            (Some((first, end)), None) => (first, end.clone()),
-            (_, Some((written, None))) => (written, successor(written)),
+            (Some((first, end)), Some((written, _))) if **written < **end => {
+                (first.clone(), end.clone())
+            }
+            (Some((first, end)), None) => (first.clone(), end.clone()),
+            (_, Some((written, None))) => (written.to_bytes(), successor(written)),
             (_, Some((_, Some(_)))) | (None, None) => return None,
         };
-        self.is_empty(&end, key).then(|| first.clone())
+        self.is_empty(&end, key).then_some(first)
     }
 
     /// Where what is known to be empty from `key` on ends.
@@ -126,12 +128,14 @@ impl View {
             .range::<_, [u8]>((Included(key), Unbounded))
             .next();
         let (first, end) = match (hole, written) {
-            (Some((first, end)), Some((written, _))) if written >= first => (first, end.clone()),
-            (Some((first, end)), None) => (first, end.clone()),
-            (_, Some((written, None))) => (written, successor(written)),
+            (Some((first, end)), Some((written, _))) if **written >= **first => {
+                (first.clone(), end.clone())
+            }
+            (Some((first, end)), None) => (first.clone(), end.clone()),
+            (_, Some((written, None))) => (written.to_bytes(), successor(written)),
             (_, Some((_, Some(_)))) | (None, None) => return None,
         };
-        self.is_empty(key, first).then_some(end)
+        self.is_empty(key, &first).then_some(end)
     }
 
     /// Whether there is nothing from `low` to below `high`, if a short look tells.

@@ -204,7 +204,8 @@ fn what_a_failed_sync_left_in_memory_is_nothing_to_build_on() {
         for group in groups {
             assert_eq!(group.applied, applied, "seed {seed}: of {}", group.name);
             let mut expected = View::new(Base::empty());
-            expected.apply((1..=applied).flat_map(|checkpoint| layer(checkpoint % CHECKPOINTS)));
+            let writes = (1..=applied).flat_map(|checkpoint| layer(checkpoint % CHECKPOINTS));
+            expected.apply(writes.map(|(key, value)| (key.to_bytes(), value)));
             assert_eq!(
                 text(&view(&store, group.id)),
                 text(&expected),

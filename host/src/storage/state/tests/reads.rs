@@ -142,7 +142,7 @@ fn large_keys_and_values_survive() {
     let group = store.register("database").unwrap();
     let key = Bytes::from(vec![7; 4096]);
     let value = Bytes::from(vec![9; 1 << 20]);
-    let layer = Layer::unit(key.clone(), Some(value.clone()));
+    let layer = Layer::unit(key.clone().into(), Some(value.clone()));
     store.fold(&[fold(group, 1, layer)]).unwrap();
     drop(store);
     let store = open(&disk).unwrap();
