@@ -32,7 +32,8 @@ impl Dispatch for Nobody {
 /// Makes instances of a version that is about to serve. One that cannot be made is left to the first call, which says why.
 pub async fn prepare(version: &Version) {
     let service = &version.service;
-    if service.config.instance == InstanceMode::PerCall || version.run.is_some() {
+    let is_pooled = matches!(service.config.instance, InstanceMode::Pooled { .. });
+    if !is_pooled || version.run.is_some() {
         return;
     }
     let (clock, limits) = (service.os.clock.as_ref(), &service.config.limits);
