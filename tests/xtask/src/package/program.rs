@@ -32,7 +32,8 @@ impl Program {
         let folder = std::path::absolute(workspace.target())?.join("dist");
         let arguments = [
             "build",
-            "--release",
+            "--profile",
+            "packaged",
             "--package",
             PROGRAM,
             "--features",
