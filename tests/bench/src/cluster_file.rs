@@ -87,7 +87,7 @@ impl Draft {
         Self::of(&text)
     }
 
-    /// Keeps the first host only, and has it run everything. Orders wait in the queue: carrying them out is no part of a checkout.
+    /// Keeps the first host only, and has it run everything. Orders wait in the queue.
     #[must_use]
     pub fn one_host(self) -> Self {
         self.only(0)
@@ -105,11 +105,26 @@ impl Draft {
             hosts.swap(0, place);
             hosts.truncate(1);
         }
+        self.everywhere().orders_waiting()
+    }
+
+    /// Runs every service on every host.
+    #[must_use]
+    pub fn everywhere(mut self) -> Self {
+        let services = self.services().into_iter().flat_map(Table::iter_mut);
+        for service in services.filter_map(|(_, service)| service.as_table_mut()) {
+            service.remove("hosts");
+        }
+        self
+    }
+
+    /// Leaves orders in the queue: carrying them out is no part of a checkout.
+    #[must_use]
+    pub fn orders_waiting(mut self) -> Self {
         for (name, service) in self.services().into_iter().flat_map(Table::iter_mut) {
             let Some(service) = service.as_table_mut() else {
                 continue;
             };
-            service.remove("hosts");
             let config = match name.as_str() {
                 "order-executor" => ("workers", "0"),
                 "order-queue" => ("depth-max", "1000000"),

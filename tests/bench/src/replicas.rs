@@ -167,7 +167,7 @@ fn rows(
 ) {
     report.begin(
         "replicas",
-        &format!("Three replicas on three hosts, values of {VALUE_BYTES} bytes; goals: one client p50 ≤ F + 2R + 150 µs; 256 clients ≥ 24,000 commands/s with p99 ≤ 40 ms, ≥ 31,000 queries/s; ≥ 6,000 orders/s"),
+        &format!("Three replicas on three hosts, values of {VALUE_BYTES} bytes (R1 to R4)"),
     );
     let names = peers.names();
     for ((place, who), loads) in loads {

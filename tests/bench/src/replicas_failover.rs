@@ -69,7 +69,7 @@ pub fn failover(scale: &Scale, report: &mut Report) -> Outcome {
     }
     report.begin(
         "replicas-failover",
-        "Longest time without an acknowledged write of 16 clients; goals: killed p50 ≤ 50 ms, p99 ≤ 200 ms; cut off ≤ 300 ms; nothing lost",
+        "Longest time without an acknowledged write of 16 clients (R5)",
     );
     for (what, gaps, lost) in results {
         let (count, gaps) = (gaps.count(), gaps.sorted());

@@ -153,6 +153,8 @@ impl Writers {
     /// # Errors
     /// The service does not answer.
     pub async fn lost(&self) -> Outcome<usize> {
+        // Its host may have been killed while no client used it.
+        *self.0.connections[self.0.first].lock().await = None;
         let mut lost = 0;
         for client in 0..CLIENTS {
             let last = self.0.last[client].load(Ordering::Relaxed);

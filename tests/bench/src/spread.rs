@@ -20,17 +20,18 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// A host does not come up, `wrk` is missing, or an order is not approved.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
-    for draft in [Draft::shop()?, Draft::spread()?] {
-        Cluster::prepare(&scale.program, &draft.write()?)?;
-    }
+    Cluster::prepare(&scale.program, &Draft::spread()?.write()?)?;
     let client = ShopClient::new()?;
     let mut loads: BTreeMap<(usize, &str), Vec<Load>> = BTreeMap::new();
     for _ in 0..scale.rounds {
         for (what, draft) in [
-            ("all services on every host, fresh", Draft::shop()?),
+            (
+                "all services on every host, fresh",
+                Draft::spread()?.everywhere(),
+            ),
             (
                 "all services on every host, pooled",
-                Draft::shop()?.pooled(),
+                Draft::spread()?.everywhere().pooled(),
             ),
             ("services spread over three hosts, fresh", Draft::spread()?),
             (
@@ -38,9 +39,8 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
                 Draft::spread()?.pooled(),
             ),
         ] {
-            // Orders that another measurement left would be carried out meanwhile.
             paths::forget(&HOSTS)?;
-            let file = draft.write()?;
+            let file = draft.orders_waiting().write()?;
             let mut cluster = Cluster::start(&scale.program, &file)?;
             // The other hosts belong to what is measured, too.
             cluster.until_running(PATIENCE)?;
