@@ -53,6 +53,7 @@ mod console;
 mod control;
 mod control_taking;
 mod costs;
+mod costs_command;
 mod courses;
 mod daemons;
 mod day1;

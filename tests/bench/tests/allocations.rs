@@ -1,0 +1,58 @@
+//! What calls allocate in the host, on all its threads. Every copy of a value is an allocation, so this counts copies too.
+
+use bench::callees::{Callee, Callees};
+use bench::in_process::InProcess;
+use bench::paths;
+use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
+use std::alloc::System;
+
+#[global_allocator]
+static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
+
+/// Timers and traces allocate beside the calls, more on a busy machine, so the cheapest of several rounds counts.
+const ROUNDS: usize = 10;
+const CALLS: usize = 100;
+/// How far a count may be from the one that is kept: entries of the log share more work or less.
+const TOLERANCE_PERCENT: usize = 5;
+
+#[test]
+fn a_call_allocates_what_it_did() {
+    let runtime = bookshop_host::os::task::runtime().expect("a runtime");
+    runtime.block_on(async {
+        let program = paths::program().expect("the program is built");
+        let host = InProcess::start(&program).await.expect("the host starts");
+        let callees = Callees::prepare(&host).await.expect("calls are answered");
+        let mut problems = Vec::new();
+        // A number may only grow with a reason beside it.
+        for (what, callee, kept) in [
+            ("a call, fresh", &callees.one_service, 74),
+            ("a call, pooled", &callees.one_service_pooled, 21),
+            ("a checkout, fresh", &callees.checkout, 3_900),
+            ("a checkout, pooled", &callees.checkout_pooled, 3_040),
+        ] {
+            let counted = allocations(callee).await;
+            println!("{what}: {counted}");
+            if counted.abs_diff(kept) * 100 > kept * TOLERANCE_PERCENT {
+                problems.push(format!("{what}: {counted} allocations, {kept} are kept"));
+            }
+        }
+        host.stop().await;
+        assert!(
+            problems.is_empty(),
+            "{problems:#?}; find out why, then change {}",
+            file!()
+        );
+    });
+}
+
+async fn allocations(callee: &Callee) -> usize {
+    let mut fewest = usize::MAX;
+    for _ in 0..ROUNDS {
+        let region = Region::new(ALLOCATOR);
+        for _ in 0..CALLS {
+            callee.run().await.expect("the call is answered");
+        }
+        fewest = fewest.min(region.change().allocations / CALLS);
+    }
+    fewest
+}

@@ -1,0 +1,65 @@
+//! What one command costs three replicas, counted over their hosts. A number may only grow with a reason beside it.
+
+use crate::cluster::{KEYS, until};
+use crate::durable_hosts::Hosts;
+use crate::groups_scene::{HOSTS, enqueue, leader, queue, until_voters};
+
+/// Where `status` has a count, and how much one command adds.
+const KEPT: [(&str, u64); 5] = [
+    // Only the leader runs it.
+    ("/services/0/counters/instances", 1),
+    // The entry to each follower, and their answers. The commit travels with the next entry.
+    ("/services/0/counters/consensus_messages", 4),
+    // Each replica takes the entry and hears that it is synced; the leader also hears two answers.
+    ("/services/0/counters/consensus_steps", 8),
+    ("/log/entries", 3),
+    ("/log/syncs", 3),
+];
+const COMMANDS: u64 = 20;
+/// Heartbeats are counted too, so they are rare and the cheapest round counts.
+const RARE_HEARTBEATS: &str = "heartbeat-interval = \"1s\"\nelection-timeout = \"5s\"\n";
+const ROUNDS: u64 = 10;
+
+#[tokio::test]
+async fn a_command_costs_no_more_than_it_did() {
+    let keys = format!("{KEYS}{RARE_HEARTBEATS}");
+    let mut hosts = Hosts::prepare(&HOSTS, &keys, &queue(&HOSTS));
+    for host in HOSTS {
+        hosts.launch(host);
+    }
+    let leader = leader(&hosts, &HOSTS).await;
+    until_voters(&hosts, &leader, &HOSTS).await;
+    let mut rounds = Vec::new();
+    for round in 0..ROUNDS {
+        let before = counts(&hosts).await;
+        for command in 0..COMMANDS {
+            enqueue(&hosts, &leader, &format!("{round}-{command}")).await;
+        }
+        rounds.push((before, counts(&hosts).await));
+    }
+    for (place, (path, kept)) in KEPT.into_iter().enumerate() {
+        let added = rounds
+            .iter()
+            .map(|(before, after)| after[place] - before[place]);
+        let each = (added.min().expect("there are rounds") + COMMANDS / 2) / COMMANDS;
+        println!("{path}: {each}");
+        // A follower that lags takes several entries at once, so there may be fewer.
+        assert!(
+            (1..=kept).contains(&each),
+            "{path}: {each}, {kept} are kept"
+        );
+    }
+    hosts.stop_all().await;
+}
+
+async fn counts(hosts: &Hosts) -> [u64; KEPT.len()] {
+    let mut sums = [0; KEPT.len()];
+    for host in HOSTS {
+        let status = until("the host answers", async || hosts.status(host).await).await;
+        for (sum, (path, _)) in sums.iter_mut().zip(KEPT) {
+            let count = status.pointer(path).and_then(serde_json::Value::as_u64);
+            *sum += count.unwrap_or_else(|| panic!("{status} has no {path}"));
+        }
+    }
+    sums
+}
