@@ -9,6 +9,7 @@ use bookshop_host::config::Config;
 use bookshop_host::control::components::digests;
 use serde_json::{Value, json};
 use std::path::Path;
+use tokio::task::JoinSet;
 
 /// The service that has the state.
 const CONTROL: &str = "control";
@@ -153,6 +154,26 @@ async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
         let expected = "~ service database: limits.storage 256MiB → 128MiB\n~ service order-queue: limits.storage 256MiB → 128MiB";
         assert_eq!(summary, expected);
     }
+    trio.0.stop_all().await;
+}
+
+#[tokio::test]
+async fn the_same_file_applied_by_many_at_once_is_one_revision_and_no_error() {
+    let trio = start().await;
+    let file = edited(&trio, "storage = \"512MiB\"", "storage = \"256MiB\"");
+    let mut commands = JoinSet::new();
+    for host in HOSTS.iter().cycle().take(4 * HOSTS.len()) {
+        let path = file.display().to_string();
+        let admin = trio.address(host).admin.to_string();
+        commands.spawn(async move {
+            run(&["apply", &path, "--yes", "--no-wait", "--admin", &admin]).await
+        });
+    }
+    for (code, _, said) in commands.join_all().await {
+        assert_eq!(code, 0, "{said}");
+    }
+    until_all_run(&trio, 2).await;
+    assert_eq!(revisions(&shown(&trio, "alpha").await), [2, 1]);
     trio.0.stop_all().await;
 }
 

@@ -1,6 +1,6 @@
 //! A cluster file with its components, which may take the place of what is active.
 
-use crate::admin::registry::{Apply, Candidate, Done, Fits, Kept, Missing, Wanted};
+use crate::admin::registry::{Apply, Candidate, ControlPart, Done, Fits, Kept, Missing, Wanted};
 use crate::cli::admin::Admin;
 use crate::cli::build;
 use crate::cli::failure::Failure;
@@ -201,7 +201,8 @@ impl Proposal {
         Ok(())
     }
 
-    /// Hands the components over and puts it in force in place of revision `base`; returns its own.
+    /// Hands the components over and puts it in force in place of revision `base`; returns its own. That may be the revision of another command which
+    /// applied the same a moment earlier, as `run` does with a file that was edited.
     ///
     /// # Errors
     /// No host answers, or it refuses.
@@ -221,16 +222,25 @@ impl Proposal {
         let apply = Apply {
             application: Application {
                 base,
-                config: self.text,
-                components: self.components,
+                config: self.text.clone(),
+                components: self.components.clone(),
                 by: who(),
                 summary,
             },
             accept_data_loss: losses == Losses::Accepted,
         };
         let path = "/v1/control/apply";
-        let done: Done = admin.post(os, path, &json!(apply), WITHIN).await?;
-        Ok(done.revision)
+        match admin.post(os, path, &json!(apply), WITHIN).await {
+            Ok(Done { revision }) => Ok(revision),
+            Err(failure) => self.active_after(base, admin, os).await.ok_or(failure),
+        }
+    }
+
+    /// The active revision, if it is later than `base` and says the same as this.
+    async fn active_after(&self, base: u64, admin: &Admin, os: &Os) -> Option<u64> {
+        let state: ControlPart = admin.get(os, "/v1/control", WITHIN).await.ok()?;
+        let current = state.current?;
+        (current.revision > base && self.is(&current)).then_some(current.revision)
     }
 }
 
