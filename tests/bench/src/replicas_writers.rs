@@ -6,7 +6,7 @@ use crate::replicas_host::PATIENCE;
 use bookshop_host::client::{CallOptions, Client, RemoteFunction};
 use bookshop_host::os::Os;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use wasmtime::component::Val;
@@ -58,10 +58,12 @@ impl Writers {
         }))
     }
 
-    /// Writes for as long as something is done in a thread of its own. When writes were acknowledged, in order, and what came of that.
+    /// Writes while something is done in a thread of its own. When writes were acknowledged, in order, and what came of that.
+    ///
+    /// The first is before it begins and the last after it has ended, however long that takes: so no gap is open at either end.
     ///
     /// # Errors
-    /// A client or the thread panicked, or what is done fails.
+    /// A client or the thread panicked, what is done fails, or writes are not acknowledged any more.
     pub fn write_while<T: Send>(
         &self,
         runtime: &Runtime,
@@ -72,7 +74,10 @@ impl Writers {
             let over = Over(Arc::clone(&is_over));
             let acting = scope.spawn(move || {
                 let _over = over;
-                act()
+                self.until_acknowledged()?;
+                let done = act()?;
+                self.until_acknowledged()?;
+                Outcome::Ok(done)
             });
             let times = runtime.block_on(self.write_until(&is_over));
             (times, acting.join())
@@ -83,6 +88,25 @@ impl Writers {
         Ok((times, done))
     }
 
+    /// Waits until a write is acknowledged after this call.
+    fn until_acknowledged(&self) -> Outcome {
+        let begin = Instant::now();
+        while self.acknowledged().last().is_none_or(|last| *last < begin) {
+            if begin.elapsed() > PATIENCE {
+                return Err(
+                    format!("no write is acknowledged within {} s", PATIENCE.as_secs()).into(),
+                );
+            }
+            std::thread::sleep(PAUSE);
+        }
+        Ok(())
+    }
+
+    fn acknowledged(&self) -> MutexGuard<'_, Vec<Instant>> {
+        let times = self.0.acknowledged.lock();
+        times.unwrap_or_else(PoisonError::into_inner)
+    }
+
     async fn write_until(&self, is_over: &Arc<AtomicBool>) -> Outcome<Vec<Instant>> {
         let clients: Vec<_> = (0..CLIENTS)
             .map(|client| tokio::spawn(self.clone().client(client, Arc::clone(is_over))))
@@ -90,8 +114,7 @@ impl Writers {
         for client in clients {
             client.await?;
         }
-        let times = self.0.acknowledged.lock();
-        Ok(times.unwrap_or_else(PoisonError::into_inner).clone())
+        Ok(self.acknowledged().clone())
     }
 
     async fn client(self, client: usize, is_over: Arc<AtomicBool>) {
@@ -103,10 +126,7 @@ impl Writers {
             match tokio::time::timeout(PATIENCE_OF_CLIENT, write).await {
                 Ok(Ok(())) => {
                     shared.last[client].store(number, Ordering::Relaxed);
-                    let times = shared.acknowledged.lock();
-                    times
-                        .unwrap_or_else(PoisonError::into_inner)
-                        .push(Instant::now());
+                    self.acknowledged().push(Instant::now());
                 }
                 Ok(Err(_)) | Err(_) => {
                     place = (place + 1) % shared.hosts.len();

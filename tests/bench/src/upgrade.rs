@@ -108,12 +108,9 @@ fn trial(
     };
     let (times, (began, ended)) = writers.write_while(runtime, act)?;
     let (until, took) = (ended + AFTER, ended - began + AFTER);
-    if times.last().is_none_or(|last| *last < until) {
-        return Err(format!("the upgrade took {took:?}: longer than the writes").into());
-    }
     Ok(Felt {
         during: longest_gap(felt(&times, began, until))?,
-        otherwise: longest_gap(felt(&times, began - took.min(BEFORE), began))?,
+        otherwise: longest_gap(felt(&times, began - took.min(before), began))?,
         command: ended - began,
         lost: runtime.block_on(writers.lost())?,
     })
