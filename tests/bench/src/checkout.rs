@@ -2,7 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
-use crate::native::{Programs, VARIANTS};
+use crate::native::{self, VARIANTS};
 use crate::report::Report;
 use crate::scale::Scale;
 use crate::shop_client::ShopClient;
@@ -12,8 +12,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// Connections, each with one checkout under way.
-pub const CLIENTS: [usize; 3] = [1, 16, 64];
 /// Longest wait for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -24,11 +22,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     Cluster::prepare(&scale.program, &Draft::shop()?.one_host().write()?)?;
-    let peers = Programs::find();
+    let peers = native::check();
     let client = ShopClient::new()?;
     let mut loads: BTreeMap<(usize, &str), Vec<Load>> = BTreeMap::new();
     let mut load = |what, servers: &[u32], http: SocketAddr| -> Outcome {
-        for &clients in scale.clients(&CLIENTS) {
+        for &clients in &scale.connections {
             let url = format!("http://{http}/checkout");
             let load = wrk::measure(servers, &url, Request::Checkout, clients, scale)?;
             loads.entry((clients, what)).or_default().push(load);
@@ -50,9 +48,11 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             load(what, &[cluster.pid()], http)?;
             cluster.stop()?;
         }
-        let Ok(programs) = &peers else { continue };
+        if peers.is_err() {
+            continue;
+        }
         for (what, start) in VARIANTS {
-            let native = start(programs)?;
+            let native = start()?;
             client.checkout(native.http)?;
             load(what, &native.pids(), native.http)?;
         }

@@ -1,15 +1,14 @@
 //! S3: the smallest `wasi:http` service, in turns with `wasmtime serve` running the very same component.
 
-use crate::checkout::CLIENTS;
 use crate::child::Owned;
 use crate::cluster::Cluster;
-use crate::cluster_file::Draft;
+use crate::cluster_file::{Draft, free_addresses};
 use crate::report::Report;
 use crate::scale::Scale;
 use crate::wrk::{self, Load, Request};
 use crate::{Outcome, paths};
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -41,7 +40,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     Cluster::prepare(&scale.program, &Draft::hello()?.write()?)?;
     let mut loads: BTreeMap<(usize, &str), Vec<Load>> = BTreeMap::new();
     let mut load = |what, server: u32, address: SocketAddr| -> Outcome {
-        for &clients in scale.clients(&CLIENTS) {
+        for &clients in &scale.connections {
             let load = wrk::measure(
                 &[server],
                 &format!("http://{address}/"),
@@ -107,7 +106,7 @@ fn peer_program() -> Result<String, String> {
 
 /// Starts a `wasmtime serve`, which keeps nothing and so is simply killed in the end.
 fn start_peer(program: &str, flags: &[&str]) -> Outcome<(Owned, SocketAddr)> {
-    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
+    let address = free_addresses(1)?[0];
     let mut command = Command::new(program);
     command
         .args(["serve", "-S", "cli"])

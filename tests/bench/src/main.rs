@@ -30,7 +30,7 @@ struct Arguments {
     /// Everything short and seldom: shows that it works, not how fast.
     #[arg(long)]
     quick: bool,
-    /// Even shorter; for some measurements this is part of the tests.
+    /// Even shorter, as in the tests.
     #[arg(long, conflicts_with = "quick")]
     glance: bool,
     /// How many leaders `failover` kills, and cuts off.
@@ -42,6 +42,9 @@ struct Arguments {
     /// How often runs under load are repeated.
     #[arg(long)]
     rounds: Option<usize>,
+    /// Connections of `checkout`, `spread` and `hello` [default: 1,16,64].
+    #[arg(long, value_delimiter = ',')]
+    connections: Option<Vec<usize>>,
     /// The host to measure [default: target/release/bookshop-host].
     #[arg(long)]
     program: Option<PathBuf>,
@@ -123,6 +126,7 @@ fn run(arguments: &Arguments, report: &mut Report) -> Outcome {
             .minutes
             .map_or(scale.flapping, |minutes| Duration::from_secs(60 * minutes)),
         rounds: arguments.rounds.unwrap_or(scale.rounds),
+        connections: arguments.connections.clone().unwrap_or(scale.connections),
         ..scale
     };
     let names = if arguments.names.contains(&Name::All) {
@@ -137,21 +141,21 @@ fn run(arguments: &Arguments, report: &mut Report) -> Outcome {
         report.note("Too short to be quoted.");
     }
     noise::measure("before", report)?;
-    let mut failed = 0;
+    let mut failed = Vec::new();
     for name in names {
         if let Err(error) = one(*name, &scale, report) {
             // The others may well work, and some take minutes.
             let name = name.to_possible_value();
             let name = name.as_ref().map_or("", |name| name.get_name());
             eprintln!("error: {name}: {}", chain(error.as_ref()));
-            failed += 1;
+            failed.push(name.to_owned());
         }
     }
     noise::measure("after", report)?;
-    if failed == 0 {
+    if failed.is_empty() {
         Ok(())
     } else {
-        Err(format!("{failed} of {} measurements failed", names.len()).into())
+        Err(format!("these measurements failed: {}", failed.join(", ")).into())
     }
 }
 

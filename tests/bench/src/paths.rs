@@ -50,6 +50,18 @@ pub fn guest(name: &str) -> Outcome<PathBuf> {
     )
 }
 
+/// A program of `tests/bench/peers`.
+///
+/// # Errors
+/// It is not built.
+pub fn peer(name: &str) -> Outcome<PathBuf> {
+    let folder = repository().join("tests/bench/peers/target/release");
+    existing(
+        folder.join(name),
+        "cargo build --release --manifest-path tests/bench/peers/Cargo.toml",
+    )
+}
+
 /// What is sent.
 #[must_use]
 pub fn load(file: &str) -> PathBuf {

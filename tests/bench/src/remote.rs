@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// Rounds of ours to one turn of tonic, which starts anew each time and then makes as many calls.
 const ROUNDS_PER_TURN: usize = 10;
 
-/// Measures two hosts on this machine, and tonic if the environment variable `TONIC_UNARY` names its program.
+/// Measures two hosts on this machine, and tonic if the peers are built.
 ///
 /// # Errors
 /// Something is not built, or a call fails.

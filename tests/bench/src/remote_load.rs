@@ -53,12 +53,12 @@ pub fn measure(
             })?;
         }
         if let Some(tonic) = tonic {
-            let load = tonic.saturated(bytes, IN_FLIGHT, scale.warm_up, scale.in_process_run)?;
+            let load = tonic.saturated(bytes, IN_FLIGHT, scale.in_process_run)?;
             tonic_loads.push(Load {
-                rate: load.calls_per_s,
+                rate: load.rate,
                 p50_us: load.p50_us,
                 p99_us: load.p99_us,
-                server_cpu_ms: load.cpu_ms_per_call,
+                server_cpu_ms: load.cpu_ms / load.done,
                 // The caller is one of its two processes.
                 client_cores: f64::NAN,
             });

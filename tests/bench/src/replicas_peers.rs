@@ -4,7 +4,7 @@ use crate::child::Owned;
 use crate::cluster_file::free_addresses;
 use crate::replicas::peers_folder;
 use crate::state_load::Load;
-use crate::{Outcome, process};
+use crate::{Outcome, paths, process};
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -19,8 +19,6 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const SETTLE: Duration = Duration::from_secs(5);
 /// What a load client may take beyond its run.
 const MARGIN: Duration = Duration::from_secs(60);
-/// Names the folder with the load clients.
-const CLIENTS: &str = "PEER_CLIENTS";
 
 /// Running servers that a load client can be pointed at.
 pub trait Peer {
@@ -77,23 +75,13 @@ pub fn run(
             what,
             target,
             &clients.to_string(),
-            &time.as_secs().to_string(),
+            // It takes whole seconds, and not none.
+            &time.as_secs().max(1).to_string(),
         ])
         .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null());
+        .stdout(Stdio::piped());
     let printed = Owned::spawn(&mut command)?.output(time + MARGIN)?;
     Ok(serde_json::from_str(&printed)?)
-}
-
-fn client(name: &str) -> Outcome<PathBuf> {
-    let folder = std::env::var_os(CLIENTS).ok_or_else(|| format!("{CLIENTS} is not set"))?;
-    let client = Path::new(&folder).join(name);
-    if client.is_file() {
-        Ok(client)
-    } else {
-        Err(format!("{} is missing", client.display()).into())
-    }
 }
 
 /// A program that the environment names, or that is on the path, and the version that it says.
@@ -178,7 +166,7 @@ impl Etcd {
     /// # Errors
     /// It is not installed, or its load client is not built.
     pub fn find() -> Outcome<Self> {
-        let client = client("etcd-load")?;
+        let client = paths::peer("etcd-load")?;
         let (program, version) = program("ETCD", "etcd")?;
         Ok(Self {
             name: format!("etcd {version}"),
@@ -347,7 +335,7 @@ impl JetStream {
     /// # Errors
     /// It is not installed, its load client is not built, or it cannot sync.
     pub fn find(is_synced: bool) -> Outcome<Self> {
-        let client = client("nats-load")?;
+        let client = paths::peer("nats-load")?;
         let (program, version) = program("NATS_SERVER", "nats-server")?;
         if is_synced && version.starts_with("2.9") {
             return Err(format!("nats-server {version} does not know sync_interval").into());

@@ -8,6 +8,8 @@ use std::time::Duration;
 pub struct Scale {
     /// Of one run under load over HTTP.
     pub run: Duration,
+    /// Connections of the loads over HTTP: one run with each of these numbers.
+    pub connections: Vec<usize>,
     /// Of one run under load in one process, where there is nothing but calls to settle.
     pub in_process_run: Duration,
     /// Of the load before it, which is not counted.
@@ -35,11 +37,12 @@ pub struct Scale {
 }
 
 impl Scale {
-    /// What the published numbers are measured with: about half an hour for everything.
+    /// What the published numbers are measured with.
     #[must_use]
     pub fn full(program: PathBuf) -> Self {
         Self {
             run: Duration::from_secs(10),
+            connections: vec![1, 16, 64],
             in_process_run: Duration::from_secs(3),
             warm_up: Duration::from_secs(2),
             rounds: 3,
@@ -79,6 +82,7 @@ impl Scale {
         let moment = Duration::from_millis(50);
         Self {
             run: Duration::from_secs(1),
+            connections: vec![64],
             in_process_run: moment,
             warm_up: moment,
             paired_rounds: 1,

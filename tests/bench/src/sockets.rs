@@ -2,13 +2,13 @@
 
 use crate::child::Owned;
 use crate::cluster::Cluster;
-use crate::cluster_file::Draft;
+use crate::cluster_file::{Draft, free_addresses};
 use crate::report::{Report, Row, grouped};
 use crate::scale::Scale;
 use crate::{Outcome, paths, process};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -86,7 +86,7 @@ fn until_listening(address: SocketAddr) -> Outcome {
 }
 
 fn free_address() -> Outcome<SocketAddr> {
-    Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?)
+    Ok(free_addresses(1)?[0])
 }
 
 fn draft(address: SocketAddr) -> Outcome<Draft> {

@@ -1,6 +1,5 @@
 //! The shop on three hosts: its services spread over them, in turns with all of them on every host.
 
-use crate::checkout::CLIENTS;
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
 use crate::report::Report;
@@ -47,7 +46,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             let http = file.hosts.first().ok_or("the file has no hosts")?.http;
             cluster.until(PATIENCE, || client.checkout(http))?;
             let hosts = cluster.host_pids()?;
-            for &clients in scale.clients(&CLIENTS) {
+            for &clients in &scale.connections {
                 let url = format!("http://{http}/checkout");
                 let load = wrk::measure(&hosts, &url, Request::Checkout, clients, scale)?;
                 loads.entry((clients, what)).or_default().push(load);

@@ -1,108 +1,72 @@
-//! S4's peer: a unary call with tonic over mutual TLS, if its program is there. It is not part of this repository; README.md says what it
-//! is asked and answers.
+//! S4's peer: a unary call with tonic over mutual TLS, by the program `tonic-unary` of the peers.
 
-use crate::Outcome;
 use crate::child::Owned;
 use crate::two_hosts::Bytes;
+use crate::{Outcome, paths};
 use serde::Deserialize;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// The environment variable that names the program.
-const PROGRAM: &str = "TONIC_UNARY";
 /// Longest for one run, beside the load that it was asked for.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The program.
 pub struct Tonic(PathBuf);
 
-/// What it prints of calls that it made one at a time.
+/// What it prints.
 #[derive(Debug, Clone, Copy, Deserialize)]
-pub struct OneAtATime {
-    /// Median.
-    pub p50_us: f64,
-    /// 99th percentile.
-    pub p99_us: f64,
-}
-
-/// What it prints of calls that it made at once.
-#[derive(Debug, Clone, Copy, Deserialize)]
-pub struct Saturated {
+pub struct Calls {
     /// Answers a second.
-    pub calls_per_s: f64,
+    pub rate: f64,
     /// Median.
     pub p50_us: f64,
     /// 99th percentile.
     pub p99_us: f64,
-    /// CPU time of both processes for each call.
-    pub cpu_ms_per_call: f64,
+    /// Calls, those of the warm-up included.
+    pub done: f64,
+    /// CPU time of both processes for all of them; only under load.
+    #[serde(default)]
+    pub cpu_ms: f64,
 }
 
 impl Tonic {
-    /// The one that the environment variable names.
+    /// The one that is built.
     ///
     /// # Errors
-    /// What is missing, in words.
-    pub fn find() -> Result<Self, String> {
-        let path = std::env::var_os(PROGRAM)
-            .map(PathBuf::from)
-            .ok_or_else(|| format!("name its program in the environment variable {PROGRAM}"))?;
-        if path.is_file() {
-            Ok(Self(path))
-        } else {
-            Err(format!("{} is missing ({PROGRAM})", path.display()))
-        }
+    /// See [`paths::peer`].
+    pub fn find() -> Outcome<Self> {
+        paths::peer("tonic-unary").map(Self)
     }
 
     /// Makes `calls` calls, one at a time.
     ///
     /// # Errors
     /// The program fails, or takes too long.
-    pub fn one_at_a_time(&self, bytes: Bytes, calls: usize) -> Outcome<OneAtATime> {
-        self.run(bytes, &["--calls", &calls.to_string()], Duration::ZERO)
+    pub fn one_at_a_time(&self, bytes: Bytes, calls: usize) -> Outcome<Calls> {
+        self.run("calls", bytes, &[calls], Duration::ZERO)
     }
 
-    /// Keeps `in_flight` calls under way for `time`.
+    /// Keeps `in_flight` calls under way for `time`, after a warm-up of its own.
     ///
     /// # Errors
     /// The program fails, or takes too long.
-    pub fn saturated(
-        &self,
-        bytes: Bytes,
-        in_flight: usize,
-        warm_up: Duration,
-        time: Duration,
-    ) -> Outcome<Saturated> {
-        let more = [
-            "--in-flight",
-            &in_flight.to_string(),
-            "--warm-up-seconds",
-            &warm_up.as_secs().to_string(),
-            "--seconds",
-            &time.as_secs().to_string(),
-        ];
-        self.run(bytes, &more, warm_up + time)
+    pub fn saturated(&self, bytes: Bytes, in_flight: usize, time: Duration) -> Outcome<Calls> {
+        let seconds = usize::try_from(time.as_secs().max(1))?;
+        self.run("load", bytes, &[in_flight, seconds], time)
     }
 
-    fn run<T: for<'de> Deserialize<'de>>(
-        &self,
-        bytes: Bytes,
-        more: &[&str],
-        time: Duration,
-    ) -> Outcome<T> {
+    fn run(&self, what: &str, bytes: Bytes, more: &[usize], time: Duration) -> Outcome<Calls> {
         let mut command = Command::new(&self.0);
         command
-            .args(["--request-bytes", &bytes.request.to_string()])
-            .args(["--answer-bytes", &bytes.answer.to_string()])
-            .args(more);
-        command
+            .arg(what)
+            .args([bytes.request, bytes.answer].map(|it| it.to_string()))
+            .args(more.iter().map(usize::to_string))
             .env_remove("RUST_BACKTRACE")
             .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::inherit());
+            .stdout(Stdio::piped());
         let printed = Owned::spawn(&mut command)?.output(time + PATIENCE)?;
         let numbers = serde_json::from_str(printed.trim());
-        numbers.map_err(|error| format!("{PROGRAM} printed {printed:?}: {error}").into())
+        numbers.map_err(|error| format!("tonic-unary printed {printed:?}: {error}").into())
     }
 }

@@ -1,7 +1,7 @@
 //! All measurements work: each runs once, for a moment. Their numbers mean nothing here.
 
 use bench::paths;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// All of them together take less than a third of this.
@@ -17,6 +17,8 @@ fn measurements_work() {
         .args(["all", "--glance"])
         .env(paths::DATA, &data)
         .env_remove("RUST_BACKTRACE")
+        // The tables would bury the reason of a failure.
+        .stdout(Stdio::null())
         .spawn()
         .expect("it is built");
     let started = Instant::now();
