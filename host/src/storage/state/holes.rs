@@ -1,18 +1,37 @@
 //! Where a view is known to have nothing: stretches of keys that were deleted, one beside the other.
 //!
 //! Whoever takes the first of many keys, deletes it, and comes again (a queue; sessions that end) would otherwise pass everything that was deleted since the last
-//! checkpoint each time. What is known is about the view as a whole, whatever part of it a key is in. All of it may be forgotten at any time.
+//! checkpoint each time. What is known is about the view as a whole, whatever part of it a key is in.
+//!
+//! Forgetting a stretch changes no answer, but has every scan pass its keys again. So one is kept for as long as memory has a deleted key of it. Each takes a
+//! write since the last checkpoint, which bounds their number.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use imbl::OrdMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 
-/// Stretches that are kept, at most. Few arise where keys go in order; where they do not, they are passed one by one, as without this.
-const HOLES_MAX: usize = 4096;
+/// Stretches that are looked at, and dropped if they are stale, for each that is dug: more than one, so that they go faster than they come.
+const SWEPT_PER_DIG: usize = 2;
 
-/// Stretches without a pair, from their first key to below their end. No two of them overlap.
+/// Stretches without a pair, by their first keys. No two of them overlap.
 #[derive(Clone, Default)]
-pub(super) struct Holes(OrdMap<Bytes, Bytes>);
+pub(super) struct Holes {
+    stretches: OrdMap<Bytes, Stretch>,
+    /// The number of the layer that takes writes.
+    layer: u64,
+    /// Layers below this one are in the store, which has no deleted keys.
+    folded_below: u64,
+    /// The first key of the stretch that the sweep looked at last.
+    swept: Bytes,
+}
+
+#[derive(Clone)]
+struct Stretch {
+    /// The first key that is not in it.
+    end: Bytes,
+    /// The newest layer with a deleted key of it.
+    layer: u64,
+}
 
 /// The key right behind `key`: nothing is between them.
 pub(super) fn successor(key: &[u8]) -> Bytes {
@@ -26,25 +45,25 @@ impl Holes {
     /// Whether there are none.
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.stretches.is_empty()
     }
 
     /// The last stretch that begins with `key` or before it.
     pub fn before(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
-        if self.0.is_empty() {
+        if self.is_empty() {
             return None;
         }
-        self.0
-            .range::<_, [u8]>((Unbounded, Included(key)))
-            .next_back()
+        let mut before = self.stretches.range::<_, [u8]>((Unbounded, Included(key)));
+        before.next_back().map(|(first, it)| (first, &it.end))
     }
 
     /// The first stretch that begins behind `key`.
     pub fn after(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
-        if self.0.is_empty() {
+        if self.is_empty() {
             return None;
         }
-        self.0.range::<_, [u8]>((Excluded(key), Unbounded)).next()
+        let mut after = self.stretches.range::<_, [u8]>((Excluded(key), Unbounded));
+        after.next().map(|(first, it)| (first, &it.end))
     }
 
     /// The stretch that `key` is in.
@@ -59,29 +78,62 @@ impl Holes {
             && *high >= first
         {
             let (low, high) = (low.clone(), high.clone());
-            self.0.remove(&low);
+            self.stretches.remove(&low);
             first = first.min(low);
             end = end.max(high);
         }
-        if self.0.len() >= HOLES_MAX {
-            self.0.clear();
-        }
-        self.0.insert(first, end);
+        let layer = self.layer;
+        self.stretches.insert(first, Stretch { end, layer });
+        self.sweep();
     }
 
     /// There is a pair with `key` now.
     pub fn fill(&mut self, key: &[u8]) {
-        let Some((first, end)) = self.around(key) else {
+        let Some(first) = self.around(key).map(|(first, _)| first.clone()) else {
             return;
         };
-        let (first, end) = (first.clone(), end.clone());
-        self.0.remove(&first);
+        let stretch = self.stretches.remove(&first);
+        let Some(Stretch { end, layer }) = stretch.filter(|it| !self.is_stale(it)) else {
+            return;
+        };
         if first.as_ref() < key {
-            self.0.insert(first, Bytes::copy_from_slice(key));
+            let end = Bytes::copy_from_slice(key);
+            self.stretches.insert(first, Stretch { end, layer });
         }
         let next = successor(key);
         if next < end {
-            self.0.insert(next, end);
+            self.stretches.insert(next, Stretch { end, layer });
+        }
+    }
+
+    /// Writes go to a new layer from now on.
+    pub fn freeze(&mut self) {
+        self.layer += 1;
+    }
+
+    /// All layers but that one are in the store.
+    pub fn folded(&mut self) {
+        self.folded_below = self.layer;
+    }
+
+    /// Whether no scan meets a deleted key of it.
+    fn is_stale(&self, stretch: &Stretch) -> bool {
+        stretch.layer < self.folded_below
+    }
+
+    /// Drops stale stretches a few at a time: all at a checkpoint would stop the group's thread.
+    fn sweep(&mut self) {
+        for _ in 0..SWEPT_PER_DIG {
+            let rest = (Excluded(&self.swept[..]), Unbounded);
+            let next = self.stretches.range::<_, [u8]>(rest).next();
+            let Some((first, stretch)) = next.or_else(|| self.stretches.iter().next()) else {
+                return;
+            };
+            let is_stale = self.is_stale(stretch);
+            self.swept = first.clone();
+            if is_stale {
+                self.stretches.remove(&self.swept);
+            }
         }
     }
 }
@@ -93,15 +145,19 @@ mod tests {
     fn check(steps: &str, expected: &str) {
         let mut holes = Holes::default();
         for step in steps.split_whitespace() {
-            match step.split_once('-') {
-                Some((first, end)) => holes.dig(first.to_owned().into(), end.to_owned().into()),
-                None => holes.fill(step.as_bytes()),
+            match (step, step.split_once('-')) {
+                ("FREEZE", _) => holes.freeze(),
+                ("FOLDED", _) => holes.folded(),
+                (_, Some((first, end))) => {
+                    holes.dig(first.to_owned().into(), end.to_owned().into());
+                }
+                (key, None) => holes.fill(key.as_bytes()),
             }
         }
         let shown: Vec<String> = holes
-            .0
+            .stretches
             .iter()
-            .map(|(first, end)| format!("{}-{}", first.escape_ascii(), end.escape_ascii()))
+            .map(|(first, it)| format!("{}-{}", first.escape_ascii(), it.end.escape_ascii()))
             .collect();
         assert_eq!(shown.join(" "), expected, "{steps}");
     }
@@ -127,13 +183,28 @@ mod tests {
     }
 
     #[test]
-    fn too_many_are_forgotten() {
+    fn a_stretch_goes_once_its_deleted_keys_have_left_memory() {
+        check("b-d FREEZE f-h", "b-d f-h");
+        check("b-d FREEZE FOLDED f-h", "f-h");
+        check("b-d FREEZE FOLDED c", "");
+        check("b-d FREEZE d-e FOLDED f-h", "b-e f-h");
+        check("b-d FREEZE FOLDED d-e", "b-e");
+    }
+
+    #[test]
+    fn stale_stretches_do_not_pile_up() {
+        const EACH: u32 = 5_000;
         let mut holes = Holes::default();
-        for number in 0..=HOLES_MAX as u32 {
-            let key = |tail: u8| Bytes::from([&number.to_be_bytes()[..], &[tail]].concat());
-            holes.dig(key(1), key(3));
+        for checkpoint in 0..20 {
+            for number in checkpoint * EACH..(checkpoint + 1) * EACH {
+                let scattered = number.wrapping_mul(2_654_435_761).to_be_bytes();
+                let key = |tail: u8| Bytes::from([&scattered[..], &[tail]].concat());
+                holes.dig(key(1), key(3));
+            }
+            let kept = holes.stretches.len();
+            assert!((1..=3).contains(&(kept / EACH as usize)), "{kept}");
+            holes.freeze();
+            holes.folded();
         }
-        assert_eq!(holes.0.len(), 1);
-        assert!(holes.around(&[0, 0, 0, 1, 2]).is_none());
     }
 }

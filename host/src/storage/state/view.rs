@@ -8,7 +8,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 
 /// A group's state: what was applied lately, above what is being folded into the store, above the store.
 ///
-/// A clone is a snapshot: it never changes, and costs four reference counts.
+/// A clone is a snapshot: it never changes, and costs a few reference counts.
 #[derive(Clone)]
 pub struct View {
     recent: Layer,
@@ -91,10 +91,10 @@ impl View {
 
     /// Remembers that there is nothing around a key that was deleted, if keys beside it were deleted too.
     fn deleted(&mut self, key: Bytes) {
-        if self.holes.around(&key).is_some() {
-            return;
-        }
         let next = successor(&key);
+        if self.holes.around(&key).is_some() {
+            return self.holes.dig(key, next);
+        }
         let before = self.gone_before(&key);
         let after = self.gone_after(&next);
         if before.is_some() || after.is_some() {
@@ -173,12 +173,14 @@ impl View {
             "a layer is frozen while another is being folded"
         );
         self.frozen = mem::take(&mut self.recent);
+        self.holes.freeze();
         self.frozen.clone()
     }
 
     /// What was set aside is in `base` now. It is returned because freeing it takes a while: drop it on another thread.
     pub fn folded(&mut self, base: Base) -> Layer {
         self.base = base;
+        self.holes.folded();
         mem::take(&mut self.frozen)
     }
 }

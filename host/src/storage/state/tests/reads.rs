@@ -251,6 +251,25 @@ fn keys_that_were_deleted_one_after_the_other_are_passed_at_once() {
     }
 }
 
+/// As the shop does when its storage is full: the oldest line of a queue goes, and with it an entry that is anywhere among the others.
+#[test]
+fn the_front_of_a_queue_is_passed_at_once_however_much_is_deleted_elsewhere() {
+    const LINES: u32 = 50_000;
+    let store = open(&SimDisk::new(1)).unwrap();
+    let mut view = view(&store, store.register("orders").unwrap());
+    let line = |number| format!("line {number:05}");
+    let entry = |number, part| format!("entry {number:05} {part}");
+    for number in 0..LINES {
+        view.apply([write(&line(number), "")]);
+        view.apply(["a", "b", "kept"].map(|part| write(&entry(number, part), "")));
+    }
+    for number in 0..LINES {
+        let gone = [line(number), entry(number, "a"), entry(number, "b")];
+        view.apply(gone.map(|key| (key.into(), None)));
+        assert!(view.passed(b"line", false) <= 2, "after {number}");
+    }
+}
+
 /// A fold takes many steps on the disk. Another thread reads all the while, and finds either state whole.
 #[test]
 fn readers_go_on_while_a_fold_is_written() {
