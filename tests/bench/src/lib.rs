@@ -46,6 +46,7 @@ pub mod state_floor;
 pub mod state_host;
 pub mod state_load;
 pub mod statistics;
+pub mod sustained;
 pub mod swap;
 pub mod tonic;
 pub mod traces;

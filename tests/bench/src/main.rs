@@ -4,8 +4,8 @@ use bench::report::Report;
 use bench::scale::Scale;
 use bench::{
     Outcome, calls, checkout, child, executions, hello, hop, languages, memory, noise, partitions,
-    paths, remote, replicas, replicas_failover, sockets, spread, start, state, swap, traces,
-    upgrade,
+    paths, remote, replicas, replicas_failover, sockets, spread, start, state, sustained, swap,
+    traces, upgrade,
 };
 use bookshop_host::values::error_chain::chain;
 use clap::{Parser, ValueEnum};
@@ -64,6 +64,8 @@ enum Name {
     Memory,
     /// The shop over HTTP, fresh and pooled, beside native processes (S1).
     Checkout,
+    /// The same for minutes, until its storage is full and beyond.
+    Sustained,
     /// What one hop to another host adds, beside a loopback round trip and tonic (S4).
     Remote,
     /// Replicated services: commands, queries, checkpoints, start, memory.
@@ -166,6 +168,7 @@ fn one(name: Name, scale: &Scale, report: &mut Report) -> Outcome {
         Name::Start => start::measure(scale, report),
         Name::Memory => memory::measure(scale, report),
         Name::Checkout => checkout::measure(scale, report),
+        Name::Sustained => sustained::measure(scale, report),
         Name::Remote => remote::measure(scale, report),
         Name::State => state::measure(scale, report),
         Name::Replicas => replicas::measure(scale, report),

@@ -46,6 +46,8 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     }
     cluster.stop()?;
 
+    // As empty as the hosts that it is compared with.
+    paths::forget(&HOSTS)?;
     let more = Draft::shop()?
         .with_idle_services(scale.idle_services)?
         .write()?;
