@@ -11,7 +11,7 @@ use crate::{Outcome, paths};
 use std::time::Duration;
 
 const CLIENTS: usize = 64;
-/// At a thousand checkouts a second `orders` is full after a quarter of them, and the keys of the queue after half.
+/// At a thousand checkouts a second `orders` is full within a third of them.
 const RUNS: u32 = 20;
 /// Longest wait for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(60);
