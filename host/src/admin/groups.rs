@@ -372,6 +372,10 @@ pub async fn transfer(
     let group = members(admin, service).await?;
     let leader = leader_of(&group)?;
     let to = successor(&group, &leader, transfer.to)?;
+    if to == leader {
+        // No refusal: the caller cannot know who was elected, and goes on to the next partition.
+        return Ok(json!({ "message": format!("{to} leads {service} already") }));
+    }
     if leader == admin.host.as_str() {
         return hand_over(admin, service, &to).await;
     }
@@ -424,12 +428,6 @@ fn successor(group: &GroupPart, leader: &str, asked: Option<String>) -> Result<S
                 "{} has no replica on {to}; it has some on {}",
                 group.service,
                 hosts.join(", ")
-            )));
-        }
-        if to == leader {
-            return Err(AdminError::Refused(format!(
-                "{to} leads {} already",
-                group.service
             )));
         }
         return Ok(to);

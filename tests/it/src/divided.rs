@@ -240,6 +240,27 @@ fn write(file: &Path, partitions: usize) {
 }
 
 #[tokio::test]
+async fn a_transfer_succeeds_where_its_host_leads_already() {
+    let hosts = Hosts::start(&HOSTS, &ledger(PARTITIONS)).await;
+    let led = leaders(&hosts, "alpha").await;
+    let to = led.values().next().expect("it has partitions");
+    let admin = hosts.address("alpha").admin.to_string();
+    // It is refused while a partition goes back to its first leader.
+    let said = until("every partition is handed over", async || {
+        let transfer = ["group", "transfer", "ledger", "--to", to, "--admin", &admin];
+        let (code, said, reason) = run(&transfer).await;
+        assert!(!reason.contains(&format!("{to} leads")), "{reason}");
+        (code == 0).then_some(said)
+    })
+    .await;
+    assert_eq!(said.lines().count(), PARTITIONS, "{said}");
+    for (line, group) in said.lines().zip(led.keys()) {
+        assert!(line.starts_with(&format!("{to} leads {group}")), "{said}");
+    }
+    hosts.stop_all().await;
+}
+
+#[tokio::test]
 async fn a_call_without_its_argument_is_refused_before_anything_runs() {
     let hosts = Hosts::prepare(&HOSTS, KEYS, &ledger(PARTITIONS));
     let file = hosts.file.to_str().expect("text").to_owned();

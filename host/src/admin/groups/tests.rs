@@ -49,7 +49,7 @@ fn the_lead_goes_to_whom_it_is_meant_for_or_who_is_furthest() {
     let gamma = |applied| replica("gamma", "follower", Some(applied));
     let three = [leader.clone(), beta.clone(), gamma(7)];
     check(Some("gamma"), &three, Ok("gamma"));
-    check(Some("alpha"), &three, Err("alpha leads orders already"));
+    check(Some("alpha"), &three, Ok("alpha"));
     let nowhere = "orders has no replica on delta; it has some on alpha, beta, gamma";
     check(Some("delta"), &three, Err(nowhere));
     check(None, &three, Ok("beta"));
