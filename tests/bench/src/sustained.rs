@@ -8,11 +8,15 @@ use crate::scale::Scale;
 use crate::shop_client::ShopClient;
 use crate::wrk::{self, Request};
 use crate::{Outcome, paths};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::time::Duration;
 
 const CLIENTS: usize = 64;
-/// At a thousand checkouts a second `orders` is full within a third of them.
-const RUNS: u32 = 20;
+/// `orders` is full after a fifth of them, and the queue, which nobody empties here, soon after the last.
+const ORDERS: f64 = 300_000.0;
+/// Ends the measurement on a machine that is too slow for [`ORDERS`].
+const RUNS_MAX: u32 = 60;
 /// Longest wait for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -34,14 +38,31 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         warm_up: Duration::ZERO,
         ..scale.clone()
     };
-    for run in 1..=scale.amount(RUNS) {
+    let (folder, mut orders) = (paths::data()?.join(HOSTS[0]), 0.0);
+    for run in 1..=scale.amount(RUNS_MAX) {
         let load = wrk::measure(&[pid], &url, Request::Checkout, CLIENTS, &unbroken)?;
+        orders += load.rate * scale.run.as_secs_f64();
         if let Some(row) = wrk::median_row(&format!("run {run}"), CLIENTS, vec![load]) {
-            report.row(&row.number("RSS MiB", Memory::of(pid)?.rss_mib, 0));
+            report.row(
+                &row.number("orders", orders, 0)
+                    .number("RSS MiB", Memory::of(pid)?.rss_mib, 0)
+                    .count("disk MiB", usize::try_from(disk_bytes(&folder) >> 20)?),
+            );
+        }
+        if orders >= ORDERS {
+            break;
         }
     }
     // A rejection is a 200 as well, so the load generator would not have noticed.
     client.checkout(http)?;
     cluster.stop()?;
     paths::forget(&HOSTS)
+}
+
+/// What a folder or file takes of the disk. The state store's file is longer than that, and a segment of the log may go while it is counted.
+fn disk_bytes(path: &Path) -> u64 {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|it| disk_bytes(&it.path())).sum(),
+        Err(_) => path.metadata().map_or(0, |it| it.blocks() * 512),
+    }
 }
