@@ -174,3 +174,15 @@ test("the keyboard reaches every view", () =>
     await page.keyboard.press("/");
     await page.getByRole("searchbox", { name: "Contains" }).waitFor();
   }));
+
+test("a key counts that is pressed as soon as a dialog has closed", () =>
+  watch(LAPTOP, "cluster", async (page) => {
+    await page.keyboard.press("?");
+    // In one task, so before the browser's next frame, in which it takes the focus out of the dialog.
+    await page.getByRole("dialog").evaluate((dialog) => {
+      const { activeElement, defaultView } = dialog.ownerDocument;
+      dialog.close();
+      activeElement.dispatchEvent(new defaultView.KeyboardEvent("keydown", { key: "/", bubbles: true }));
+    });
+    await page.getByRole("searchbox", { name: "Contains" }).waitFor();
+  }));

@@ -132,7 +132,9 @@ on("input", ({ target }) => {
 });
 
 on("keydown", (event) => {
-  if (!areKeysOn || event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input, select, textarea, dialog")) {
+  // The focus stays in a dialog that has closed until the next frame.
+  const isTaken = event.target.closest("input, select, textarea, dialog") && !event.target.closest("dialog:not([open])");
+  if (!areKeysOn || event.ctrlKey || event.metaKey || event.altKey || isTaken) {
     return;
   }
   const view = viewsOf(latest)[Number(event.key) - 1];
