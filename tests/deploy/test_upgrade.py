@@ -1,51 +1,85 @@
-"""Hosts of the last release and of this checkout serve together, while one after another gets the new program."""
+"""Hosts of a release and of this checkout serve together, while one after another gets the new program."""
 
+import json
+import lzma
 import shutil
+import subprocess
 import tempfile
 import unittest
+from collections.abc import Callable
 from pathlib import Path
 
 from customers import Customers, request, sells
 from tools import PROGRAM, ROOT, TARGET, run, start, until
 
-RELEASE = "f895dda"
 HOSTS = ["alpha", "beta", "gamma"]
 
 
-def released_program():
-    folder = TARGET / RELEASE
+def released_program(release: str) -> Path:
+    folder = TARGET / release
     program = folder / "target/release/bookshop-host"
     if not program.exists():
         folder.mkdir(exist_ok=True)
-        run("git", "archive", "--output", folder / "sources.tar", RELEASE, cwd=ROOT)
+        run("git", "archive", "--output", folder / "sources.tar", release, cwd=ROOT)
         run("tar", "--extract", "--file", "sources.tar", cwd=folder)
         quickly = [f"--config=profile.release.{setting}" for setting in ("opt-level=0", "debug=false")]
         run("cargo", "build", "--release", "--locked", "--target-dir", "target", *quickly, cwd=folder)
     return program
 
 
+def call(port: int, function: str, *arguments: object) -> object:
+    """Calls SERVICE/FUNCTION at a host's `api` port and returns its result."""
+    status, text = request(f"127.0.0.1:{port}", f"/call/{function}", json.dumps(arguments).encode())
+    assert status == 200, f"{function}: {status} {text}"
+    return json.loads(text)["result"]
+
+
+def wait_until_ready(admin_port: int) -> None:
+    until(f"the host at port {admin_port} is ready", lambda: request(f"127.0.0.1:{admin_port}", "/readyz")[0] == 200)
+
+
 class Upgrade(unittest.TestCase):
-    def test_no_order_fails_during_a_rolling_upgrade(self):
-        released = released_program()
+    def test_no_order_fails_during_a_rolling_upgrade_from_f895dda(self) -> None:
+        self.upgrade("f895dda", 27000, lambda: None)
+
+    def test_no_order_or_stored_value_is_lost_during_a_rolling_upgrade_from_88d37bd(self) -> None:
+        counted = 0
+
+        def count_at_every_host() -> None:
+            nonlocal counted
+            for place in range(3):
+                wait_until_ready(28301 + place)
+                counted += 1
+                self.assertEqual(call(28111 + place, "shelf/increment", "plain", "visits", 1), {"ok": counted})
+
+        self.upgrade("88d37bd", 28000, count_at_every_host)
+
+    def upgrade(self, release: str, first_port: int, verify: Callable[[], None]) -> None:
+        """Runs the release's cluster file, whose ports start at `first_port`. Calls `verify` before the first upgrade and after each one."""
+        released = released_program(release)
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copytree(ROOT / "tests/released" / RELEASE, folder, dirs_exist_ok=True)
+        shutil.copytree(ROOT / "tests/released" / release, folder, dirs_exist_ok=True)
+        for packed in folder.glob("components/*.xz"):
+            packed.with_suffix("").write_bytes(lzma.decompress(packed.read_bytes()))
         run(released, "certs", "init", "cluster.toml", cwd=folder)
         run(released, "check", "cluster.toml", cwd=folder)
-        log = self.enterContext((TARGET / "upgrade.log").open("w"))
+        log = self.enterContext((TARGET / f"upgrade-{release}.log").open("w"))
 
-        def launch(program, host):
+        def launch(program: Path, host: str) -> subprocess.Popen[bytes]:
             return start(self, program, "run", "cluster.toml", "--host", host, cwd=folder, stdout=log, stderr=log)
 
         processes = [launch(released, host) for host in HOSTS]
-        shops = [f"127.0.0.1:{27000 + place}" for place in range(3)]
+        shops = [f"127.0.0.1:{first_port + place}" for place in range(3)]
         until("all sell", lambda: all(map(sells, shops)))
         with Customers(shops) as customers:
             customers.go_on("on the release")
+            verify()
             for place, host in enumerate(HOSTS):
                 customers.remove(shops[place])
                 processes[place].terminate()
                 self.assertEqual(processes[place].wait(), 0)
                 launch(PROGRAM, host)
-                until(f"{host} is ready", lambda place=place: request(f"127.0.0.1:{27301 + place}", "/readyz")[0] == 200)
+                wait_until_ready(first_port + 301 + place)
                 customers.add(shops[place])
                 customers.go_on(f"after {host} was upgraded")
+                verify()

@@ -8,11 +8,17 @@ use anyhow::Result;
 use std::path::Path;
 use std::process::Command;
 
-/// Opens data of the release and uses its commands and routes.
-const CHECK: &str = "tests/released/f895dda/check.py";
+/// The releases, oldest first. The `check.py` in each one's folder opens its data and uses its commands and routes.
+const RELEASES: [&str; 2] = ["f895dda", "88d37bd"];
 
 /// The package of the program that is written against the release's client.
 pub const CLIENT: &str = "released-program";
+
+/// Whether a path, relative to the repository, is the folder of a release. These folders never change, so no style rule applies to them.
+pub fn is_release_folder(path: &str) -> bool {
+    path.strip_prefix("tests/released/")
+        .is_some_and(|name| RELEASES.contains(&name))
+}
 
 /// How many things work as they did, and how many do not. Everything is built.
 ///
@@ -21,7 +27,11 @@ pub const CLIENT: &str = "released-program";
 pub fn run(root: &Path) -> Result<Totals> {
     let release = Workspace::read(root)?.target().join("release");
     let host = release.join(PROGRAM);
-    let mut totals = count(program(root, "python3", &[CHECK, &host.to_string_lossy()]))?;
+    let mut totals = Totals::default();
+    for name in RELEASES {
+        let check = format!("tests/released/{name}/check.py");
+        totals += count(program(root, "python3", &[&check, &host.to_string_lossy()]))?;
+    }
     let shop = Shop::start(root, "released")?;
     let client = release.join(CLIENT);
     totals += count(program(
@@ -32,7 +42,7 @@ pub fn run(root: &Path) -> Result<Totals> {
     Ok(totals)
 }
 
-/// Both end with `N passed, N failed`.
+/// Each check ends with `N passed, N failed`.
 fn count(command: Command) -> Result<Totals> {
     let mut last = None;
     let ok = watch(command, Stream::Output, |line| {

@@ -1,10 +1,11 @@
 //! The files of the repository, read once for all rules.
 
+use crate::released::is_release_folder;
 use anyhow::{Context, Result};
 use std::fs;
 use std::path::Path;
 
-/// Every file of the repository but build output and what git keeps for itself, sorted by path.
+/// Every file of the repository except build output, git's own files and the folders of releases, sorted by path.
 pub struct Tree {
     /// The files.
     pub files: Vec<File>,
@@ -72,13 +73,14 @@ fn collect(folder: &Path, prefix: &str, files: &mut Vec<File>) -> Result<()> {
         let entry = entry.with_context(|| format!("cannot read {}", folder.display()))?;
         let name = entry.file_name().to_string_lossy().into_owned();
         let kind = entry.file_type()?;
-        if kind.is_dir() && !SKIPPED.contains(&name.as_str()) {
-            collect(&entry.path(), &format!("{prefix}{name}/"), files)?;
+        let path = format!("{prefix}{name}");
+        if kind.is_dir() && !SKIPPED.contains(&name.as_str()) && !is_release_folder(&path) {
+            collect(&entry.path(), &format!("{path}/"), files)?;
         } else if kind.is_file() {
             let bytes = fs::read(entry.path())
                 .with_context(|| format!("cannot read {}", entry.path().display()))?;
             files.push(File {
-                path: format!("{prefix}{name}"),
+                path,
                 text: String::from_utf8(bytes).unwrap_or_default(),
             });
         }
