@@ -6,6 +6,8 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsE
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+pub mod bulk;
+
 /// Files of one host.
 pub trait Disk: Send + Sync {
     /// The whole content of a file.
