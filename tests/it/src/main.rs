@@ -74,6 +74,7 @@ mod faulty_disk;
 mod groups_disasters;
 mod groups_members;
 mod groups_scene;
+mod guarantees;
 mod handlers;
 mod handlers_next;
 mod hostile;
