@@ -230,7 +230,8 @@ impl Cluster {
         Self::spawn_program(program, "run", file, hosts, &[])
     }
 
-    fn spawn_program(
+    /// Starts `program`, whose environment the test has prepared.
+    pub fn spawn_program(
         mut program: Command,
         command: &str,
         file: &Path,
