@@ -28,6 +28,7 @@ pub mod structured;
 pub mod task;
 pub mod temporary;
 pub mod terminal;
+pub mod trust;
 pub mod usage;
 
 pub use block::{BlockDisk, BlockFile};
