@@ -10,7 +10,7 @@ use crate::cli::progress::Console;
 use crate::cli::table::{Cell, Table};
 use crate::component::compile::Compiler;
 use crate::component::engine;
-use crate::component::files::Given;
+use crate::component::files::{Given, protected::Protected};
 use crate::component::linker::{Exporter, Exporters, ServiceLinker};
 use crate::component::short_digest;
 use crate::component::{self, Loaded};
@@ -164,7 +164,7 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
             Ok(loaded) => linker
                 .link(service, loaded, &exporters)
                 .map_err(|error| chain(&error))
-                .and_then(|_| files(service, os)),
+                .and_then(|_| files(config, service, os)),
             Err(reason) => Err(reason.clone()),
         };
         let result = result.and_then(|()| match misfits.get(service.name.as_str()) {
@@ -189,9 +189,14 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
 }
 
 /// Whether a service's files can be read here.
-fn files(service: &ServiceConfig, os: &Os) -> Result<(), String> {
+fn files(config: &Config, service: &ServiceConfig, os: &Os) -> Result<(), String> {
     let limit = service.limits.files_bytes;
-    let read = Given::read(&service.surroundings, limit, os.disk.as_ref());
+    let read = Given::read(
+        &service.surroundings,
+        limit,
+        &Protected::of(config),
+        os.disk.as_ref(),
+    );
     read.map(drop).map_err(|error| chain(&error))
 }
 

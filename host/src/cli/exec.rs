@@ -6,7 +6,7 @@ use crate::call::envelope::Envelope;
 use crate::cli::failure::Failure;
 use crate::component::compile::Compiler;
 use crate::component::engine::{self, Room, Ticker};
-use crate::component::files::Files;
+use crate::component::files::{Files, FilesError, Given, protected::Protected};
 use crate::component::imports::HasCallState;
 use crate::component::imports::postgres::Pools;
 use crate::component::imports::sockets::udp::Strangers;
@@ -44,6 +44,9 @@ pub struct Arguments {
     /// A folder that it sees as /, to read and not to write
     #[arg(long, value_name = "FOLDER")]
     files: Option<PathBuf>,
+    /// How much that folder may hold; it is read into memory
+    #[arg(long, value_name = "SIZE", default_value = "64MiB", value_parser = size::parse)]
+    files_limit: u64,
     /// A text that it reads by wasi:config; can be given several times
     #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
     config: Vec<(String, String)>,
@@ -98,7 +101,15 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let linked = linker.link(&config, &loaded, &Exporters::new());
     let pre = linked.map_err(|error| unlinked(&error))?;
     let service = Arc::new(service(config, os));
-    service.take_up().await.map_err(Failure::failed)?;
+    let (config, files) = (&service.config, &service.files);
+    let limit = config.limits.files_bytes;
+    let given = Given::read(
+        &config.surroundings,
+        limit,
+        &Protected::default(),
+        os.disk.as_ref(),
+    );
+    files.set(given.map_err(unread)?);
     let Loaded { digest, .. } = &loaded;
     let functions = loaded.exports(&engine);
     let version = Version::new(Arc::clone(&service), digest.clone(), 1, pre, &functions);
@@ -145,9 +156,12 @@ impl Arguments {
         let grants = self.grant.iter().map(|grant| grant.to_string().into());
         let args = self.program[1..].iter().cloned().map(Value::from);
         let cpu = self.cpu.map(|cpu| ("cpu", duration::format(cpu)));
-        let limits = [("memory", size::format(self.memory))]
-            .into_iter()
-            .chain(cpu);
+        let limits = [
+            ("memory", size::format(self.memory)),
+            ("files", size::format(self.files_limit)),
+        ]
+        .into_iter()
+        .chain(cpu);
         let limits = limits.map(|(key, limit)| (key.to_owned(), limit.into()));
         let mut section = Table::from_iter([
             ("wasm".to_owned(), file.display().to_string().into()),
@@ -203,6 +217,18 @@ fn cache() -> Result<PathBuf, Failure> {
         }
     };
     Ok(folder.join("bookshop-host").join(COMPILED_FOLDER))
+}
+
+/// Names options of this command, where a host names keys of the cluster file.
+fn unread(error: FilesError) -> Failure {
+    Failure::failed(match error {
+        FilesError::TooLarge { limit } => format!(
+            "the folder of --files takes more than {}; raise --files-limit, or name a smaller folder",
+            size::format(limit)
+        ),
+        FilesError::Read { path, source } => format!("cannot read {}: {source}", path.display()),
+        other => chain(&other),
+    })
 }
 
 fn unlinked(error: &LinkError) -> Failure {

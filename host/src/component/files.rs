@@ -2,20 +2,24 @@
 //!
 //! Read whole when the service is loaded, and kept in memory for all its instances. So a call waits for no disk, sees one state of all files, and has
 //! no way to anything else: links inside the folder have become what they lead to, and one that leads out keeps the service from loading.
+//! So does anything that is [`protected`].
 
 use crate::config::Surroundings;
 use crate::os::Disk;
 use crate::os::disk::{Entry, resolved};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use protected::{Guard, Protected};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+pub mod protected;
+
 /// What a file or folder counts besides its content, for its name and place.
-const ENTRY_BYTES: u64 = 256;
+pub const ENTRY_BYTES: u64 = 256;
 
 /// Why they are not there.
 #[derive(Debug, thiserror::Error)]
@@ -44,6 +48,18 @@ pub enum FilesError {
     LeadsOut {
         /// The link.
         path: PathBuf,
+    },
+    /// The component, and everybody who gets the packed application, could read a key, a token, a secret or the data of a host.
+    #[error(
+        "{} would expose {}, which is {what}; put what the service reads into a folder of its own, and name that", .named.display(), .path.display()
+    )]
+    Private {
+        /// What `files` or `stdin` names.
+        named: PathBuf,
+        /// The private file or folder.
+        path: PathBuf,
+        /// What that is.
+        what: String,
     },
     /// Components know only text as names.
     #[error("the name of {} is not UTF-8; rename it", .path.display())]
@@ -121,10 +137,21 @@ impl Given {
     ///
     /// # Errors
     /// See [`FilesError`].
-    pub fn read(around: &Surroundings, limit: u64, disk: &dyn Disk) -> Result<Self, FilesError> {
+    pub fn read(
+        around: &Surroundings,
+        limit: u64,
+        protected: &Protected,
+        disk: &dyn Disk,
+    ) -> Result<Self, FilesError> {
         let mut given = Self::default();
+        if around.files.is_none() && around.stdin.is_none() {
+            return Ok(given);
+        }
         let mut reader = Reader {
             disk,
+            guard: protected.guard(disk),
+            named: PathBuf::new(),
+            secrets: Vec::new(),
             root: PathBuf::new(),
             limit,
             left: limit,
@@ -154,6 +181,11 @@ fn other(path: &Path, expected: &'static str) -> FilesError {
 
 struct Reader<'a> {
     disk: &'a dyn Disk,
+    guard: Guard<'a>,
+    /// The root as the cluster file names it.
+    named: PathBuf,
+    /// Secrets of the cluster files that were found on the way.
+    secrets: Vec<(PathBuf, &'static str)>,
     /// Nothing outside is read.
     root: PathBuf,
     limit: u64,
@@ -169,12 +201,31 @@ impl Reader<'_> {
         let root = self.root.clone();
         let entry = self.disk.entry(&root);
         entry.map_err(|source| unreadable(path, source))?;
+        path.clone_into(&mut self.named);
+        if let Some((path, what)) = self.guard.around(&root) {
+            return Err(self.private(&path, what));
+        }
         let node = self.node(&root, path)?;
+        let mut secrets = self.secrets.iter();
+        if let Some((path, what)) = secrets.find(|(path, _)| self.seen.contains_key(path)) {
+            return Err(self.private(path, what));
+        }
         node.ok_or_else(|| other(path, "file or folder"))
+    }
+
+    fn private(&self, path: &Path, what: &str) -> FilesError {
+        FilesError::Private {
+            named: self.named.clone(),
+            path: path.to_owned(),
+            what: what.to_owned(),
+        }
     }
 
     /// What is at `path`, a true one, of which the service's author knows the name `known`. None if it is neither file nor folder.
     fn node(&mut self, path: &Path, known: &Path) -> Result<Option<Node>, FilesError> {
+        if protected::is_left_out(path, &self.root) {
+            return Ok(None);
+        }
         match self.seen.get(path) {
             Some(Some(node)) => return Ok(Some(node.clone())),
             Some(None) => return Err(FilesError::LeadsOut { path: known.into() }),
@@ -183,10 +234,18 @@ impl Reader<'_> {
         let unreadable = |source| unreadable(known, source);
         let node = match self.disk.entry(path).map_err(unreadable)? {
             Entry::File { bytes } => {
+                if let Some(what) = self.guard.name(path) {
+                    return Err(self.private(path, what));
+                }
                 self.count(bytes.saturating_add(ENTRY_BYTES))?;
                 let content = self.disk.read(path).map_err(unreadable)?;
                 // It may have grown.
                 self.count((content.len() as u64).saturating_sub(bytes))?;
+                if let Some(what) = self.guard.content(&content) {
+                    return Err(self.private(path, &format!("a copy of {what}")));
+                }
+                self.secrets
+                    .extend(protected::secrets_named_in(path, &content));
                 Node::File(Arc::new(File {
                     number: self.next(),
                     content: content.into(),

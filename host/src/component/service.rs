@@ -1,12 +1,12 @@
 //! What is known about a service while it runs: configuration, log and figures. Shared by all its versions and calls.
 
 use crate::call::dispatch::ServiceId;
-use crate::component::files::{Files, Given};
+use crate::component::files::{Files, Given, protected::Protected};
 use crate::component::imports::postgres::Pools;
 use crate::component::imports::sockets::udp::Strangers;
 use crate::component::names::Names;
 use crate::component::secrets::Secrets;
-use crate::config::ServiceConfig;
+use crate::config::{Config, ServiceConfig};
 use crate::os::{Os, task};
 use crate::replica::published::Published;
 use crate::storage::scratch::Scratch;
@@ -64,7 +64,7 @@ impl Service {
     ///
     /// # Errors
     /// What is missing and what to do, for people.
-    pub async fn take_up(&self) -> Result<(), String> {
+    pub async fn take_up(&self, cluster: &Config) -> Result<(), String> {
         let read = self.secrets.load(&self.config, &self.os);
         read.map_err(|error| chain(&error))?;
         let around = self.config.surroundings.clone();
@@ -72,7 +72,9 @@ impl Service {
             return Ok(());
         }
         let (limit, disk) = (self.config.limits.files_bytes, Arc::clone(&self.os.disk));
-        let read = task::blocking(move || Given::read(&around, limit, disk.as_ref())).await;
+        let protected = Protected::of(cluster);
+        let read = move || Given::read(&around, limit, &protected, disk.as_ref());
+        let read = task::blocking(read).await;
         let given = read.map_err(|error| error.to_string())?;
         self.files.set(given.map_err(|error| chain(&error))?);
         Ok(())

@@ -34,6 +34,24 @@ pub fn output() -> Box<dyn Write> {
     Box::new(io::stdout())
 }
 
+/// Opens a stream to be written. A named pipe blocks until it has a reader.
+///
+/// # Errors
+/// As the operating system says.
+pub fn output_to(path: &Path) -> io::Result<Box<dyn Write>> {
+    match is_standard_output(path) {
+        true => Ok(output()),
+        false => Ok(Box::new(fs::File::options().write(true).open(path)?)),
+    }
+}
+
+/// Whether `path` stands for standard output, which may be redirected to a regular file.
+#[must_use]
+pub fn is_standard_output(path: &Path) -> bool {
+    let names = [STANDARD, "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
+    names.iter().any(|name| path == Path::new(name))
+}
+
 /// Gives a component the standard streams of this process.
 pub fn attach(component: &mut WasiCtxBuilder) {
     component.inherit_stdio();

@@ -342,7 +342,7 @@ impl SupervisorTask {
         let id = self.find(service)?;
         if let Some(version) = self.slot(id).running() {
             let slot = self.slot(id);
-            let taken = slot.service.take_up().await;
+            let taken = slot.service.take_up(&self.options.config).await;
             taken.map_err(|reason| SupervisorError::Unread {
                 service: service.to_owned(),
                 reason,
@@ -400,7 +400,7 @@ impl SupervisorTask {
         };
         let slot = self.slot(id);
         if config.is_placed_on(&self.options.host) {
-            slot.service.take_up().await?;
+            slot.service.take_up(&self.options.config).await?;
         }
         slot.set_types(ServiceTypes::new(
             &slot.service.name,

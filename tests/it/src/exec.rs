@@ -156,3 +156,31 @@ async fn what_is_no_program_is_refused_with_what_it_is() {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_parts(&said, &["exports no wasi:cli/run", "bookshop-host inspect"]);
 }
+
+#[tokio::test]
+async fn the_folder_answers_as_a_read_only_file_system_does_and_has_a_limit() {
+    let folder = paths::data().join("files").join(paths::unique("exec"));
+    std::fs::create_dir_all(folder.join("there")).expect("made");
+    std::fs::write(folder.join("large"), [b'x'; 10_000]).expect("written");
+    let folder = folder.display().to_string();
+    for (arguments, expected) in [
+        (["make", "there"], ""),
+        (["make", "new/below"], "ReadOnlyFilesystem"),
+        (["resolve", "there"], ""),
+        (["resolve", "missing"], "NotFound"),
+        (["read", "../other"], "PermissionDenied"),
+        (["write", "missing/new"], "NotFound"),
+        (["write", "there"], "IsADirectory"),
+    ] {
+        let (code, _, said) = program(&["--files", &folder], &arguments).await;
+        assert_eq!(
+            code == Some(0),
+            expected.is_empty(),
+            "{arguments:?}: {said}"
+        );
+        assert_parts(&said, &[expected]);
+    }
+    let limited = ["--files", &folder, "--files-limit", "8KiB"];
+    let (_, _, said) = program(&limited, &["list", "/"]).await;
+    assert_parts(&said, &["8KiB", "raise --files-limit"]);
+}

@@ -1,8 +1,10 @@
 //! What an application is once it is packed: its cluster file, and beside it one folder with everything that the file names.
 
 use super::Unusable;
+use crate::component::files::protected::private_name;
 use crate::config::{ClusterName, Config, ConfigError};
 use crate::os::Disk;
+use crate::os::disk::bulk::{Durability, write_files};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::io;
@@ -18,7 +20,7 @@ pub const PARTS: &str = "cluster.d";
 pub struct Application {
     /// The cluster file. Relative paths in it begin where the application is unpacked.
     pub text: String,
-    /// All other files by their path from there, which begins with [`PARTS`].
+    /// All other files by their path from there, which begins with [`PARTS`]. A path that ends with `/` is an empty folder.
     pub files: BTreeMap<String, Bytes>,
 }
 
@@ -29,7 +31,7 @@ impl Application {
     /// One would be elsewhere than in its folder.
     pub fn new(text: String, files: BTreeMap<String, Bytes>) -> Result<Self, Unusable> {
         for name in files.keys() {
-            let mut parts = name.split('/');
+            let mut parts = name.strip_suffix('/').unwrap_or(name).split('/');
             if parts.next() != Some(PARTS) || name == PARTS {
                 let message =
                     format!("it has {name}, and an application has only what is in {PARTS}");
@@ -47,6 +49,22 @@ impl Application {
             }
         }
         Ok(Self { text, files })
+    }
+
+    /// Refuses an application with a key or token of a cluster in it, which released versions could pack.
+    ///
+    /// # Errors
+    /// The first such file.
+    pub fn check_publishable(&self) -> Result<(), Unusable> {
+        let exists = |path: &Path| path.to_str().is_some_and(|it| self.files.contains_key(it));
+        for name in self.files.keys().filter(|name| !name.ends_with('/')) {
+            if let Some(what) = private_name(Path::new(name), exists) {
+                return Err(Unusable::new(format!(
+                    "it has {name}, which is {what}; pack it again without that, and replace the key or token if others have had this file"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Its cluster file as it is read in `folder`, where the application is or could be unpacked.
@@ -77,6 +95,16 @@ impl Application {
     /// # Errors
     /// The file that cannot be written, and why.
     pub fn unpack(&self, folder: &Path, disk: &dyn Disk) -> Result<(), (PathBuf, io::Error)> {
+        self.write(folder, Durability::Synced, disk)
+    }
+
+    /// The same, with the choice not to wait for the disk.
+    pub(super) fn write(
+        &self,
+        folder: &Path,
+        durability: Durability,
+        disk: &dyn Disk,
+    ) -> Result<(), (PathBuf, io::Error)> {
         let made = disk.create_folder(folder);
         made.map_err(|error| (folder.to_owned(), error))?;
         let text = (CLUSTER_FILE, self.text.as_bytes());
@@ -84,15 +112,15 @@ impl Application {
             .files
             .iter()
             .map(|(name, content)| (name.as_str(), &**content));
-        for (name, content) in files.chain([text]) {
+        let differs = |(name, content): &(&str, &[u8])| {
             let path = folder.join(name);
-            if disk.read(&path).is_ok_and(|there| there == content) {
-                continue;
+            match name.ends_with('/') {
+                true => disk.entry(&path).is_err(),
+                false => !disk.read(&path).is_ok_and(|there| there == *content),
             }
-            let written = disk.write_atomic(&path, content);
-            written.map_err(|error| (path, error))?;
-        }
-        Ok(())
+        };
+        let changed: Vec<_> = files.chain([text]).filter(differs).collect();
+        write_files(folder, &changed, durability)
     }
 }
 

@@ -12,6 +12,9 @@ const BLOCK: usize = 512;
 /// Files and folders of an archive.
 const ENTRIES_MAX: usize = 20_000;
 
+/// The kind of a GNU entry whose content is the name of the next entry.
+const LONG_NAME: u8 = b'L';
+
 /// Where the fields of a header are (POSIX.1-1988, "ustar").
 mod field {
     use std::ops::Range;
@@ -41,32 +44,47 @@ pub fn is_archive(bytes: &[u8]) -> bool {
         .is_some_and(|magic| magic.starts_with(MAGIC_BEGINS))
 }
 
-/// An archive of files, whose names are at most 100 bytes long.
+/// An archive of files. A name that ends with `/` is a folder.
 #[must_use]
 pub fn write<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Vec<u8> {
     let mut archive = Vec::new();
-    for (name, content) in files {
-        archive.extend_from_slice(&header(name, content.len()));
+    let mut add = |name: &[u8], kind: u8, content: &[u8]| {
+        archive.extend_from_slice(&header(name, kind, content.len()));
         archive.extend_from_slice(content);
         archive.resize(archive.len().next_multiple_of(BLOCK), 0);
+    };
+    for (name, content) in files {
+        let kind = if name.ends_with('/') { b'5' } else { b'0' };
+        let name = name.as_bytes();
+        if name.len() > field::NAME.len() {
+            add(b"././@LongLink", LONG_NAME, &[name, &[0]].concat());
+        }
+        add(&name[..name.len().min(field::NAME.len())], kind, content);
     }
     // Two empty blocks are the end.
     archive.resize(archive.len() + 2 * BLOCK, 0);
     archive
 }
 
-fn header(name: &str, bytes: usize) -> [u8; BLOCK] {
+fn header(name: &[u8], kind: u8, bytes: usize) -> [u8; BLOCK] {
     let mut header = [0; BLOCK];
     let mut put =
         |start: usize, text: &[u8]| header[start..start + text.len()].copy_from_slice(text);
-    put(field::NAME.start, name.as_bytes());
-    put(field::MODE.start, b"0000644\0");
+    put(field::NAME.start, name);
+    put(
+        field::MODE.start,
+        if kind == b'5' {
+            b"0000755\0"
+        } else {
+            b"0000644\0"
+        },
+    );
     put(field::USER.start, b"0000000\0");
     put(field::GROUP.start, b"0000000\0");
     put(field::SIZE.start, format!("{bytes:011o}\0").as_bytes());
     // No time of its own: packed again, the same is the same.
     put(field::TIME.start, b"00000000000\0");
-    put(field::KIND, b"0");
+    put(field::KIND, &[kind]);
     put(field::MAGIC.start, MAGIC);
     let sum = sum(&header);
     header[field::SUM].copy_from_slice(format!("{sum:06o}\0 ").as_bytes());
@@ -85,9 +103,23 @@ fn sum(header: &[u8]) -> u64 {
 /// # Errors
 /// It is cut off or damaged, or has what a packed application has not: links, devices, names that lead elsewhere, a name twice.
 pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
+    let mut files = read_with_folders(archive, ENTRIES_MAX)?;
+    files.retain(|name, _| !name.ends_with('/'));
+    Ok(files)
+}
+
+/// The same with its folders, whose names end with `/`.
+///
+/// # Errors
+/// See [`read`].
+pub fn read_with_folders(
+    archive: &Bytes,
+    entries_max: usize,
+) -> Result<BTreeMap<String, Bytes>, Unusable> {
     let mut files = BTreeMap::new();
     let mut at = 0;
-    for _ in 0..=ENTRIES_MAX {
+    let mut long_name = None;
+    for _ in 0..=entries_max {
         let header = archive.get(at..at + BLOCK);
         let header = header.ok_or_else(|| Unusable::new("it is cut off"))?;
         if header.iter().all(|byte| *byte == 0) {
@@ -96,7 +128,11 @@ pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
         if octal(&header[field::SUM]) != Some(sum(header)) {
             return Err(Unusable::new(format!("it is damaged at byte {at}")));
         }
-        let name = name(header)?;
+        let name = match long_name.take() {
+            Some(name) => inside(name)?,
+            None if header[field::KIND] == LONG_NAME => name(header)?,
+            None => inside(name(header)?)?,
+        };
         let size = octal(&header[field::SIZE]).and_then(|size| usize::try_from(size).ok());
         let start = at + BLOCK;
         let content = size
@@ -111,10 +147,11 @@ pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
                     return Err(Unusable::new(format!("{name} is in it twice")));
                 }
             }
-            b'5' => {}
+            b'5' => drop(files.insert(format!("{name}/"), Bytes::new())),
+            LONG_NAME => long_name = Some(text(&archive[content])?),
             // Times, owners and attributes of what follows: of no interest unless they rename it.
             b'x' | b'g' if !renames(&archive[content.clone()]) => {}
-            b'x' | b'g' | b'L' | b'K' => {
+            b'x' | b'g' | b'K' => {
                 return Err(Unusable::new("it has names longer than 100 bytes"));
             }
             b'1' | b'2' => return Err(Unusable::new(format!("{name} is a link"))),
@@ -126,7 +163,7 @@ pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
         }
     }
     Err(Unusable::new(format!(
-        "it has more than {ENTRIES_MAX} files"
+        "it has more than {entries_max} files"
     )))
 }
 
@@ -136,13 +173,15 @@ fn renames(extended: &[u8]) -> bool {
     has(b" path=") || has(b" size=") || has(b" linkpath=")
 }
 
+/// A text that ends with its field or at a zero byte.
+fn text(field: &[u8]) -> Result<String, Unusable> {
+    let end = field.iter().position(|byte| *byte == 0);
+    let text = std::str::from_utf8(&field[..end.unwrap_or(field.len())]);
+    text.map(str::to_owned)
+        .map_err(|_| Unusable::new("it has names that are not UTF-8"))
+}
+
 fn name(header: &[u8]) -> Result<String, Unusable> {
-    let text = |field: &[u8]| {
-        let end = field.iter().position(|byte| *byte == 0);
-        let text = std::str::from_utf8(&field[..end.unwrap_or(field.len())]);
-        text.map(str::to_owned)
-            .map_err(|_| Unusable::new("it has names that are not UTF-8"))
-    };
     let mut name = text(&header[field::NAME])?;
     if header[field::MAGIC] == *MAGIC {
         let prefix = text(&header[field::PREFIX])?;
@@ -150,6 +189,11 @@ fn name(header: &[u8]) -> Result<String, Unusable> {
             name = format!("{prefix}/{name}");
         }
     }
+    Ok(name)
+}
+
+/// The name as a path inside the archive.
+fn inside(name: String) -> Result<String, Unusable> {
     let shown = name.strip_prefix("./").unwrap_or(&name);
     let is_inside = |part: &str| part != ".." && part != ".";
     // A folder's name ends with a slash.
@@ -226,7 +270,7 @@ mod tests {
             expect!["a/b is neither a file nor a folder"],
         );
         check(
-            set(field::KIND, b"L"),
+            set(field::KIND, b"K"),
             expect!["it has names longer than 100 bytes"],
         );
         check(

@@ -5,11 +5,13 @@ use super::application::PARTS;
 use super::text::{Parts, packed};
 use crate::cli::build;
 use crate::cli::failure::Failure;
-use crate::component::files::{Folder, Given, Node};
+use crate::component::files::protected::Protected;
+use crate::component::files::{ENTRY_BYTES, Folder, Given, Node};
 use crate::component::{digest, short_digest};
 use crate::config::{Config, ServiceConfig, ServiceName};
 use crate::control::components::digests;
 use crate::os::Os;
+use crate::values::error_chain::chain;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -24,6 +26,7 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
     // Says what is missing, and what to do about it.
     digests(config, &target, os).map_err(|error| Failure::operation(&error))?;
     let (mut files, mut parts) = (Files::new(), BTreeMap::new());
+    let protected = Protected::of(config);
     for service in config.own_services() {
         let wasm = service.wasm_path(&target);
         let code = os
@@ -32,7 +35,7 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
             .map_err(|error| Failure::failed(format!("cannot read {}: {error}", wasm.display())))?;
         parts.insert(
             service.name.to_string(),
-            parts_of(service, code.into(), &mut files, os)?,
+            parts_of(service, code.into(), &protected, &mut files, os)?,
         );
     }
     let text = packed(text, &parts);
@@ -50,6 +53,7 @@ pub fn part(service: &ServiceName, ending: &str) -> String {
 fn parts_of(
     service: &ServiceConfig,
     code: Bytes,
+    protected: &Protected,
     files: &mut Files,
     os: &Os,
 ) -> Result<Parts, Failure> {
@@ -57,9 +61,10 @@ fn parts_of(
     let given = Given::read(
         &service.surroundings,
         service.limits.files_bytes,
+        protected,
         os.disk.as_ref(),
     );
-    let given = given.map_err(|error| Failure::operation(&error))?;
+    let given = given.map_err(|error| Failure::failed(format!("{name}: {}", chain(&error))))?;
     let mut parts = Parts {
         wasm: part(name, "wasm"),
         ..Parts::default()
@@ -74,11 +79,17 @@ fn parts_of(
     }
     if let Some(root) = &given.root {
         let mut below = Files::new();
-        walk(root, "", &mut below);
-        if below.is_empty() {
-            // Without a file in it there would be no folder.
-            below.insert("/.keep".into(), Bytes::new());
-        }
+        let stdin = parts
+            .stdin
+            .as_ref()
+            .map(|_| given.stdin.len() as u64 + ENTRY_BYTES);
+        let limit = service.limits.files_bytes;
+        let mut left = limit.saturating_sub(stdin.unwrap_or(0));
+        walk(root, "", &mut below, &mut left).ok_or_else(|| {
+            Failure::failed(format!(
+                "{name}: packed, each link in its files becomes a copy, and they take more than {limit} bytes; raise limits.files, or remove links"
+            ))
+        })?;
         let listed = below
             .iter()
             .map(|(path, content)| format!("{} {path}\n", digest(content)));
@@ -94,13 +105,21 @@ fn parts_of(
     Ok(parts)
 }
 
-/// All files of a folder, by their paths from there. What is empty is left out.
-fn walk(folder: &Folder, path: &str, files: &mut Files) {
+/// Collects the files and empty folders of a folder, by their paths from there. `None` if a host would count more than `left` for them.
+fn walk(folder: &Folder, path: &str, files: &mut Files, left: &mut u64) -> Option<()> {
+    *left = left.checked_sub(ENTRY_BYTES)?;
+    if folder.entries.is_empty() {
+        files.insert(format!("{path}/"), Bytes::new());
+    }
     for (name, node) in &folder.entries {
         let path = format!("{path}/{name}");
         match node {
-            Node::File(file) => drop(files.insert(path, file.content.clone())),
-            Node::Folder(folder) => walk(folder, &path, files),
+            Node::File(file) => {
+                *left = left.checked_sub(file.content.len() as u64 + ENTRY_BYTES)?;
+                files.insert(path, file.content.clone());
+            }
+            Node::Folder(folder) => walk(folder, &path, files, left)?,
         }
     }
+    Some(())
 }

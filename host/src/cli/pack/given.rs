@@ -7,13 +7,14 @@ use crate::cli::check;
 use crate::config::{Config, ConfigError};
 use crate::os::Os;
 use crate::os::disk::Entry;
+use crate::os::disk::bulk::Durability;
 use crate::os::temporary::TemporaryFolder;
 use bytes::Bytes;
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// It is read into memory as a whole: more than any application needs, and less than a machine has.
-const BYTES_MAX: u64 = 1 << 30;
+pub(super) const BYTES_MAX: u64 = 1 << 30;
 
 /// What was named.
 pub enum Given {
@@ -88,7 +89,7 @@ impl Opened {
             );
             ConfigError::unusable(path, message)
         })?;
-        unpack(&application, path, folder.path(), os)?;
+        unpack(&application, path, folder.path(), Durability::Unsynced, os)?;
         let mut config = application.config(path, folder.path())?;
         // Compiled code is kept where the application will run.
         config.keep_in(&application.home(path)?);
@@ -118,7 +119,7 @@ pub fn install(path: &Path, data: Option<&Path>, os: &Os) -> Result<Option<PathB
     let home = application.home(path)?;
     let folder = data.unwrap_or(&home);
     application.config(path, folder)?;
-    unpack(&application, path, folder, os)?;
+    unpack(&application, path, folder, Durability::Synced, os)?;
     Ok(Some(folder.join(CLUSTER_FILE)))
 }
 
@@ -126,9 +127,10 @@ fn unpack(
     application: &Application,
     archive: &Path,
     folder: &Path,
+    durability: Durability,
     os: &Os,
 ) -> Result<(), ConfigError> {
-    let written = application.unpack(folder, os.disk.as_ref());
+    let written = application.write(folder, durability, os.disk.as_ref());
     written.map_err(|(path, error)| cannot_unpack(archive, &path, &error))
 }
 

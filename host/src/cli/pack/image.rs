@@ -3,6 +3,7 @@
 //! In one file it is an OCI image layout in a tar archive (<https://github.com/opencontainers/image-spec>), which registries and their tools know.
 //! Every length and digest is compared before anybody sees a byte of it.
 
+use super::bundle::{self, BUNDLE};
 use super::{Application, CLUSTER_FILE, Unusable, archive};
 use crate::component;
 use bytes::Bytes;
@@ -153,7 +154,9 @@ impl Image {
         let config = add(EMPTY.0, Bytes::from_static(EMPTY.1));
         let text = application.text.clone().into();
         let mut layers = vec![add(CLUSTER, text).annotated(TITLE, CLUSTER_FILE)];
-        for (name, content) in &application.files {
+        let (files, bundle) = bundle::split(&application.files);
+        layers.extend(bundle.map(|bundle| add(BUNDLE, bundle)));
+        for (name, content) in &files {
             let media_type = match name.ends_with(".wasm") {
                 true => WASM,
                 false => OTHER,
@@ -187,10 +190,15 @@ impl Image {
                 text = Some(read.map_err(|_| Unusable::new("its cluster file is not text"))?);
                 continue;
             }
-            let name = layer.annotations.get(TITLE);
-            let name = name.ok_or_else(|| Unusable::new("it has a file without a name"))?;
-            if files.insert(name.clone(), content).is_some() {
-                return Err(Unusable::new(format!("{name} is in it twice")));
+            let named = match layer.annotations.get(TITLE) {
+                _ if layer.media_type == BUNDLE => bundle::read(&content)?,
+                Some(name) => BTreeMap::from([(name.clone(), content)]),
+                None => return Err(Unusable::new("it has a file without a name")),
+            };
+            for (name, content) in named {
+                if files.insert(name.clone(), content).is_some() {
+                    return Err(Unusable::new(format!("{name} is in it twice")));
+                }
             }
         }
         let text = text.ok_or_else(|| {
@@ -199,6 +207,15 @@ impl Image {
             )
         })?;
         Application::new(text, files)
+    }
+
+    /// An upper bound of the size of [`Self::to_archive`].
+    #[must_use]
+    pub fn archive_bytes_max(&self) -> u64 {
+        /// The header and padding of an entry; also enough for the index.
+        const AROUND: usize = 1024;
+        let blobs = self.blobs.values().chain([&self.manifest]);
+        (blobs.map(|blob| blob.len() + AROUND).sum::<usize>() + 3 * AROUND) as u64
     }
 
     /// The image as one file.
@@ -292,6 +309,22 @@ mod tests {
         assert_eq!(read.application().expect("it is one"), application());
         // What two services share is in it once.
         assert_eq!(one.blobs.len(), 3);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn any_folder_comes_back_as_it_was_packed(
+            entries in proptest::collection::vec(("[a-zä ]{1,120}", proptest::bool::ANY), 0..300),
+        ) {
+            let entry = |(number, (name, is_folder)): (usize, (String, bool))| match is_folder {
+                true => (format!("cluster.d/site/{number}/{name}/"), Bytes::new()),
+                false => (format!("cluster.d/site/{number}/{name}"), name.into()),
+            };
+            let files = entries.into_iter().enumerate().map(entry).collect();
+            let packed = Application::new("[cluster]\n".into(), files).expect("it fits");
+            let read = Image::from_archive(&Image::of(&packed).to_archive().into());
+            proptest::prop_assert_eq!(read.and_then(|image| image.application()), Ok(packed));
+        }
     }
 
     #[test]

@@ -14,6 +14,8 @@ use std::path::{Path, PathBuf};
 
 mod application;
 mod archive;
+mod bundle;
+mod destination;
 mod gather;
 pub mod given;
 pub mod image;
@@ -21,6 +23,7 @@ pub mod text;
 
 pub use application::{Application, CLUSTER_FILE};
 pub use archive::is_archive;
+pub use destination::Destination;
 pub use gather::part;
 pub use image::Image;
 use text::placed;
@@ -31,7 +34,7 @@ pub struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
-    /// The file to write; by default the name of the cluster with `.tar`, in this folder
+    /// The file to write, or - for standard output; by default the name of the cluster with `.tar`, in this folder
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
     /// Machines of its hosts, in the order of the file, by the names at which they find one another: for containers. Each further machine gets a host without replicas
@@ -73,27 +76,20 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let archive = image.to_archive();
     let file = arguments.output.clone();
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{}.tar", config.cluster.name)));
-    let written = os.disk.write_atomic(&file, &archive);
-    written
-        .map_err(|error| Failure::failed(format!("cannot write {}: {error}", file.display())))?;
+    let destination = Destination::new(&file);
+    destination.write(&archive, os)?;
     let packed = Packed {
         digest: image.digest(),
         bytes: archive.len() as u64,
         services: config.own_services().count(),
-        file,
+        file: file.clone(),
     };
-    if arguments.json {
-        return Ok(output::json(&packed)?);
-    }
     let (services, size) = (
         output::count(packed.services, "service"),
         output::size(packed.bytes),
     );
-    let file = packed.file.display();
-    Ok(output::line(&format!(
-        "{file}: {services}, {size}, {}",
-        packed.digest
-    ))?)
+    let line = format!("{}: {services}, {size}, {}", file.display(), packed.digest);
+    destination.report(&line, arguments.json.then_some(&packed))
 }
 
 /// The cluster file at `path`, and the image of its application. What is stale is built.
@@ -120,5 +116,15 @@ pub async fn image_of(
     application.text = placed(&application.text, machines).expect("it was read before");
     // What is wrong with the names of machines is said here, and not where it is to run.
     application.config(path, path)?;
-    Ok((opened.config.clone(), Image::of(&application)))
+    let image = Image::of(&application);
+    let bytes = image.archive_bytes_max();
+    if bytes > given::BYTES_MAX {
+        return Err(Failure::failed(format!(
+            "packed, {} takes {}, and hosts read at most {}; leave large files out, and copy them to the hosts",
+            path.display(),
+            output::size(bytes),
+            output::size(given::BYTES_MAX)
+        )));
+    }
+    Ok((opened.config.clone(), image))
 }

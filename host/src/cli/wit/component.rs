@@ -2,9 +2,10 @@
 
 use super::packages;
 use crate::cli::failure::Failure;
+use crate::cli::pack::Destination;
 use crate::os::Os;
 use clap::Args;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use wasi_preview1_component_adapter_provider::{
     WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME as ADAPTER_NAME,
     WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER as ADAPTER,
@@ -51,9 +52,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             module.display()
         ))
     })?;
-    // A name alone has no folder in which the file could be put together.
-    let written = disk.write_atomic(&Path::new(".").join(out), &component);
-    written.map_err(|error| Failure::failed(format!("cannot write {}: {error}", out.display())))
+    Destination::new(out).write(&component, os)
 }
 
 /// The component that `module` is with the types of `world`.

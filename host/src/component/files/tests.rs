@@ -45,7 +45,7 @@ fn check(limit: u64, prepare: impl FnOnce(&Path), expected: Expect) {
         files: Some(folder.join("site")),
         ..Surroundings::default()
     };
-    let said = match Given::read(&around, limit, &RealDisk) {
+    let said = match Given::read(&around, limit, &Protected::default(), &RealDisk) {
         Ok(given) => {
             let mut lines = Vec::new();
             let root = given.root.expect("it was asked for");

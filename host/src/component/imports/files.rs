@@ -37,22 +37,39 @@ fn find(folder: &Arc<Folder>, path: &str) -> Result<Node, ErrorCode> {
     if path.starts_with('/') {
         return Err(ErrorCode::NotPermitted);
     }
+    if path.is_empty() {
+        return Err(ErrorCode::NoEntry);
+    }
     let mut way = vec![Node::Folder(Arc::clone(folder))];
-    for name in path.split('/').filter(|name| !matches!(*name, "" | ".")) {
+    for name in path.split('/').filter(|name| !name.is_empty()) {
         let Some(Node::Folder(here)) = way.last() else {
             return Err(ErrorCode::NotDirectory);
         };
-        if name == ".." {
-            way.pop();
-            continue;
+        match name {
+            "." => {}
+            ".." if way.len() == 1 => return Err(ErrorCode::NotPermitted),
+            ".." => drop(way.pop()),
+            name => {
+                let next = here.entries.get(name).ok_or(ErrorCode::NoEntry)?.clone();
+                way.push(next);
+            }
         }
-        let next = here.entries.get(name).ok_or(ErrorCode::NoEntry)?.clone();
-        way.push(next);
     }
     let found = way.pop().ok_or(ErrorCode::NotPermitted)?;
     match (&found, path.ends_with('/')) {
         (Node::File(_), true) => Err(ErrorCode::NotDirectory),
         (_, _) => Ok(found),
+    }
+}
+
+/// What `path` leads to, for an operation that would create or remove it; `None` if only its last name is missing.
+fn find_entry(folder: &Arc<Folder>, path: &str) -> Result<Option<Node>, ErrorCode> {
+    match find(folder, path) {
+        Err(ErrorCode::NoEntry) if !path.is_empty() => {
+            let parent = path.trim_end_matches('/').rsplit_once('/');
+            find(folder, parent.map_or(".", |(parent, _)| parent)).map(|_| None)
+        }
+        found => found.map(Some),
     }
 }
 
@@ -106,6 +123,21 @@ impl CallState {
         match self.node(descriptor)? {
             Node::Folder(folder) => Ok(find(&folder, path)?),
             Node::File(_) => Err(ErrorCode::NotDirectory.into()),
+        }
+    }
+
+    fn entry_below(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<Option<Node>> {
+        match self.node(descriptor)? {
+            Node::Folder(folder) => Ok(find_entry(&folder, path)?),
+            Node::File(_) => Err(ErrorCode::NotDirectory.into()),
+        }
+    }
+
+    /// As on a read-only file system, a wrong path and an existing entry are reported first. Recursive `mkdir` relies on that.
+    fn refuse_creation(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<()> {
+        match self.entry_below(descriptor, path)? {
+            Some(_) => Err(ErrorCode::Exist.into()),
+            None => refused(),
         }
     }
 
@@ -254,8 +286,12 @@ impl types::HostDescriptor for CallState {
         Ok(())
     }
 
-    async fn create_directory_at(&mut self, _: Resource<Descriptor>, _: String) -> FsResult<()> {
-        refused()
+    async fn create_directory_at(
+        &mut self,
+        descriptor: Resource<Descriptor>,
+        path: String,
+    ) -> FsResult<()> {
+        self.refuse_creation(&descriptor, &path)
     }
 
     async fn stat(&mut self, descriptor: Resource<Descriptor>) -> FsResult<DescriptorStat> {
@@ -273,24 +309,26 @@ impl types::HostDescriptor for CallState {
 
     async fn set_times_at(
         &mut self,
-        _: Resource<Descriptor>,
+        descriptor: Resource<Descriptor>,
         _: PathFlags,
-        _: String,
+        path: String,
         _: NewTimestamp,
         _: NewTimestamp,
     ) -> FsResult<()> {
+        self.below(&descriptor, &path)?;
         refused()
     }
 
     async fn link_at(
         &mut self,
-        _: Resource<Descriptor>,
+        descriptor: Resource<Descriptor>,
         _: PathFlags,
-        _: String,
-        _: Resource<Descriptor>,
-        _: String,
+        path: String,
+        new_descriptor: Resource<Descriptor>,
+        new_path: String,
     ) -> FsResult<()> {
-        refused()
+        self.below(&descriptor, &path)?;
+        self.refuse_creation(&new_descriptor, &new_path)
     }
 
     async fn open_at(
@@ -301,12 +339,16 @@ impl types::HostDescriptor for CallState {
         how: OpenFlags,
         flags: DescriptorFlags,
     ) -> FsResult<Resource<Descriptor>> {
-        let found = match self.below(&descriptor, &path) {
-            Err(_) if how.contains(OpenFlags::CREATE) => return refused(),
-            found => found?,
+        let found = match self.entry_below(&descriptor, &path)? {
+            Some(found) => found,
+            None if how.contains(OpenFlags::CREATE) => return refused(),
+            None => return Err(ErrorCode::NoEntry.into()),
         };
         if how.contains(OpenFlags::CREATE | OpenFlags::EXCLUSIVE) {
             return Err(ErrorCode::Exist.into());
+        }
+        if flags.contains(DescriptorFlags::WRITE) && matches!(found, Node::Folder(_)) {
+            return Err(ErrorCode::IsDirectory.into());
         }
         let writes = DescriptorFlags::WRITE | DescriptorFlags::MUTATE_DIRECTORY;
         if how.contains(OpenFlags::TRUNCATE) || flags.intersects(writes) {
@@ -318,30 +360,52 @@ impl types::HostDescriptor for CallState {
         self.hold(found)
     }
 
-    async fn readlink_at(&mut self, _: Resource<Descriptor>, _: String) -> FsResult<String> {
-        // There are no links.
+    async fn readlink_at(
+        &mut self,
+        descriptor: Resource<Descriptor>,
+        path: String,
+    ) -> FsResult<String> {
+        // There are no links, but `realpath` learns from this call whether a path exists.
+        self.below(&descriptor, &path)?;
         Err(ErrorCode::Invalid.into())
     }
 
-    async fn remove_directory_at(&mut self, _: Resource<Descriptor>, _: String) -> FsResult<()> {
+    async fn remove_directory_at(
+        &mut self,
+        descriptor: Resource<Descriptor>,
+        path: String,
+    ) -> FsResult<()> {
+        self.entry_below(&descriptor, &path)?;
         refused()
     }
 
     async fn rename_at(
         &mut self,
-        _: Resource<Descriptor>,
-        _: String,
-        _: Resource<Descriptor>,
-        _: String,
+        descriptor: Resource<Descriptor>,
+        path: String,
+        new_descriptor: Resource<Descriptor>,
+        new_path: String,
     ) -> FsResult<()> {
+        self.entry_below(&descriptor, &path)?;
+        self.entry_below(&new_descriptor, &new_path)?;
         refused()
     }
 
-    async fn symlink_at(&mut self, _: Resource<Descriptor>, _: String, _: String) -> FsResult<()> {
-        refused()
+    async fn symlink_at(
+        &mut self,
+        descriptor: Resource<Descriptor>,
+        _: String,
+        path: String,
+    ) -> FsResult<()> {
+        self.refuse_creation(&descriptor, &path)
     }
 
-    async fn unlink_file_at(&mut self, _: Resource<Descriptor>, _: String) -> FsResult<()> {
+    async fn unlink_file_at(
+        &mut self,
+        descriptor: Resource<Descriptor>,
+        path: String,
+    ) -> FsResult<()> {
+        self.entry_below(&descriptor, &path)?;
         refused()
     }
 

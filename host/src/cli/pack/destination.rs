@@ -1,0 +1,58 @@
+//! Where `--output` leads: a file that is replaced atomically, standard output, or a pipe or device that is written in place.
+
+use crate::cli::failure::Failure;
+use crate::cli::output;
+use crate::os::disk::resolved;
+use crate::os::{Os, console, stream};
+use serde::Serialize;
+use std::io::Write;
+use std::path::Path;
+
+/// The target of a command that produces one binary file.
+pub struct Destination<'a>(&'a Path);
+
+impl<'a> Destination<'a> {
+    /// `-` is standard output.
+    #[must_use]
+    pub fn new(path: &'a Path) -> Self {
+        Self(path)
+    }
+
+    /// Writes `content` there.
+    ///
+    /// # Errors
+    /// It is a terminal, or cannot be written.
+    pub fn write(&self, content: &[u8], os: &Os) -> Result<(), Failure> {
+        let path = self.0;
+        let is_standard = stream::is_standard_output(path);
+        if is_standard && stream::is_output_read() {
+            return Err(Failure::usage(
+                "a terminal cannot show binary output; name a file, or redirect standard output",
+            ));
+        }
+        let written = match is_standard || stream::is_stream(path) {
+            true => stream::output_to(path).and_then(|mut stream| {
+                stream.write_all(content)?;
+                stream.flush()
+            }),
+            // A symbolic link stays, and its target is replaced.
+            false => os.disk.write_atomic(&resolved(path), content),
+        };
+        written
+            .map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))
+    }
+
+    /// Prints the result of the command, as `json` if that is given. It goes to standard error if the content went to standard output.
+    ///
+    /// # Errors
+    /// Standard output is closed.
+    pub fn report(&self, line: &str, json: Option<&impl Serialize>) -> Result<(), Failure> {
+        match (stream::is_standard_output(self.0), json) {
+            (false, Some(json)) => output::json(json)?,
+            (false, None) => output::line(line)?,
+            (true, Some(json)) => console::line(&serde_json::json!(json).to_string()),
+            (true, None) => console::line(line),
+        }
+        Ok(())
+    }
+}

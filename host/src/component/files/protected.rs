@@ -1,0 +1,182 @@
+//! Files that must never reach a component or a packed application: keys, tokens, secrets and the data of hosts.
+//!
+//! They are recognized by the paths in the cluster file, by the names that hosts give them, and by content. Names find the files of other clusters
+//! and of `run --data`. Content finds copies and hard links.
+
+use crate::config::{Config, Secret, builtin};
+use crate::os::Disk;
+use crate::os::disk::{Entry, resolved};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+const AUTHORITY: &str = "authority.pem";
+const AUTHORITY_KEY: &str = "authority-key.pem";
+const KEY_ENDING: &str = "-key.pem";
+const CLIENTS: &str = "clients";
+const TOKENS: [&str; 2] = ["admin-token", "read-token"];
+/// The file by which a host locks its folder.
+const LOCK: &str = "lock";
+/// Folders below the data folder that all hosts share.
+const SHARED: [&str; 3] = ["compiled", "pulled.d", builtin::FOLDER];
+/// Sizes of secrets that are compared by content. A shorter value can equal an unrelated file by chance.
+const COMPARED_BYTES: std::ops::RangeInclusive<u64> = 12..=1 << 20;
+
+const DATA: &str = "the cluster's data folder";
+const HOST_DATA: &str = "the data of a host";
+const CERTIFICATES: &str = "the folder of the cluster's keys";
+const KEY: &str = "a private key of a cluster";
+const TOKEN: &str = "an admin token";
+const SECRET: &str = "a secret of a service";
+
+/// Where a cluster keeps what is private. `default()` recognizes files by name only.
+#[derive(Debug, Clone, Default)]
+pub struct Protected {
+    /// Other folders inside it are allowed: packed applications are unpacked there.
+    data: Option<PathBuf>,
+    /// Files and folders, with a description of each.
+    paths: Vec<(PathBuf, &'static str)>,
+}
+
+impl Protected {
+    /// The private files of this cluster, for all of its hosts and services.
+    #[must_use]
+    pub fn of(config: &Config) -> Self {
+        let data = &config.cluster.data;
+        let hosts = config.hosts.iter().map(|host| host.name.as_str());
+        let folders = hosts.chain(SHARED).map(|name| (data.join(name), HOST_DATA));
+        let secrets = secret_files(config).map(|path| (path.to_owned(), SECRET));
+        let certificates = (config.cluster.certificates_folder(), CERTIFICATES);
+        Self {
+            data: Some(data.clone()),
+            paths: folders.chain([certificates]).chain(secrets).collect(),
+        }
+    }
+
+    /// Resolves links and reads the current keys, tokens and secrets.
+    pub(super) fn guard<'a>(&self, disk: &'a dyn Disk) -> Guard<'a> {
+        let mut contents = BTreeMap::new();
+        let mut remember = |path: &Path, what| {
+            let path = resolved(path);
+            if let Ok(Entry::File { bytes }) = disk.entry(&path)
+                && COMPARED_BYTES.contains(&bytes)
+                && let Ok(content) = disk.read(&path)
+            {
+                contents.insert(content.trim_ascii_end().to_vec(), what);
+            }
+        };
+        for (path, what) in &self.paths {
+            remember(path, *what);
+            let folders = [path.clone(), path.join(CLIENTS)];
+            let files = folders.iter().flat_map(|it| disk.list(it)).flatten();
+            for file in files {
+                if let Some(what) = by_name(&file, disk) {
+                    remember(&file, what);
+                }
+            }
+        }
+        contents.remove([].as_slice());
+        let paths = self.paths.iter();
+        Guard {
+            disk,
+            data: self.data.as_deref().map(located),
+            paths: paths.map(|(path, what)| (located(path), *what)).collect(),
+            contents,
+        }
+    }
+}
+
+/// [`Protected`] during one read of a service's files. All paths are resolved. Each check returns a description of the private file.
+pub(super) struct Guard<'a> {
+    disk: &'a dyn Disk,
+    data: Option<PathBuf>,
+    paths: Vec<(PathBuf, &'static str)>,
+    contents: BTreeMap<Vec<u8>, &'static str>,
+}
+
+impl Guard<'_> {
+    /// The private path that `root` is inside of or contains. It need not exist yet, so `check` refuses what the first `run` would expose.
+    pub fn around(&self, root: &Path) -> Option<(PathBuf, &'static str)> {
+        let is_exposed = |path: &Path| path.starts_with(root) && !is_left_out(path, root);
+        let data = self.data.iter().filter(|data| is_exposed(data));
+        let data = data.map(|data| (data.clone(), DATA));
+        let paths = self.paths.iter();
+        let paths = paths.filter(|(path, _)| root.starts_with(path) || is_exposed(path));
+        let has = |folder: &Path, name| self.disk.entry(&folder.join(name)).is_ok();
+        let hosts = root.ancestors();
+        let hosts = hosts.filter(|folder| has(folder, TOKENS[0]) && has(folder, LOCK));
+        let hosts = hosts.map(|folder| (folder.to_owned(), HOST_DATA));
+        data.chain(paths.cloned()).chain(hosts).next()
+    }
+
+    /// Checks a file by its name.
+    pub fn name(&self, path: &Path) -> Option<&'static str> {
+        by_name(path, self.disk)
+    }
+
+    /// Checks whether a file is a copy of a private one.
+    pub fn content(&self, content: &[u8]) -> Option<&'static str> {
+        self.contents.get(content.trim_ascii_end()).copied()
+    }
+}
+
+/// The secrets that a file names if it is a cluster file. `exec` and other clusters know them in no other way.
+pub(super) fn secrets_named_in(path: &Path, content: &[u8]) -> Vec<(PathBuf, &'static str)> {
+    let is_toml = path.extension().is_some_and(|it| it == "toml");
+    let text = is_toml.then(|| std::str::from_utf8(content).ok()).flatten();
+    let text = text.filter(|text| text.contains("cluster"));
+    let config = text.and_then(|text| Config::parse(path, text).ok());
+    let secrets = config.iter().flat_map(secret_files);
+    secrets.map(|path| (resolved(path), SECRET)).collect()
+}
+
+/// Whether `path` is, or is inside, a `.git`, `.env` or `.env.*` below `root`. The root itself was named on purpose.
+#[must_use]
+pub fn is_left_out(path: &Path, root: &Path) -> bool {
+    let below = path.strip_prefix(root).unwrap_or(Path::new(""));
+    below.iter().any(|name| {
+        let name = name.to_string_lossy().to_ascii_lowercase();
+        name == ".git" || name == ".env" || name.starts_with(".env.")
+    })
+}
+
+/// What the file at `path` is, if hosts keep a key or token under that name. `exists` tells whether another file is there.
+pub fn private_name(path: &Path, exists: impl Fn(&Path) -> bool) -> Option<&'static str> {
+    let name = path.file_name()?.to_str()?;
+    if TOKENS.contains(&name) {
+        return Some(TOKEN);
+    }
+    let folder = path.parent()?;
+    let certificates = match folder.ends_with(CLIENTS) {
+        true => folder.parent()?,
+        false => folder,
+    };
+    let is_issued = || name.ends_with(KEY_ENDING) && exists(&certificates.join(AUTHORITY));
+    (name == AUTHORITY_KEY || is_issued()).then_some(KEY)
+}
+
+fn by_name(path: &Path, disk: &dyn Disk) -> Option<&'static str> {
+    private_name(path, |path| disk.entry(path).is_ok())
+}
+
+fn secret_files(config: &Config) -> impl Iterator<Item = &Path> {
+    let tables = config.services.iter().flat_map(|service| {
+        [
+            &service.secrets,
+            &service.surroundings.env_secrets,
+            &service.databases.secrets,
+        ]
+    });
+    let secrets = tables.flat_map(BTreeMap::values);
+    secrets.filter_map(|secret| match secret {
+        Secret::File(path) => Some(path.as_path()),
+        Secret::Env(_) => None,
+    })
+}
+
+/// Where `path` is, or will be once it is created: links and `..` are resolved in the part that exists.
+fn located(path: &Path) -> PathBuf {
+    let parts = path.components();
+    parts.fold(resolved(Path::new(".")), |at, part| {
+        resolved(&at.join(part))
+    })
+}
