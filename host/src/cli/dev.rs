@@ -1,6 +1,6 @@
 //! `bookshop-host dev`: runs a cluster, and swaps what is edited.
 //!
-//! Looks at the times of the files that components are made from, as `build` does; what is newer than its component is built, and what came out
+//! Watches the files that components are made from; what is stale is built, and what came out
 //! otherwise than before takes its place while the hosts serve. What does not build, or does not fit, is said, and everything runs on as it was.
 
 use crate::cli::admin::Admin;
@@ -14,13 +14,14 @@ use crate::cli::{build, check, run};
 use crate::config::{Config, ServiceConfig};
 use crate::control::difference::Losses;
 use crate::os::clock::sleep;
+use crate::os::disk::bulk::{Stamp, stamp};
 use crate::os::{Os, console, stream};
 use clap::Args;
 use serde::de::IgnoredAny;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// How often files are looked at: sooner than anybody who saves one looks at the page.
 const LOOK: Duration = Duration::from_millis(200);
@@ -69,13 +70,13 @@ struct Watcher<'a> {
     seen: Seen,
 }
 
-/// Times of changes: of the cluster file, and by service.
+/// Fingerprints of the cluster file, and by service.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Seen {
-    file: Option<SystemTime>,
-    services: BTreeMap<String, Option<SystemTime>>,
+    file: Option<Stamp>,
+    services: BTreeMap<String, u64>,
     /// What each of them reads by `files` and `stdin`.
-    given: BTreeMap<String, (usize, Option<SystemTime>)>,
+    given: BTreeMap<String, u64>,
 }
 
 /// What nobody waits for.
@@ -161,7 +162,7 @@ impl<'a> Watcher<'a> {
 
     /// The file, if it makes sense, and when everything was changed.
     fn look(&self) -> (Option<Config>, Seen) {
-        let file = self.os.disk.modified(self.path).ok();
+        let file = stamp(self.path);
         let config = check::read(self.path, self.os).ok();
         let services = config.iter().flat_map(Config::own_services);
         let config_of = config.as_ref();

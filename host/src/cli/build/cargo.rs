@@ -1,7 +1,8 @@
 //! Runs of cargo, one for each package that is stale.
 
-use crate::cli::build::{BuildError, Made, Reason, stale};
+use crate::cli::build::{BuildError, Made, stale};
 use crate::cli::progress::Progress;
+use crate::os::disk::resolved;
 use crate::os::process::{self, Program};
 use crate::os::{Disk, Os};
 use std::ffi::OsString;
@@ -51,27 +52,32 @@ pub async fn build(workspace: &Path, target: &Path, package: &str) -> Result<boo
     Ok(status.success())
 }
 
-/// What came of a build of `package` that began at `started` and ended well.
+/// What came of a build of `package` into `target` that began at `started` and ended well.
 pub fn made(
-    disk: &dyn Disk,
+    os: &Os,
     wasm: &Path,
     workspace: &Path,
+    target: &Path,
     package: &str,
     started: Duration,
 ) -> Made {
-    match stale::reason(disk, wasm, workspace) {
-        None => Made::Well,
-        Some(Reason::Missing) => Made::Not(format!(
+    let disk = os.disk.as_ref();
+    if disk.modified(wasm).is_err() {
+        return Made::Not(format!(
             "cargo built the package {package}, but no {}; wasm has to be the file that cargo writes: the package's name with _ for -, and .wasm",
             wasm.display()
-        )),
-        // Cargo looked and left it as it is: what changed does not matter to this component. Noted, or every start would ask cargo again.
-        Some(Reason::Changed(_) | Reason::NoRecord | Reason::Removed(_) | Reason::Command) => {
-            // Without the note the next start is slower, and nothing else.
-            let _ = disk.set_modified(wasm, UNIX_EPOCH + started);
-            Made::Well
-        }
+        ));
     }
+    let (started, now) = (UNIX_EPOCH + started, UNIX_EPOCH + os.clock.wall());
+    let target = resolved(target);
+    stale::note(disk, wasm, workspace, |file| {
+        let is_by_cargo = file.starts_with(&target) || file.ends_with("Cargo.lock");
+        !is_by_cargo
+            && disk
+                .modified(file)
+                .is_ok_and(|at| started < at && at <= now)
+    });
+    Made::Well
 }
 
 fn cargo(workspace: &Path, target: &Path, package: &str) -> io::Result<Program> {

@@ -1,29 +1,72 @@
 //! Components that any toolchain makes: its command runs in a shell, and says on the terminal what it has to say.
 
+use crate::cli::build::record::{self, Record, Sources};
 use crate::cli::build::{Made, Reason, cargo, tools, watched};
 use crate::cli::progress::Progress;
+use crate::component::digest;
 use crate::config::BuildCommand;
 use crate::os::process::{self, Program};
 use crate::os::{Disk, Os};
 use crate::values::error_chain::chain;
 use std::ffi::OsStr;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 /// Why the component `wasm` has to be made again; `None` if this command made it of what is there now.
 pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reason> {
-    watched::reason(disk, wasm, &build.watch).or_else(|| {
-        // Without a record it was made by hand, or by an earlier version of this program.
-        let before = disk.read(&record(wasm)).ok()?;
-        (before != build.command.as_bytes()).then_some(Reason::Command)
-    })
+    let Ok(made) = disk.modified(wasm) else {
+        return Some(Reason::Missing);
+    };
+    let files = watched::look(disk, &build.watch).files;
+    let Some(record) = Record::read(disk, wasm) else {
+        // It was made by hand, or by a released version of this program.
+        let is_newer = |file: &PathBuf| disk.modified(file).is_ok_and(|changed| changed > made);
+        return files
+            .into_iter()
+            .find(is_newer)
+            .map(Reason::Changed)
+            .or_else(|| {
+                let before = disk.read(&Record::path(wasm)).ok()?;
+                (before != build.command.as_bytes()).then_some(Reason::Command)
+            });
+    };
+    if record.command != build.command {
+        return Some(Reason::Command);
+    }
+    let sources = Sources::read(disk, &build.folder, &files);
+    sources
+        .difference(&record.sources, &build.folder)
+        .or_else(|| {
+            let is_same = disk
+                .read(wasm)
+                .is_ok_and(|code| digest(&code) == record.output);
+            (!is_same).then(|| Reason::Changed(wasm.to_owned()))
+        })
 }
 
-/// The file beside a component that has the command by which it was made.
-fn record(wasm: &Path) -> PathBuf {
-    let name = wasm.file_name().unwrap_or_default().to_string_lossy();
-    wasm.with_file_name(format!(".{name}.command"))
+/// Records the sources of an up-to-date component that has no record, so that later changes are found by content.
+pub fn adopt(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) {
+    if Record::read(disk, wasm).is_none() {
+        let files = watched::look(disk, &build.watch).files;
+        note(
+            disk,
+            wasm,
+            build,
+            Sources::read(disk, &build.folder, &files),
+        );
+    }
+}
+
+fn note(disk: &dyn Disk, wasm: &Path, build: &BuildCommand, sources: Sources) {
+    if let Ok(code) = disk.read(wasm) {
+        let (command, output) = (build.command.clone(), digest(&code));
+        Record {
+            command,
+            output,
+            sources,
+        }
+        .write(disk, wasm);
+    }
 }
 
 /// Where a command says what it has to say.
@@ -92,22 +135,26 @@ async fn attempt(
         let prepared = cargo::ensure_target(&build.folder, disk, progress).await;
         prepared.map_err(|error| Some(chain(&error)))?;
     }
-    // What is edited while the command runs is newer than this, and so makes the component stale again.
-    let started = os.clock.wall();
+    // Read before the command runs: what is edited meanwhile makes the component stale again.
+    let files = watched::look(disk, &build.watch).files;
+    let sources = Sources::read(disk, &build.folder, &files);
+    if let Some(before) = Record::read(disk, wasm) {
+        let changed = sources.changed(&before.sources, &build.folder);
+        for warning in record::touch(disk, changed, wasm, UNIX_EPOCH + os.clock.wall()) {
+            progress.say(&warning);
+        }
+    }
     if !run(&build.command).await? {
         return Err(missing(&build.command));
     }
-    match disk.set_modified(wasm, UNIX_EPOCH + started) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Some(format!(
+    if disk.modified(wasm).is_err() {
+        return Err(Some(format!(
             "its command ended well, but wrote no {}; correct build.output, or the command",
             wasm.display()
-        ))),
-        // Without these notes a later start may build too much or too little, and nothing else.
-        Ok(()) | Err(_) => {
-            let _ = disk.write_atomic(&record(wasm), build.command.as_bytes());
-            Ok(())
-        }
+        )));
     }
+    note(disk, wasm, build, sources);
+    Ok(())
 }
 
 /// Whether `command` ended well, and what it said if nobody has heard it. Everything that it prints goes to standard error, as that of cargo does: results of this program are alone on standard output.

@@ -1,7 +1,7 @@
 //! Makes the components of a cluster file: wasm by cargo or a command where the file says so, then machine code for all.
 //!
 //! `bookshop-host build` is its command; the launcher calls [`prepare`] before it starts hosts. Nothing here links or runs a component.
-//! What is up to date costs a look at the times of its files.
+//! What is up to date costs one read of its sources.
 
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
@@ -9,21 +9,25 @@ use crate::cli::progress::{Console, Progress};
 use crate::cli::{check, output};
 use crate::component::compile::Compiler;
 use crate::component::engine;
+use crate::component::files::{ENTRY_BYTES, protected::is_left_out};
 use crate::config::{Build, Config, ServiceConfig};
 use crate::control::code;
 use crate::groups::consensus::Engines;
 use crate::host::COMPILED_FOLDER;
+use crate::os::disk::bulk::stamp;
 use crate::os::{Os, console, process};
 use crate::values::error_chain::chain;
 use clap::Args;
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::UNIX_EPOCH;
 
 mod cargo;
 mod command;
 mod error;
 mod machine;
+mod record;
 mod report;
 mod side_by_side;
 mod stale;
@@ -129,22 +133,31 @@ fn stale_in(config: &Config, target: &Path, service: &ServiceConfig, os: &Os) ->
     }
 }
 
-/// When something that the component of `service` is made from was last changed; of one that is made elsewhere, when it was made itself.
-pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> Option<SystemTime> {
+/// A number that changes when a source of `service` is written, added, renamed or removed; of a component that is made elsewhere, when that is.
+pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
     let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(&target(config)));
-    match &service.build {
-        Some(Build::Cargo(_)) => stale::newest_input(disk, &wasm, &config.workspace()),
-        Some(Build::Command(build)) => watched::look(disk, &build.watch).newest.map(|it| it.0),
-        None => disk.modified(&wasm).ok(),
-    }
+    fingerprint(&match &service.build {
+        Some(Build::Cargo(_)) => stale::files(disk, &wasm, &config.workspace()),
+        Some(Build::Command(build)) => watched::look(disk, &build.watch).files,
+        None => vec![wasm],
+    })
 }
 
-/// What `service` reads of this machine, by `files` and `stdin`: how many files, and when one was last changed.
-pub fn given(service: &ServiceConfig, os: &Os) -> (usize, Option<SystemTime>) {
+/// The same of what `service` reads by `files` and `stdin`.
+pub fn given(service: &ServiceConfig, os: &Os) -> u64 {
     let around = &service.surroundings;
     let paths: Vec<PathBuf> = around.files.iter().chain(&around.stdin).cloned().collect();
-    let watched = watched::look(os.disk.as_ref(), &paths);
-    (watched.files, watched.newest.map(|it| it.0))
+    let files_max = usize::try_from(service.limits.files_bytes / ENTRY_BYTES).unwrap_or(usize::MAX);
+    let is_read = |path: &Path| !paths.iter().any(|root| is_left_out(path, root));
+    fingerprint(&watched::find(os.disk.as_ref(), &paths, files_max, is_read).files)
+}
+
+fn fingerprint(files: &[PathBuf]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for file in files {
+        (file, stamp(file)).hash(&mut hasher);
+    }
+    hasher.finish()
 }
 
 /// Where cargo builds the workspace of `config`.
@@ -220,13 +233,17 @@ async fn wasm(
     os: &Os,
     progress: &dyn Progress,
 ) -> Result<(), BuildError> {
-    let stale: Vec<(&ServiceConfig, &Build, Reason)> = services
-        .iter()
-        .filter_map(|service| {
-            let reason = stale_in(config, target, service, os)?;
-            Some((*service, service.build.as_ref()?, reason))
-        })
-        .collect();
+    let (disk, workspace) = (os.disk.as_ref(), config.workspace());
+    let mut stale: Vec<(&ServiceConfig, &Build, Reason)> = Vec::new();
+    for &service in services {
+        let wasm = service.wasm_path(target);
+        match (&service.build, stale_in(config, target, service, os)) {
+            (Some(build), Some(reason)) => stale.push((service, build, reason)),
+            (Some(Build::Cargo(_)), None) => stale::adopt(disk, &wasm, &workspace),
+            (Some(Build::Command(build)), None) => command::adopt(disk, &wasm, build),
+            (None, _) => {}
+        }
+    }
     if stale.is_empty() {
         return Ok(());
     }
@@ -240,7 +257,6 @@ async fn wasm(
         services.len(),
         reasons.join("\n")
     ));
-    let workspace = config.workspace();
     let is_cargo = |build: &Build| matches!(build, Build::Cargo(_));
     if stale.iter().any(|(_, build, _)| is_cargo(build)) {
         cargo::prepare(&workspace, os, progress).await?;
@@ -253,6 +269,12 @@ async fn wasm(
         let made = match build {
             Build::Command(_) => commands.remove(&name).expect("all of them ran"),
             Build::Cargo(package) => {
+                let now = UNIX_EPOCH + os.clock.wall();
+                if !packages.contains_key(package.as_str()) {
+                    for warning in stale::touch(disk, &wasm, &workspace, now) {
+                        progress.say(&warning);
+                    }
+                }
                 // What is edited while cargo runs is newer than this, and so stale again.
                 let started = os.clock.wall();
                 let is_built = match packages.get(package.as_str()) {
@@ -261,7 +283,7 @@ async fn wasm(
                 };
                 packages.insert(package, is_built);
                 match is_built {
-                    true => cargo::made(os.disk.as_ref(), &wasm, &workspace, package, started),
+                    true => cargo::made(os, &wasm, &workspace, target, package, started),
                     false => Made::Refused,
                 }
             }

@@ -1,6 +1,11 @@
-//! Decides whether a component has to be built again, by the times of its files alone: no cargo, a few thousandths of a second.
+//! Decides whether a component that cargo makes has to be built again, without running cargo.
+//!
+//! Contents decide where this program has recorded them. After a build that somebody else started, modification times do.
 
+use crate::cli::build::record::{self, Record, Sources};
+use crate::cli::build::watched;
 use crate::os::Disk;
+use crate::os::disk::resolved;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Component, Path, PathBuf};
@@ -15,7 +20,7 @@ pub enum Reason {
     NoRecord,
     /// Something it was made from is gone.
     Removed(PathBuf),
-    /// Something it was made from is newer.
+    /// Something it was made from is new or has changed.
     Changed(PathBuf),
     /// Another command made it than the one that the cluster file has now.
     Command,
@@ -70,16 +75,73 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Reason> 
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
     };
-    match inputs(disk, wasm, workspace) {
-        Some(inputs) => decide(made, inputs),
-        None => Some(Reason::NoRecord),
+    let Some(inputs) = inputs(disk, wasm, workspace) else {
+        return Some(Reason::NoRecord);
+    };
+    match recorded(disk, wasm) {
+        Some(before) => sources(disk, wasm, workspace).difference(&before, &resolved(workspace)),
+        None => decide(made, inputs),
     }
 }
 
-/// When what the component in `wasm` is made from was last changed; `None` if nobody knows.
-pub fn newest_input(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<SystemTime> {
-    let inputs = inputs(disk, wasm, workspace)?;
-    inputs.into_iter().filter_map(|input| input.modified).max()
+/// The files that the component in `wasm` is made from, or would be if they existed, by absolute paths.
+pub fn files(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Vec<PathBuf> {
+    let inputs = inputs(disk, wasm, &resolved(workspace)).unwrap_or_default();
+    let paths: Vec<PathBuf> = inputs.into_iter().map(|input| input.path).collect();
+    // Build scripts name whole folders too.
+    watched::look(disk, &paths).files
+}
+
+fn sources(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Sources {
+    Sources::read(disk, &resolved(workspace), &files(disk, wasm, workspace))
+}
+
+/// Identifies a build: cargo writes the component anew whenever it compiles something.
+fn build_of(disk: &dyn Disk, wasm: &Path) -> Option<String> {
+    let made = disk
+        .modified(wasm)
+        .ok()?
+        .duration_since(SystemTime::UNIX_EPOCH);
+    Some(made.ok()?.as_nanos().to_string())
+}
+
+fn recorded(disk: &dyn Disk, wasm: &Path) -> Option<Sources> {
+    let record = Record::read(disk, wasm)?;
+    (record.output == build_of(disk, wasm)?).then_some(record.sources)
+}
+
+/// Records the sources of an up-to-date component that has no record, so that later changes are found by content.
+pub fn adopt(disk: &dyn Disk, wasm: &Path, workspace: &Path) {
+    if recorded(disk, wasm).is_none() {
+        note(disk, wasm, workspace, |_| false);
+    }
+}
+
+/// Records the current sources of the component, except for those that were edited while it was built.
+pub fn note(disk: &dyn Disk, wasm: &Path, workspace: &Path, is_edited: impl Fn(&Path) -> bool) {
+    let (folder, files) = (resolved(workspace), files(disk, wasm, workspace));
+    let mut sources = Sources::read(disk, &folder, &files);
+    for file in files.iter().filter(|file| is_edited(file)) {
+        sources.forget(&folder, file);
+    }
+    if let Some(output) = build_of(disk, wasm) {
+        let command = String::new();
+        Record {
+            command,
+            output,
+            sources,
+        }
+        .write(disk, wasm);
+    }
+}
+
+/// Makes cargo notice changed sources that are older than the component. Returns warnings.
+pub fn touch(disk: &dyn Disk, wasm: &Path, workspace: &Path, now: SystemTime) -> Vec<String> {
+    let Some(before) = recorded(disk, wasm) else {
+        return Vec::new();
+    };
+    let (folder, sources) = (resolved(workspace), sources(disk, wasm, workspace));
+    record::touch(disk, sources.changed(&before, &folder), wasm, now)
 }
 
 /// All that a component is made from; `None` without cargo's record of it.
@@ -256,6 +318,16 @@ mod tests {
             reason(&RealDisk, &wasm, &folder),
             Some(Reason::Changed(manifest))
         );
+        adopt(&RealDisk, &wasm, &folder);
+        at(&source, 12);
+        assert_eq!(reason(&RealDisk, &wasm, &folder), None, "same content");
+        RealDisk.write_atomic(&source, b"older").expect("written");
+        RealDisk.set_modified(&source, UNIX_EPOCH).expect("dated");
+        let changed = Some(Reason::Changed(resolved(&source)));
+        assert_eq!(reason(&RealDisk, &wasm, &folder), changed);
+        let now = UNIX_EPOCH + Duration::from_secs(20);
+        assert!(touch(&RealDisk, &wasm, &folder, now).is_empty());
+        assert_eq!(RealDisk.modified(&source).expect("there"), now);
         std::fs::remove_dir_all(folder).expect("removed");
     }
 }

@@ -76,6 +76,46 @@ async fn a_command_makes_a_component_and_says_what_it_lacks() {
 }
 
 #[tokio::test]
+async fn contents_decide_what_is_stale() {
+    let (folder, os, said) = (folder("contents"), Os::real(), Said::default());
+    let (wasm, source) = (folder.join("a.wasm"), folder.join("src/a"));
+    let write = |file: &Path, text: &str| {
+        RealDisk
+            .write_atomic(file, text.as_bytes())
+            .expect("written");
+        RealDisk.set_modified(file, UNIX_EPOCH).expect("dated");
+    };
+    let build = BuildCommand {
+        command: "cat src/* > a.wasm".to_owned(),
+        install: None,
+        watch: vec![folder.join("src")],
+        folder: folder.clone(),
+    };
+    let rebuilt = async |expected: Option<Reason>| {
+        assert_eq!(command::reason(&RealDisk, &wasm, &build), expected);
+        command::build("a", &build, &wasm, command::Voice::Own, &os, &said).await;
+        assert_eq!(command::reason(&RealDisk, &wasm, &build), None);
+    };
+    write(&source, "one");
+    rebuilt(Some(Reason::Missing)).await;
+    write(&source, "two");
+    rebuilt(Some(Reason::Changed(source.clone()))).await;
+    let touched = RealDisk.modified(&source).expect("there");
+    assert!(touched > UNIX_EPOCH, "make would skip an old file");
+    write(&folder.join("src/b"), "new");
+    rebuilt(Some(Reason::Changed(folder.join("src/b")))).await;
+    RealDisk.remove(&source).expect("removed");
+    rebuilt(Some(Reason::Removed(source))).await;
+    write(&wasm, "another build");
+    rebuilt(Some(Reason::Changed(wasm.clone()))).await;
+    let ahead = touched + Duration::from_secs(7_200);
+    RealDisk
+        .set_modified(&folder.join("src/b"), ahead)
+        .expect("dated");
+    rebuilt(None).await;
+}
+
+#[tokio::test]
 async fn tools_are_installed_where_the_file_says_how() {
     let install = "mkdir bin && printf 'cp \"$1\" a.wasm' > bin/mill && chmod +x bin/mill";
     let said = expect![

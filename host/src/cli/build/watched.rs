@@ -1,9 +1,8 @@
-//! Decides whether a component that a command makes is stale: by the times of the files that it is made from.
+//! Finds the files that a component is made from, or that a service reads.
 
-use crate::cli::build::Reason;
 use crate::os::Disk;
+use crate::os::disk::Entry;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 /// Files looked at for one component. `dev` looks five times a second, and whoever has more means a few of them.
 const FILES_MAX: usize = 10_000;
@@ -15,33 +14,32 @@ const WRITTEN: [&str; 3] = ["node_modules", "target", "__pycache__"];
 /// What a component is made from, as it is now.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Watched {
-    /// The file that was changed last.
-    pub newest: Option<(SystemTime, PathBuf)>,
-    /// How many files there are.
-    pub files: usize,
+    /// The files.
+    pub files: Vec<PathBuf>,
     /// Something that the cluster file names and that is not there.
     pub missing: Option<PathBuf>,
     /// Whether there is more than is looked at.
     pub is_cut_off: bool,
 }
 
-/// Why `wasm` has to be made again; `None` if it is newer than everything in `watch`.
-pub fn reason(disk: &dyn Disk, wasm: &Path, watch: &[PathBuf]) -> Option<Reason> {
-    let Ok(made) = disk.modified(wasm) else {
-        return Some(Reason::Missing);
-    };
-    let (changed, file) = look(disk, watch).newest?;
-    (changed > made).then_some(Reason::Changed(file))
+/// Finds the sources in `watch`, and in the folders there.
+pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> Watched {
+    find(disk, watch, FILES_MAX, is_source)
 }
 
-/// Looks at all files in `watch`, and in the folders there.
-pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> Watched {
+/// Finds up to `files_max` files in `watch`. Inside its folders only what is `wanted` counts.
+pub fn find(
+    disk: &dyn Disk,
+    watch: &[PathBuf],
+    files_max: usize,
+    wanted: impl Fn(&Path) -> bool,
+) -> Watched {
     let mut watched = Watched::default();
     let mut left: Vec<(PathBuf, usize)> = watch.iter().map(|path| (path.clone(), 0)).collect();
     while let Some((path, depth)) = left.pop() {
         if let Ok(below) = disk.list(&path) {
             watched.is_cut_off |= depth == DEPTH_MAX;
-            let sources = below.into_iter().filter(|path| is_source(path));
+            let sources = below.into_iter().filter(|path| wanted(path));
             left.extend(
                 sources
                     .map(|path| (path, depth + 1))
@@ -49,13 +47,14 @@ pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> Watched {
             );
             continue;
         }
-        if watched.files == FILES_MAX {
+        if watched.files.len() == files_max {
             watched.is_cut_off = true;
             break;
         }
-        watched.files += 1;
         match disk.modified(&path) {
-            Ok(changed) => watched.newest = watched.newest.max(Some((changed, path))),
+            // Reading a pipe may never end.
+            Ok(_) if matches!(disk.entry(&path), Ok(Entry::Other)) => {}
+            Ok(_) => watched.files.push(path),
             // A link that leads nowhere, or a file that an editor just replaces.
             Err(_) if depth > 0 => {}
             Err(_) => watched.missing = Some(path),
@@ -80,55 +79,34 @@ fn is_source(path: &Path) -> bool {
 mod tests {
     use super::*;
     use crate::os::disk::RealDisk;
-    use std::time::{Duration, UNIX_EPOCH};
 
-    /// A folder with these files, each changed at a second; what is to be made from it is `a.wasm`, of second 10.
-    fn folder(name: &str, files: &[(&str, u64)]) -> PathBuf {
+    fn folder(name: &str, files: &[&str]) -> PathBuf {
         let folder = crate::cli::build::tests::folder(name);
-        for (file, second) in files.iter().chain(&[("a.wasm", 10)]) {
-            let path = folder.join(file);
-            RealDisk.write_atomic(&path, b"x").expect("written");
-            RealDisk
-                .set_modified(&path, UNIX_EPOCH + Duration::from_secs(*second))
-                .expect("dated");
+        for file in files {
+            let written = RealDisk.write_atomic(&folder.join(file), b"x");
+            written.expect("written");
         }
         folder
-    }
-
-    #[track_caller]
-    fn check(name: &str, files: &[(&str, u64)], expected: Option<&str>) {
-        let folder = folder(name, files);
-        let reason = reason(&RealDisk, &folder.join("a.wasm"), &[folder.join(".")]);
-        let expected = expected.map(|file| Reason::Changed(folder.join(file)));
-        assert_eq!(reason, expected);
-    }
-
-    #[test]
-    fn a_component_is_as_old_as_what_it_was_made_from() {
-        check("watched-old", &[("app.py", 9), ("wit/world.wit", 10)], None);
-        check(
-            "watched-new",
-            &[("app.py", 9), ("wit/deps/io.wit", 11)],
-            Some("wit/deps/io.wit"),
-        );
     }
 
     #[test]
     fn what_tools_write_is_no_source() {
         let written = [
-            (".git/index", 11),
-            ("node_modules/a/index.js", 11),
-            ("__pycache__/app.pyc", 11),
-            ("core.wasm", 11),
-            ("app.py~", 11),
-            ("app.py", 9),
+            ".git/index",
+            "node_modules/a/index.js",
+            "__pycache__/app.pyc",
+            "core.wasm",
+            "app.py~",
+            "app.py",
         ];
-        check("watched-written", &written, None);
+        let folder = folder("watched-written", &written);
+        let found = look(&RealDisk, &[folder.join(".")]).files;
+        assert_eq!(found, [folder.join("app.py")]);
     }
 
     #[test]
     fn what_is_named_has_to_be_there_and_the_rest_is_bounded() {
-        let folder = folder("watched-many", &[("app.py", 9)]);
+        let folder = folder("watched-many", &["app.py"]);
         let look = |file: &str| look(&RealDisk, &[folder.join(file)]);
         assert_eq!(look("src").missing, Some(folder.join("src")));
         assert!(!look("app.py").is_cut_off);

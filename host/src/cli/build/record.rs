@@ -1,0 +1,94 @@
+//! What a component was made from, by content. Modification times miss deleted sources, and sources that were replaced by older ones.
+
+use crate::cli::build::Reason;
+use crate::component::digest;
+use crate::os::Disk;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+/// Digests of source files, by their path from the folder of the build, so that the folder can be moved.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sources(BTreeMap<String, String>);
+
+impl Sources {
+    /// Reads `files`. Those that cannot be read count as absent.
+    pub fn read(disk: &dyn Disk, folder: &Path, files: &[PathBuf]) -> Self {
+        let read = |file: &PathBuf| Some((key(folder, file), digest(&disk.read(file).ok()?)));
+        Self(files.iter().filter_map(read).collect())
+    }
+
+    /// Makes `file` count as changed at the next comparison.
+    pub fn forget(&mut self, folder: &Path, file: &Path) {
+        self.0.remove(&key(folder, file));
+    }
+
+    /// The first difference from the sources `before`.
+    pub fn difference(&self, before: &Self, folder: &Path) -> Option<Reason> {
+        let changed = self.changed(before, folder).next().map(Reason::Changed);
+        let removed = before.0.keys().find(|file| !self.0.contains_key(*file));
+        changed.or_else(|| removed.map(|file| Reason::Removed(folder.join(file))))
+    }
+
+    /// The files that are new or have other contents than `before`.
+    pub fn changed(&self, before: &Self, folder: &Path) -> impl Iterator<Item = PathBuf> {
+        let files = self.0.iter();
+        let changed = files.filter(move |(file, digest)| before.0.get(*file) != Some(*digest));
+        changed.map(move |(file, _)| folder.join(file))
+    }
+}
+
+fn key(folder: &Path, file: &Path) -> String {
+    let relative = file.strip_prefix(folder).unwrap_or(file);
+    relative.to_string_lossy().into_owned()
+}
+
+/// The hidden file beside a component that says how it was made.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Record {
+    /// `build.command`; empty for cargo.
+    pub command: String,
+    /// Identifies the component that this describes.
+    pub output: String,
+    /// What it was made from.
+    pub sources: Sources,
+}
+
+impl Record {
+    /// Where the record of `wasm` is. Released versions keep only the command there.
+    pub fn path(wasm: &Path) -> PathBuf {
+        let name = wasm.file_name().unwrap_or_default().to_string_lossy();
+        wasm.with_file_name(format!(".{name}.command"))
+    }
+
+    /// The record of `wasm`, if it has one.
+    pub fn read(disk: &dyn Disk, wasm: &Path) -> Option<Self> {
+        serde_json::from_slice(&disk.read(&Self::path(wasm)).ok()?).ok()
+    }
+
+    /// Writes it. Without it a later build falls back on modification times, so a failure is ignored.
+    pub fn write(&self, disk: &dyn Disk, wasm: &Path) {
+        let text = serde_json::to_vec(self).expect("it is made of texts");
+        let _ = disk.write_atomic(&Self::path(wasm), &text);
+    }
+}
+
+/// Sets the modification time of changed files that are older than `wasm`: cargo and make would skip them. Returns a warning for each failure.
+pub fn touch(
+    disk: &dyn Disk,
+    changed: impl Iterator<Item = PathBuf>,
+    wasm: &Path,
+    now: SystemTime,
+) -> Vec<String> {
+    let made = disk.modified(wasm).ok();
+    let older = changed.filter(|file| disk.modified(file).ok() <= made);
+    let warning = |file: PathBuf| {
+        let error = disk.set_modified(&file, now).err()?;
+        Some(format!(
+            "warning: {} changed but is older than the last build, so a compiler may skip it; cannot update its time: {error}",
+            file.display()
+        ))
+    };
+    older.filter_map(warning).collect()
+}
