@@ -7,13 +7,13 @@ use crate::cli::output;
 use crate::config::ServiceName;
 use crate::os::{Os, console, stream};
 use clap::{Args, Subcommand};
-use entries::Batches;
 use serde_json::json;
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 mod entries;
+mod json;
 
 /// A host waits for an election.
 const WITHIN: Duration = Duration::from_secs(15);
@@ -42,7 +42,7 @@ pub enum Command {
     Delete(Delete),
     /// Give many keys their values from a JSON file
     #[command(
-        after_help = "The file has an object of keys with their values: a text is kept as it is, anything else as JSON. Or it has what `store list --values --json` printed. What has a value already gets the new one; other keys stay.\n\nExamples:\n  bookshop-host store load sessions preset.json\n  echo '{\"greeting\": \"Tere\", \"limit\": 3}' | bookshop-host store load sessions -"
+        after_help = "The file has an object of keys with their values: a text is kept as it is, anything else as JSON, with numbers as they are written. Or it has what `store list --values --json` printed. What has a value already gets the new one; other keys stay. A file in another form, such as the export of another store, is refused before anything is set.\n\nExamples:\n  bookshop-host store load sessions preset.json\n  echo '{\"greeting\": \"Tere\", \"limit\": 3}' | bookshop-host store load sessions -"
     )]
     Load(Load),
 }
@@ -242,14 +242,17 @@ impl Delete {
 
 impl Load {
     async fn run(self, os: &Os) -> Result<(), Failure> {
-        let file = input(&self.file)?;
+        let batches = entries::batches(read(&self.file, u64::MAX)?).map_err(|error| {
+            Failure::usage(format!("{}: {error}; no key is set", self.file.display()))
+        })?;
         let mut keys = 0;
-        for batch in Batches::new(file) {
-            let batch = batch.map_err(|error| {
-                let file = self.file.display();
-                Failure::usage(format!("{file}: {error}; {keys} keys are set"))
+        for batch in batches {
+            let set = self.store.set(os, batch).await;
+            keys += set.inspect_err(|_| {
+                if keys > 0 {
+                    console::line(&format!("the first {keys} keys are set"));
+                }
             })?;
-            keys += self.store.set(os, batch).await?;
         }
         self.store.report(self.json, "set", keys)
     }
