@@ -16,6 +16,7 @@ use std::path::{Component, Path, PathBuf};
 
 mod application;
 mod language;
+mod names;
 mod service;
 
 #[cfg(test)]
@@ -127,7 +128,7 @@ fn make(
     let offers = match answers_http {
         true => Offers::Http("/".to_owned()),
         false => {
-            let interface = exported(arguments, name.as_str(), FIRST)?;
+            let interface = exported(arguments, name.as_str(), FIRST, language)?;
             refuse_known(&interface, None, disk)?;
             Offers::Functions(interface)
         }
@@ -196,7 +197,12 @@ fn add(
     let offers = match answers_http {
         true => Offers::Http(application.free_path(name.as_str())),
         false => {
-            let interface = exported(arguments, config.cluster.name.as_str(), name.as_str())?;
+            let interface = exported(
+                arguments,
+                config.cluster.name.as_str(),
+                name.as_str(),
+                language,
+            )?;
             refuse_known(&interface, Some(application), disk)?;
             Offers::Functions(interface)
         }
@@ -235,7 +241,12 @@ fn add(
 }
 
 /// The interface that the service is to have: as typed, with what is missing of its name from the application and the service.
-fn exported(arguments: &Arguments, application: &str, service: &str) -> Result<Interface, Failure> {
+fn exported(
+    arguments: &Arguments,
+    application: &str,
+    service: &str,
+    language: Language,
+) -> Result<Interface, Failure> {
     let text = arguments.export.as_deref().unwrap_or(service);
     let whole = match text.contains(['/', ':']) {
         true => text.to_owned(),
@@ -250,11 +261,13 @@ fn exported(arguments: &Arguments, application: &str, service: &str) -> Result<I
     if name == "service" {
         return Err(wrong(&"a world has this name already; choose another"));
     }
-    Ok(Interface {
+    let interface = Interface {
         package: package.to_owned(),
         name: name.to_owned(),
         version: version.to_owned(),
-    })
+    };
+    names::check(&interface, language).map_err(|error| wrong(&error))?;
+    Ok(interface)
 }
 
 /// Two services with one interface need the same functions, and those are not for this command to invent.

@@ -1,6 +1,7 @@
 //! A service that is to be written: its files, its section of the cluster file, and what is typed to try it.
 
 use crate::cli::new::language::{Language, Recipe};
+use crate::cli::new::names::in_wit;
 use crate::cli::wit::packages::{Form, Worlds, files};
 use crate::config::ServiceName;
 use std::collections::BTreeMap;
@@ -128,23 +129,29 @@ impl Plan {
                     Language::Rust => String::new(),
                     _ => format!("  export {HANDLER};\n"),
                 };
-                (format!("package service:{};\n", self.name), export)
+                (
+                    format!("package service:{};\n", in_wit(self.name.as_str())),
+                    export,
+                )
             }
             Offers::Functions(Interface {
                 package,
                 name,
                 version,
-            }) => (
-                format!(
-                    "package {package}@{version};\n\n/// What other services can call.\ninterface {name} {{\n  /// Greets somebody by name.\n  greet: func(name: string) -> string;\n}}\n"
-                ),
-                format!("  export {name};\n"),
-            ),
+            }) => {
+                let (package, name) = (in_wit(package), in_wit(name));
+                (
+                    format!(
+                        "package {package}@{version};\n\n/// What other services can call.\ninterface {name} {{\n  /// Greets somebody by name.\n  greet: func(name: string) -> string;\n}}\n"
+                    ),
+                    format!("  export {name};\n"),
+                )
+            }
         };
         let imports: String = self
             .imports
             .iter()
-            .map(|it| format!("  import {};\n", it.name()))
+            .map(|it| format!("  import {};\n", in_wit(&it.name())))
             .collect();
         Some(format!(
             "{head}\n/// What this service needs and offers.\nworld service {{\n{imports}{export}}}\n"

@@ -260,3 +260,25 @@ fn what_cannot_be_made_is_said_and_nothing_changes() {
     );
     assert_eq!(text(&shop.join("taken/Cargo.toml")), "mine");
 }
+
+#[test]
+fn keywords_are_escaped_in_wit_and_refused_in_code() {
+    let root = folder("new-keywords");
+    for (typed, service) in [
+        ("stream --lang python --export list", "stream/list"),
+        ("stream/record --lang go --import list", "stream/record"),
+    ] {
+        new(&root, typed).expect("made");
+        let wit = root.join(service).join("wit");
+        packages::read(&RealDisk, &wit).expect("valid WIT");
+    }
+    for (typed, said) in [
+        ("shop --export match", "match is reserved in Rust"),
+        ("type --export greeter", "type is reserved in Rust"),
+        ("shop --lang javascript --export delete", "in JavaScript"),
+    ] {
+        let error = new(&root, typed).expect_err("refused");
+        assert!(error.contains(said), "{error}");
+    }
+    assert!(RealDisk.list(&root.join("shop")).is_err());
+}

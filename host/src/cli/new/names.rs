@@ -1,0 +1,63 @@
+//! Names that WIT or the language of a service reserves.
+
+use super::language::Language;
+use super::service::Interface;
+use wit_parser::Resolve;
+
+const RUST: &str = "abstract as async await become box break const continue crate do dyn else enum extern false final fn for gen if impl in let loop \
+    macro match mod move mut override priv pub ref return self static struct super trait true try type typeof unsafe unsized use virtual where while yield";
+/// With `greet`, which the template imports.
+const JAVASCRIPT: &str = "arguments await break case catch class const continue debugger default delete do else enum eval export extends false finally \
+    for function greet if implements import in instanceof interface let new null package private protected public return static super switch this \
+    throw true try typeof var void while with yield";
+/// The template has a class with the capitalized name.
+const PYTHON: &str = "false none true";
+
+/// A name or `namespace:package/interface@version` as WIT source has it: with `%` before each keyword.
+pub fn in_wit(id: &str) -> String {
+    let (path, version) = id.split_at(id.find('@').unwrap_or(id.len()));
+    let separators = [':', '/'];
+    let escape = |part: &str| {
+        let mark = if is_identifier(part.trim_end_matches(separators)) {
+            ""
+        } else {
+            "%"
+        };
+        format!("{mark}{part}")
+    };
+    let parts = path.split_inclusive(separators).map(escape);
+    parts.collect::<String>() + version
+}
+
+/// The parser decides, since its versions add keywords.
+fn is_identifier(name: &str) -> bool {
+    let text = format!("package a:b; interface {name} {{}}");
+    Resolve::default().push_str("name.wit", &text).is_ok()
+}
+
+/// Refuses an interface for which the template of `language` would not compile.
+///
+/// # Errors
+/// The name that does not fit.
+pub fn check(interface: &Interface, language: Language) -> Result<(), String> {
+    let own = [interface.name.as_str()];
+    let all: Vec<&str> = interface.package.split(':').chain(own).collect();
+    let (reserved, used): (&str, &[&str]) = match language {
+        Language::Rust => (RUST, &all),
+        Language::Javascript | Language::Typescript => (JAVASCRIPT, &own),
+        Language::Python => (PYTHON, &own),
+        Language::Go | Language::C => ("", &[]),
+    };
+    let invalid = all.iter().find(|name| !is_identifier(&format!("%{name}")));
+    let taken = used
+        .iter()
+        .find(|name| reserved.split(' ').any(|word| word == **name));
+    let problem = match (invalid, taken) {
+        (Some(name), _) => format!("{name} is no name in WIT"),
+        (None, Some(name)) => format!("{name} is reserved in {}", language.title()),
+        (None, None) => return Ok(()),
+    };
+    Err(format!(
+        "{problem}, and the interface would be {interface}; choose another, for example shop:greeter/greeter"
+    ))
+}
