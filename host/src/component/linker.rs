@@ -13,12 +13,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use wasmtime::Engine;
 use wasmtime::component::types::{ComponentFunc, ComponentItem};
-use wasmtime::component::{InstancePre, Linker};
+use wasmtime::component::{Component, InstancePre, Linker};
 
 mod error;
 mod partitions;
 #[cfg(test)]
 mod tests;
+mod unlinkable;
 
 pub use error::LinkError;
 
@@ -138,10 +139,60 @@ impl ServiceLinker {
                     .map_err(|error| engine_error(&name, &error))?;
             }
         }
-        linker
-            .instantiate_pre(&loaded.component)
-            .map_err(|error| engine_error(&name, &error))
+        linker.instantiate_pre(&loaded.component).map_err(|error| {
+            let import = refused_import(&self.engine, &loaded.component, &error);
+            let version = import.and_then(|import| version_error(&name, &import));
+            version.unwrap_or_else(|| engine_error(&name, &error))
+        })
     }
+}
+
+/// The import that an error of `instantiate_pre` is about. The engine names it only in its message.
+fn refused_import(
+    engine: &Engine,
+    component: &Component,
+    error: &wasmtime::Error,
+) -> Option<String> {
+    let (ty, message) = (component.component_type(), error.to_string());
+    let mut names = ty.imports(engine).map(|(name, _)| name.to_owned());
+    names.find(|name| message.contains(&format!("`{name}`")))
+}
+
+fn version_error(service: &str, interface: &str) -> Option<LinkError> {
+    Some(LinkError::Version {
+        service: service.to_owned(),
+        interface: interface.to_owned(),
+        available: offered::other_versions(interface)?,
+    })
+}
+
+fn check_offered(service: &str, interface: &str) -> Result<(), LinkError> {
+    if offered::requirement(interface) != offered::Requirement::Unknown {
+        return Ok(());
+    }
+    Err(
+        version_error(service, interface).unwrap_or_else(|| LinkError::NoProvider {
+            service: service.to_owned(),
+            interface: interface.to_owned(),
+            platform: true,
+        }),
+    )
+}
+
+/// Names the versions of `interface` that services export, if there are any.
+fn exported_otherwise(service: &str, interface: &str, exporters: &Exporters) -> Option<LinkError> {
+    let path = interface::without_version(interface);
+    let exported = |exporter: &Exporter| {
+        let mut names = exporter.functions.keys().map(|it| &it.interface);
+        let other = names.find(|name| interface::without_version(name) == path)?;
+        Some(format!("{} exports {other}", exporter.name))
+    };
+    let available: Vec<String> = exporters.values().filter_map(exported).collect();
+    (!available.is_empty()).then(|| LinkError::Version {
+        service: service.to_owned(),
+        interface: interface.to_owned(),
+        available: available.join(" and "),
+    })
 }
 
 fn engine_error(service: &str, error: &wasmtime::Error) -> LinkError {
@@ -268,19 +319,16 @@ fn check_platform(
     engine: &Engine,
 ) -> Result<(), LinkError> {
     let name = || service.name.to_string();
-    if offered::requirement(interface) == offered::Requirement::Unknown {
-        return Err(LinkError::NoProvider {
-            service: name(),
-            interface: interface.to_owned(),
-            platform: true,
-        });
-    }
+    check_offered(&name(), interface)?;
     if let Some(line) = offered::missing_grant(interface, service.into()) {
-        return Err(LinkError::NotGranted {
-            service: name(),
-            interface: interface.to_owned(),
-            line,
-        });
+        // A grant would not help with a version that the host lacks.
+        return Err(
+            version_error(&name(), interface).unwrap_or_else(|| LinkError::NotGranted {
+                service: name(),
+                interface: interface.to_owned(),
+                line,
+            }),
+        );
     }
     let path = interface::without_version(interface);
     let is_exported = |handler: &str| {
@@ -378,6 +426,7 @@ fn choose(
         [(id, _)] => Ok(**id),
         [] => {
             let closed = closed.iter().find_map(|(_, exporter)| refusal(exporter));
+            let closed = closed.or_else(|| exported_otherwise(&name(), interface, exporters));
             Err(closed.unwrap_or_else(|| LinkError::NoProvider {
                 service: name(),
                 interface: interface.to_owned(),

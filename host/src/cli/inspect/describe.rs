@@ -43,6 +43,9 @@ pub struct Interface {
     /// Where an import comes from; `None` for an export.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provider: Option<Provider>,
+    /// Why an import cannot link.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
     /// Its functions with their types: `check: func(order: order) -> verdict`.
     pub functions: Vec<String>,
 }
@@ -59,7 +62,7 @@ pub enum Provider {
     Service,
     /// Nobody: it has types only.
     Types,
-    /// Nobody: the host does not know it.
+    /// Nobody: it cannot link.
     Nobody,
 }
 
@@ -147,6 +150,7 @@ fn interfaces<'a>(
         Some(Interface {
             name,
             provider: Some(provider),
+            reason: None,
             functions,
         })
     };

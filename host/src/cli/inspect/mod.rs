@@ -3,13 +3,14 @@
 use crate::cli::failure::Failure;
 use crate::cli::{output, pack};
 use crate::component;
-use crate::os::Os;
+use crate::os::{Os, console};
 use bytes::Bytes;
 use clap::Args;
 use std::path::PathBuf;
 
 mod application;
 pub mod describe;
+mod linking;
 mod text;
 
 #[cfg(test)]
@@ -42,9 +43,17 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         return application(arguments, bytes.into());
     }
     component::check_header(path, &bytes).map_err(|error| Failure::operation(&error))?;
-    let description = describe::describe(path, &bytes).map_err(|reason| {
+    let mut description = describe::describe(path, &bytes).map_err(|reason| {
         Failure::failed(format!("cannot take {} apart: {reason}", path.display()))
     })?;
+    if !arguments.wit
+        && let Err(error) = linking::mark(&mut description, &bytes)
+    {
+        console::line(&format!(
+            "warning: no host can load {}: {error:#}",
+            path.display()
+        ));
+    }
     if arguments.json {
         output::json(&description)?;
     } else if arguments.wit {

@@ -135,3 +135,31 @@ fn damage_is_named() {
         .expect_err("half of it is missing");
     assert!(error.contains("unexpected end"), "{error}");
 }
+
+#[test]
+fn the_linker_decides_which_imports_are_offered() {
+    let component = r#"(component
+      (import "wasi:io/poll@0.9.0" (instance (export "pollable" (type (sub resource)))))
+      (import "shop:books/prices@0.1.0" (instance (export "count" (func (result u32)))))
+      (import "wasi:clocks/monotonic-clock@0.2.6" (instance (export "now" (func (result u64)))))
+      (import "wasi:random/random@0.2.6" (instance (export "roll" (func))))
+      (import "wasi:cli/run@0.2.6" (instance (export "run" (func (result (result))))))
+      (import "loose" (func))
+      (core module))"#;
+    let bytes = wat::parse_str(component).expect("a component's text");
+    let mut description = describe(Path::new("a.wasm"), &bytes).expect("a component");
+    super::linking::mark(&mut description, &bytes).expect("the engine reads it");
+    let line = |import: &super::describe::Interface| {
+        let reason = import.reason.as_deref().unwrap_or("links");
+        format!("{}: {reason}\n", import.name)
+    };
+    expect![[r#"
+        wasi:io/poll@0.9.0: the host has wasi:io in version 0.2.x
+        shop:books/prices@0.1.0: links
+        wasi:clocks/monotonic-clock@0.2.6: links
+        wasi:random/random@0.2.6: instance export `roll` has the wrong type: function implementation is missing
+        wasi:cli/run@0.2.6: instance export `run` has the wrong type: function implementation is missing
+        loose: it is not an interface
+    "#]]
+    .assert_eq(&description.imports.iter().map(line).collect::<String>());
+}

@@ -38,6 +38,7 @@ pub fn text(description: &Description, style: Style) -> String {
             import.name,
             style.paint(paint, from)
         ));
+        lines.extend(import.reason.iter().map(|reason| format!("    {reason}")));
         if import.provider == Some(Provider::Service) {
             lines.extend(functions(import));
         }

@@ -1,6 +1,7 @@
 //! `wasi:config/store`: the `config` table of the service's section, with the secrets of this host that it names.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
+use wasmtime::StoreContextMut;
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {
@@ -33,10 +34,21 @@ impl store::Host for CallState {
     }
 }
 
-/// Adds the interface.
+/// An earlier version with the same functions, which many toolchains still import.
+const DRAFT: &str = "wasi:config/store@0.2.0-draft";
+
+/// Adds the interface in both versions.
 ///
 /// # Errors
 /// A bug: it was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+    type Context<'a> = StoreContextMut<'a, StoreData>;
+    let mut draft = linker.instance(DRAFT)?;
+    draft.func_wrap("get", |mut context: Context<'_>, (key,): (String,)| {
+        Ok((store::Host::get(context.data_mut().state_mut(), key)?,))
+    })?;
+    draft.func_wrap("get-all", |mut context: Context<'_>, (): ()| {
+        Ok((store::Host::get_all(context.data_mut().state_mut())?,))
+    })?;
     store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,7 +1,7 @@
 //! Which interfaces the host provides, and which of them need a grant.
 
 use crate::config::ServiceConfig;
-use crate::values::interface::without_version;
+use crate::values::interface::{compatible, without_version};
 
 /// What a component must be granted to import an interface of the host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +52,36 @@ const KEYVALUE_INTERFACES: [&str; 3] = [
 const REPLICATED_INTERFACES: [&str; 2] = ["bookshop:platform/timers", "bookshop:platform/outbox"];
 /// Asked for when it is used, since libraries import it for components that never send a request.
 const OUTGOING_HTTP: [&str; 2] = ["wasi:http/outgoing-handler", "wasi:http/client"];
+
+/// The versions of packages that link, for messages. `x` stands for any patch release.
+const VERSIONS: [(&str, &[&str]); 11] = [
+    ("wasi:cli", &["0.2.x", "0.3.x"]),
+    ("wasi:clocks", &["0.2.x", "0.3.x"]),
+    ("wasi:config", &["0.2.0-draft", "0.2.0-rc.1"]),
+    ("wasi:filesystem", &["0.2.x", "0.3.x"]),
+    ("wasi:http", &["0.2.x", "0.3.x"]),
+    ("wasi:io", &["0.2.x"]),
+    ("wasi:keyvalue", &["0.2.0-draft", "0.2.0-draft2"]),
+    ("wasi:logging", &["0.1.0-draft"]),
+    ("wasi:random", &["0.2.x", "0.3.x"]),
+    ("wasi:sockets", &["0.2.x", "0.3.x"]),
+    ("bookshop:platform", &["0.1.x"]),
+];
+
+/// Names the versions that link, if the host has the package of `interface` in other versions only.
+#[must_use]
+pub fn other_versions(interface: &str) -> Option<String> {
+    let (package, _) = interface.split_once('/')?;
+    let (_, versions) = VERSIONS.iter().find(|(known, _)| *known == package)?;
+    let (path, wanted) = (without_version(interface), compatible(interface));
+    let fits = |version: &&str| compatible(&format!("{path}@{version}")) == wanted;
+    (!versions.iter().any(fits)).then(|| {
+        format!(
+            "the host has {package} in version {}",
+            versions.join(" and ")
+        )
+    })
+}
 
 /// What importing `interface` requires.
 #[must_use]

@@ -31,6 +31,18 @@ pub enum LinkError {
         /// Whether the name is one of the host's own.
         platform: bool,
     },
+    /// The package is there, but not in the imported version.
+    #[error(
+        "{service} imports {interface}, but {available}; build it against a version that is there"
+    )]
+    Version {
+        /// The importer.
+        service: String,
+        /// The import.
+        interface: String,
+        /// Who has which versions.
+        available: String,
+    },
     /// Whoever exports it does not let this service call it.
     #[error("{service} imports {interface} of {exporter}, but {reason}")]
     NotCallable {

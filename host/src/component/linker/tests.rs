@@ -221,3 +221,31 @@ fn requests_go_to_handlers_only() {
         );
     }
 }
+
+#[test]
+fn another_version_is_answered_with_those_that_link() {
+    let config = |version: &str| {
+        format!(
+            r#"(import "wasi:config/store@{version}" (instance
+                (type $variant (variant (case "upstream" string) (case "io" string)))
+                (export "error" (type $error (eq $variant)))
+                (export "get-all" (func (result (result (list (tuple string string)) (error $error)))))))"#
+        )
+    };
+    check("", &config("0.2.0-draft"), expect![""]);
+    check("", &config("0.2.0-rc.1"), expect![""]);
+    check(
+        "",
+        &config("0.3.0"),
+        expect![
+            "a imports wasi:config/store@0.3.0, but the host has wasi:config in version 0.2.0-draft and 0.2.0-rc.1; build it against a version that is there"
+        ],
+    );
+    check(
+        "",
+        &TIMERS.replace("0.1.0", "0.2.0"),
+        expect![
+            "a imports bookshop:platform/timers@0.2.0, but the host has bookshop:platform in version 0.1.x; build it against a version that is there"
+        ],
+    );
+}
