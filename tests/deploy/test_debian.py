@@ -56,8 +56,7 @@ class Debian(unittest.TestCase):
     def test_the_service_restarts_without_refusing_anybody_and_is_watched(self):
         self.install_shop_of_one_host()
         self.assertEqual(shell("systemd-analyze verify bookshop-host.service bookshop-host.socket 2>&1"), "")
-        shell(r"""cd /etc/systemd/system; mkdir bookshop-host.socket.d bookshop-host.service.d
-            printf '[Socket]\nListenStream=\nListenStream=0.0.0.0:8080\n' > bookshop-host.socket.d/address.conf
+        shell(r"""cd /etc/systemd/system; mkdir bookshop-host.service.d
             printf '[Service]\nWatchdogSec=4\nTimeoutAbortSec=1\n' > bookshop-host.service.d/impatient.conf
             printf 'APPLICATION=/etc/bookshop-host/bookshop.tar\nOPTIONS=--host alpha\n' > /etc/default/bookshop-host
             systemctl enable --now bookshop-host.socket bookshop-host.service""")

@@ -17,7 +17,7 @@ use crate::os::network::{TcpListener, TcpStream};
 use crate::os::task::{self, Task};
 use crate::serve::accepting::Accepting;
 use crate::serve::arrival::Arrival;
-use crate::serve::origin;
+use crate::serve::origin::{self, OriginError};
 use crate::telemetry::exposition;
 use crate::transport::certificates;
 use crate::values::error_chain::chain;
@@ -35,6 +35,8 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
+
+mod monitoring;
 
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 const STRANGERS_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -61,6 +63,7 @@ pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch:
     let is_remote = own.is_some_and(|own| !own.admin.ip().is_loopback());
     let mut accepting = Accepting::new(listener, admin.os.clone(), admin.log.clone());
     let _console = console::start(&admin);
+    let _monitoring = monitoring::start(&admin);
     loop {
         let stream = tokio::select! {
             biased;
@@ -213,14 +216,28 @@ async fn respond(
     let file = File::of(&method, uri.path());
     let is_page = file.is_some_and(File::is_page);
     let came = origin::check_with_page(&request, is_page, is_secured);
-    came.map_err(|error| AdminError::Invalid(error.to_string()))?;
+    let by_token = admin.door.visitor(request.headers());
+    // A page that points its name here (DNS rebinding) passes for the user of the browser. But it has no token, cannot complete TLS, and sends `Host`.
+    let is_program = !request.headers().contains_key(header::ORIGIN)
+        && !request.headers().contains_key("sec-fetch-site");
+    let visitor = match came {
+        Ok(()) => Ok(known.or(by_token)),
+        Err(OriginError::Name(_))
+            if is_program && (is_secured || !request.headers().contains_key(header::HOST)) =>
+        {
+            Ok(known.or(by_token))
+        }
+        Err(OriginError::Name(_)) if is_program && by_token.is_some() => Ok(by_token),
+        Err(error @ OriginError::Name(_)) => Err(format!("{error}, unless they show a token")),
+        Err(error) => Err(error.to_string()),
+    };
+    if let Some(probe) = Probe::of(&method, uri.path()) {
+        let (status, said) = probe.answer(admin, matches!(visitor, Ok(Some(_))));
+        return Ok(text(status, "text/plain", said));
+    }
+    let visitor = visitor.map_err(AdminError::Invalid)?;
     if let Some(file) = file {
         return Ok(file.answer().map(Either::Left));
-    }
-    let visitor = known.or_else(|| admin.door.visitor(request.headers()));
-    if let Some(probe) = Probe::of(&method, uri.path()) {
-        let (status, said) = probe.answer(admin, visitor.is_some());
-        return Ok(text(status, "text/plain", said));
     }
     let token_file = || admin.door.token_file().to_owned();
     let visitor = visitor.ok_or_else(|| AdminError::Stranger {

@@ -16,6 +16,13 @@ pub(super) fn listen(
     held: &mut Listeners,
 ) -> Result<(TcpListener, SocketAddr), StartError> {
     let listening = os.network.listen(address).and_then(|listener| {
+        let own = listener.local_addr()?;
+        // `serving::accept` drops connections to other addresses. The other ports trust clients on loopback, so they must not be wider.
+        if key != "http" && is_wider(own, address) {
+            return Err(io::Error::other(format!(
+                "the service manager holds that port on all addresses; write ListenStream={address} in the socket unit"
+            )));
+        }
         held.hold(&listener)?;
         Ok(listener)
     });
@@ -32,6 +39,13 @@ pub(super) fn listen(
             source,
         },
     })?;
-    let address = listener.local_addr().unwrap_or(address);
+    let port = listener.local_addr().unwrap_or(address).port();
+    let mut address = address;
+    address.set_port(port);
     Ok((listener, address))
+}
+
+/// Whether a socket on `own` also gets connections to other addresses than the `configured` one.
+pub(super) fn is_wider(own: SocketAddr, configured: SocketAddr) -> bool {
+    own.ip().to_canonical().is_unspecified() && !configured.ip().is_unspecified()
 }

@@ -181,7 +181,7 @@ impl Doors {
 /// `crowd` has room for.
 pub async fn accept(
     entrance: Entrance,
-    listener: TcpListener,
+    (listener, address): (TcpListener, std::net::SocketAddr),
     handovers: Handovers,
     crowd: Arc<Crowd>,
     mut stopped: watch::Receiver<bool>,
@@ -189,6 +189,14 @@ pub async fn accept(
     log: Log,
 ) {
     let mut turn = 0;
+    // The socket of a service manager may listen on more addresses than the cluster file allows.
+    let is_wider = listener
+        .local_addr()
+        .is_ok_and(|own| super::listening::is_wider(own, address));
+    let is_allowed = |stream: &TcpStream| {
+        let to = stream.local_addr().map(|to| to.ip().to_canonical());
+        to.is_ok_and(|to| to == address.ip().to_canonical())
+    };
     let mut accepting = Accepting::new(listener, os.clone(), log);
     loop {
         let stream = tokio::select! {
@@ -196,6 +204,9 @@ pub async fn accept(
             _ = stopped.wait_for(|stop| *stop) => return,
             stream = accepting.next() => stream,
         };
+        if is_wider && !is_allowed(&stream) {
+            continue;
+        }
         match crowd.enter(os.clock.as_ref()).await {
             Some(seat) => {
                 turn += 1;

@@ -110,8 +110,8 @@ fn accept(
         Entrance::ApiCertified
     };
     [
-        (Entrance::Http, http, room.http),
-        (api_entrance, api, room.api),
+        (Entrance::Http, (http, bound.http), room.http),
+        (api_entrance, (api, bound.api), room.api),
     ]
     .map(|(entrance, listener, connections_max)| {
         task::spawn(serving::accept(

@@ -83,11 +83,23 @@ impl Inherited {
         Self(Mutex::new(adopted))
     }
 
-    /// The socket that listens on `address`, if there is one.
+    /// The socket that gets all connections to `address`, if there is one. It may listen on more addresses than that.
     pub fn take(&self, address: SocketAddr) -> Option<TcpListener> {
         let mut left = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let at = left.iter().position(|(other, _)| *other == address)?;
+        let at = left.iter().position(|(own, listener)| {
+            let is_dual = socket2::SockRef::from(listener)
+                .only_v6()
+                .is_ok_and(|only| !only);
+            covers(*own, is_dual, address)
+        })?;
         Some(left.swap_remove(at).1)
+    }
+
+    /// The address of a socket on `port` that nobody took.
+    pub fn on_port(&self, port: u16) -> Option<SocketAddr> {
+        let left = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut addresses = left.iter().map(|(address, _)| *address);
+        addresses.find(|address| address.port() == port)
     }
 
     /// Closes those that nobody took.
@@ -97,6 +109,13 @@ impl Inherited {
             .unwrap_or_else(PoisonError::into_inner)
             .clear();
     }
+}
+
+/// Whether a socket on `own` gets the connections to `wanted`. One that `is_dual` takes IPv4 too, as that of `ListenStream=8080` does.
+fn covers(own: SocketAddr, is_dual: bool, wanted: SocketAddr) -> bool {
+    let (ip, wanted_ip) = (own.ip().to_canonical(), wanted.ip().to_canonical());
+    let has_family = ip.is_ipv4() == wanted_ip.is_ipv4() || (ip.is_ipv6() && is_dual);
+    own.port() == wanted.port() && (ip == wanted_ip || (ip.is_unspecified() && has_family))
 }
 
 /// Reads the value of [`VARIABLE`] in process `id`. What makes no sense is left out.
@@ -173,6 +192,22 @@ mod tests {
             "42;127.0.0.1:8080=0,nowhere=7,127.0.0.1:1=x,127.0.0.1:2=9",
             &[("127.0.0.1:2", 9)],
         );
+    }
+
+    #[test]
+    fn a_socket_covers_the_addresses_whose_connections_it_gets() {
+        for (own, is_dual, wanted, expected) in [
+            ("[::ffff:127.0.0.1]:80", true, "127.0.0.1:80", true),
+            ("[::]:80", true, "0.0.0.0:80", true),
+            ("[::]:80", true, "127.0.0.1:80", true),
+            ("[::]:80", false, "0.0.0.0:80", false),
+            ("0.0.0.0:80", false, "[::]:80", false),
+            ("127.0.0.1:80", false, "0.0.0.0:80", false),
+            ("0.0.0.0:80", false, "0.0.0.0:81", false),
+        ] {
+            let [own, wanted] = [own, wanted].map(|it| it.parse().expect("an address"));
+            assert_eq!(covers(own, is_dual, wanted), expected, "{own} {wanted}");
+        }
     }
 
     #[test]

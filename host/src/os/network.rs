@@ -20,7 +20,8 @@ pub type Resolving = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send
 /// Sockets of one host.
 pub trait Network: Send + Sync {
     /// Listens on `address`; port 0 asks for any free port. Must be called inside a runtime. A socket that the image of this process
-    /// before a restart in place left listening there is taken over, with the connections that wait in it.
+    /// before a restart in place left listening there is taken over, with the connections that wait in it. So is one of the service manager, which may
+    /// listen on all addresses of the machine.
     ///
     /// # Errors
     /// `AddrInUse`: another process listens there. Others as the operating system says.
@@ -74,7 +75,12 @@ impl Network for RealNetwork {
         };
         // Without this a host that restarts would have to wait for its old connections to be forgotten.
         socket.set_reuseaddr(true)?;
-        socket.bind(address)?;
+        socket.bind(address).map_err(|error| match self.inherited.on_port(address.port()) {
+            Some(held) if error.kind() == io::ErrorKind::AddrInUse => io::Error::other(format!(
+                "the service manager, or this host before its restart, holds that port on {held} only; write ListenStream={address} in the socket unit, or stop the host and start it again"
+            )),
+            Some(_) | None => error,
+        })?;
         socket.listen(BACKLOG)
     }
 

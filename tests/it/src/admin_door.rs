@@ -12,7 +12,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -152,4 +152,36 @@ async fn uploads_that_stand_still_keep_nobody_out() {
     assert_eq!(code, 200, "{kept}");
     drop(rude);
     host.stop().await;
+}
+
+/// The whole answer to a GET of HTTP/1.0 with these header lines.
+pub async fn get(address: SocketAddr, path: &str, headers: &str) -> io::Result<String> {
+    let mut stream = TcpStream::connect(address).await?;
+    let request = format!("GET {path} HTTP/1.0\r\n{headers}\r\n");
+    stream.write_all(request.as_bytes()).await?;
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await?;
+    Ok(answer)
+}
+
+#[tokio::test]
+async fn probes_and_token_holders_may_ask_by_name() {
+    let (host, file) = started(Os::real(), "").await;
+    let token = read_token(&file.with_file_name("read-token"), &host.os).expect("it was made");
+    let name = "Host: alpha.example.org:9101\r\n";
+    let bearer = format!("{name}Authorization: Bearer {token}\r\n");
+    let page = format!("{bearer}Origin: http://alpha.example.org:9101\r\n");
+    for (path, headers, expected) in [
+        ("/livez", name, "200"),
+        ("/livez", "", "200"),
+        ("/metrics", bearer.as_str(), "200"),
+        // The user of the connection does not count: it may be a browser with a page that pointed its name here.
+        ("/metrics", name, "400"),
+        ("/metrics", page.as_str(), "400"),
+    ] {
+        let answer = get(host.host.admin, path, headers).await;
+        let answer = answer.expect("the host answers");
+        assert_eq!(&answer[9..12], expected, "{path} {headers}");
+    }
+    host.host.stop().await;
 }

@@ -9,6 +9,9 @@ use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+mod deployed;
+mod files;
+
 /// An empty folder of a test's own.
 fn folder() -> PathBuf {
     let folder = paths::data().join("packed").join(paths::unique("here"));

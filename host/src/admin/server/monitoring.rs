@@ -1,0 +1,88 @@
+//! An optional port for orchestrators and Prometheus: `/livez`, `/readyz` and `/metrics` over plain HTTP, without a token, and nothing else.
+//!
+//! The address comes from the environment, because it belongs to a deployment and not to the application.
+
+use super::{Answer, STRANGERS_HEADER_TIMEOUT, text};
+use crate::admin::health::Probe;
+use crate::admin::seats::{Seat, Seats};
+use crate::admin::{Admin, metrics};
+use crate::os::clock::timeout;
+use crate::os::network::TcpStream;
+use crate::os::process;
+use crate::os::task::{self, Task};
+use crate::serve::accepting::Accepting;
+use crate::telemetry::exposition;
+use http::{Method, Request, StatusCode};
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+const VARIABLE: &str = "BOOKSHOP_METRICS_ADDRESS";
+/// How long a client has to send its request and read the answer.
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Serves the port, if one is asked for, until the task is dropped. A host that cannot open it logs why and keeps serving.
+pub fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
+    let address = process::variable(VARIABLE).filter(|address| !address.is_empty())?;
+    let parsed = address.parse::<SocketAddr>();
+    let parsed = parsed.map_err(|_| io::Error::other("write IP:PORT, for example 0.0.0.0:9100"));
+    match parsed.and_then(|address| admin.os.network.listen(address)) {
+        Ok(listener) => {
+            let accepting = Accepting::new(listener, admin.os.clone(), admin.log.clone());
+            Some(task::spawn(accept(Arc::clone(admin), accepting)))
+        }
+        Err(error) => {
+            let message = format!("cannot listen on {VARIABLE}={address}: {error}");
+            admin.log.error(None, &message);
+            None
+        }
+    }
+}
+
+async fn accept(admin: Arc<Admin>, mut accepting: Accepting) {
+    let seats: Arc<Seats> = Arc::default();
+    let mut open: Vec<Task<()>> = Vec::new();
+    loop {
+        let stream = accepting.next().await;
+        open.retain(|task| !task.is_finished());
+        let from = stream.peer_addr().ok();
+        if let Some(seat) = from.and_then(|from| seats.enter(from.ip(), false)) {
+            open.push(task::spawn(connection(Arc::clone(&admin), stream, seat)));
+        }
+    }
+}
+
+async fn connection(admin: Arc<Admin>, stream: TcpStream, _seat: Seat) {
+    let clock = Arc::clone(&admin.os.clock);
+    let service = service_fn(move |request| {
+        let admin = Arc::clone(&admin);
+        async move { Ok::<_, Infallible>(answer(&admin, request).await) }
+    });
+    let connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(STRANGERS_HEADER_TIMEOUT)
+        .keep_alive(false)
+        .serve_connection(TokioIo::new(stream), service);
+    // A client that left or stalled cannot be told anything.
+    let _ = timeout(clock.as_ref(), CONNECTION_TIMEOUT, connection).await;
+}
+
+async fn answer(admin: &Admin, request: Request<Incoming>) -> Answer {
+    let (method, uri) = (request.method().clone(), request.uri().clone());
+    if let Some(probe) = Probe::of(&method, uri.path()) {
+        let (status, said) = probe.answer(admin, false);
+        return text(status, "text/plain", said);
+    }
+    if method == Method::GET && uri.path() == "/metrics" {
+        let page = metrics::page(admin).await;
+        return text(StatusCode::OK, exposition::MEDIA, page);
+    }
+    let said = "this port serves GET /livez, /readyz and /metrics\n";
+    text(StatusCode::NOT_FOUND, "text/plain", said.to_owned())
+}
