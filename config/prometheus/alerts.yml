@@ -2,6 +2,84 @@
 # Tested by alerts_test.yml: promtool test rules config/prometheus/alerts_test.yml
 
 groups:
+  # The list that `bookshop-host status` shows, where each entry has its details and a remedy. Every host reports the whole cluster.
+  - name: problems
+    rules:
+      - alert: PeerUnreachable
+        expr: max by (about) (bookshop_problems{kind="peer-unreachable"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "other hosts send no calls to {{ $labels.about }}"
+      - alert: ClocksDiffer
+        expr: max by (about) (bookshop_problems{kind="clocks-differ"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the clock of {{ $labels.about }} differs from that of another host"
+      - alert: ServiceDown
+        expr: max by (about) (bookshop_problems{kind="service-down"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.about }} takes no calls on one of its hosts"
+      # The list covers the last 10 to 20 s, so a service with few calls is in it only now and then.
+      - alert: ServiceFails
+        expr: max by (about) (max_over_time(bookshop_problems{kind="calls-fail"}[2m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "calls of {{ $labels.about }} fail"
+      - alert: MessagesGivenUp
+        expr: max by (about) (bookshop_problems{kind="messages-given-up"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "messages of {{ $labels.about }} were given up"
+      - alert: NoLeader
+        expr: max by (about) (bookshop_problems{kind="no-leader"}) > 0
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.about }} has no leader, and answers nothing"
+      - alert: ReplicaLags
+        expr: max by (about) (bookshop_problems{kind="replica-behind"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "a replica of {{ $labels.about }} does not catch up"
+      - alert: StateDiverged
+        expr: max by (about) (bookshop_problems{kind="diverged"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "a replica of {{ $labels.about }} differs from the others"
+      - alert: DiskFull
+        expr: max by (about) (bookshop_problems{kind="disk-full"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "the disk of {{ $labels.about }} is full"
+      - alert: StorageRunsOut
+        expr: max by (about) (bookshop_problems{kind="storage-low"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.about }} is close to limits.storage"
+      - alert: DeadLetters
+        expr: max by (about) (bookshop_problems{kind="dead-letters"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.about }} has dead entries"
+      # Every other kind, with the severity that the host gives it.
+      - alert: Problem
+        expr: |
+          max by (kind, about, severity) (bookshop_problems{
+            kind!~"peer-unreachable|clocks-differ|service-down|calls-fail|messages-given-up|no-leader|replica-behind|diverged|disk-full|storage-low|dead-letters"
+          }) > 0
+        for: 5m
+        annotations:
+          summary: "{{ $labels.about }}: {{ $labels.kind }}"
+
   - name: hosts
     rules:
       - alert: HostDown
@@ -10,18 +88,6 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-      - alert: PeerUnreachable
-        expr: bookshop_peer_up == 0
-        for: 1m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.instance }} sends no calls to {{ $labels.peer }}: it does not answer probes"
-      - alert: ClocksDiffer
-        expr: abs(bookshop_peer_clock_skew_seconds) > 1
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "the clock of {{ $labels.peer }} differs from that of {{ $labels.instance }} by {{ $value | humanizeDuration }}"
       - alert: FilesRunOut
         expr: process_open_fds{job="bookshop"} / process_max_fds{job="bookshop"} > 0.9
         for: 5m
@@ -31,20 +97,6 @@ groups:
 
   - name: services
     rules:
-      - alert: ServiceDown
-        expr: bookshop_service_up == 0
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.service }} takes no calls on {{ $labels.instance }}: `bookshop-host status` says why"
-      - alert: ServiceFails
-        expr: |
-          sum by (service) (rate(bookshop_service_faults_total[5m]))
-            / sum by (service) (rate(bookshop_service_calls_total[5m])) > 0.05
-        for: 5m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.service }} fail"
       - alert: ServiceSlow
         expr: |
           histogram_quantile(0.99, sum by (service, le) (rate(bookshop_service_duration_seconds_bucket[5m]))) > 1
@@ -57,20 +109,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "calls of {{ $labels.service }} on {{ $labels.instance }} wait all the time: limits.concurrency run"
-      - alert: MessagesGivenUp
-        expr: increase(bookshop_service_messages_given_up_total[15m]) > 0
-        labels: { severity: warning }
-        annotations:
-          summary: "messages of {{ $labels.service }} were given up: its log on {{ $labels.instance }} says why"
 
   - name: state
     rules:
-      - alert: NoLeader
-        expr: max by (group) (bookshop_group_has_leader) == 0
-        for: 15s
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.group }} has no leader, and answers nothing"
       - alert: LeaderChangesOften
         expr: max by (group) (changes(bookshop_group_term[15m])) > 5
         labels: { severity: warning }
@@ -82,37 +123,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} works without its replica on {{ $labels.replica }}"
-      - alert: ReplicaLags
-        expr: min_over_time(bookshop_group_lag_entries[10m]) > 1000
-        labels: { severity: warning }
-        annotations:
-          summary: "the replica of {{ $labels.group }} on {{ $labels.replica }} lacks {{ $value }} entries and does not catch up"
-      - alert: StateDiverged
-        expr: bookshop_group_diverged == 1
-        labels: { severity: critical }
-        annotations:
-          summary: "the state of {{ $labels.group }} on {{ $labels.instance }} differs from that of the others"
-      - alert: DiskFull
-        expr: bookshop_group_disk_full == 1
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "the disk of {{ $labels.instance }} has no room for what {{ $labels.group }} keeps"
-      - alert: StorageRunsOut
-        expr: bookshop_service_storage_bytes / bookshop_service_storage_limit_bytes > 0.9
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.service }} stores {{ $value | humanizePercentage }} of what it may: raise limits.storage"
 
   - name: queues
     rules:
-      - alert: DeadLetters
-        expr: bookshop_queue_entries{state="dead"} > 0
-        for: 1m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $value }} entries of {{ $labels.service }} are dead: redrive or discard them in the console"
       - alert: QueueGrows
         expr: |
           deriv(bookshop_queue_entries{state="ready"}[10m]) > 0

@@ -4,13 +4,93 @@ rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
+  - name: problems
+    interval: 15s
+    input_series:
+      - { series: 'bookshop_problems{instance="alpha", kind="peer-unreachable", about="gamma", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="clocks-differ", about="gamma", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="service-down", about="orders", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="calls-fail", about="orders", severity="critical"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="messages-given-up", about="orders", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="no-leader", about="orders", severity="critical"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="replica-behind", about="orders", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="diverged", about="orders", severity="critical"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="disk-full", about="gamma", severity="critical"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="storage-low", about="orders", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="alpha", kind="dead-letters", about="orders", severity="warning"}', values: "1+0x60" }
+      # Two hosts report the same problem.
+      - { series: 'bookshop_problems{instance="alpha", kind="group-waiting", about="carts", severity="warning"}', values: "1+0x60" }
+      - { series: 'bookshop_problems{instance="beta", kind="group-waiting", about="carts", severity="warning"}', values: "1+0x60" }
+      # A restart, and the calls that failed with it.
+      - { series: 'bookshop_problems{instance="alpha", kind="host-down", about="beta", severity="critical"}', values: "_x40 1 1 stale" }
+      - { series: 'bookshop_problems{instance="alpha", kind="calls-fail", about="payment", severity="critical"}', values: "_x40 1 1 stale" }
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: PeerUnreachable
+        exp_alerts:
+          - exp_labels: { severity: warning, about: gamma }
+            exp_annotations: { summary: "other hosts send no calls to gamma" }
+      - eval_time: 12m
+        alertname: ClocksDiffer
+        exp_alerts:
+          - exp_labels: { severity: warning, about: gamma }
+            exp_annotations: { summary: "the clock of gamma differs from that of another host" }
+      - eval_time: 12m
+        alertname: ServiceDown
+        exp_alerts:
+          - exp_labels: { severity: warning, about: orders }
+            exp_annotations: { summary: "orders takes no calls on one of its hosts" }
+      - eval_time: 12m
+        alertname: ServiceFails
+        exp_alerts:
+          - exp_labels: { severity: critical, about: orders }
+            exp_annotations: { summary: "calls of orders fail" }
+      - eval_time: 12m
+        alertname: MessagesGivenUp
+        exp_alerts:
+          - exp_labels: { severity: warning, about: orders }
+            exp_annotations: { summary: "messages of orders were given up" }
+      - eval_time: 12m
+        alertname: NoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, about: orders }
+            exp_annotations: { summary: "orders has no leader, and answers nothing" }
+      - eval_time: 12m
+        alertname: ReplicaLags
+        exp_alerts:
+          - exp_labels: { severity: warning, about: orders }
+            exp_annotations: { summary: "a replica of orders does not catch up" }
+      - eval_time: 12m
+        alertname: StateDiverged
+        exp_alerts:
+          - exp_labels: { severity: critical, about: orders }
+            exp_annotations: { summary: "a replica of orders differs from the others" }
+      - eval_time: 12m
+        alertname: DiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, about: gamma }
+            exp_annotations: { summary: "the disk of gamma is full" }
+      - eval_time: 12m
+        alertname: StorageRunsOut
+        exp_alerts:
+          - exp_labels: { severity: warning, about: orders }
+            exp_annotations: { summary: "orders is close to limits.storage" }
+      - eval_time: 12m
+        alertname: DeadLetters
+        exp_alerts:
+          - exp_labels: { severity: warning, about: orders }
+            exp_annotations: { summary: "orders has dead entries" }
+      - eval_time: 12m
+        alertname: Problem
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: group-waiting, about: carts }
+            exp_annotations: { summary: "carts: group-waiting" }
+
   - name: hosts
     interval: 15s
     input_series:
       - { series: 'up{job="bookshop", instance="alpha"}', values: "1+0x40" }
       - { series: 'up{job="bookshop", instance="beta"}', values: "1+0x3 0+0x36" }
-      - { series: 'bookshop_peer_up{instance="alpha", peer="beta"}', values: "1+0x3 0+0x36" }
-      - { series: 'bookshop_peer_clock_skew_seconds{instance="alpha", peer="gamma"}', values: "-90+0x40" }
       - { series: 'process_open_fds{job="bookshop", instance="alpha"}', values: "950+0x40" }
       - { series: 'process_max_fds{job="bookshop", instance="alpha"}', values: "1000+0x40" }
     alert_rule_test:
@@ -21,16 +101,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: bookshop, instance: beta }
             exp_annotations: { summary: "beta does not answer" }
-      - eval_time: 3m
-        alertname: PeerUnreachable
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, peer: beta }
-            exp_annotations: { summary: "alpha sends no calls to beta: it does not answer probes" }
-      - eval_time: 6m
-        alertname: ClocksDiffer
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, peer: gamma }
-            exp_annotations: { summary: "the clock of gamma differs from that of alpha by 1m 30s" }
       - eval_time: 6m
         alertname: FilesRunOut
         exp_alerts:
@@ -40,15 +110,6 @@ tests:
   - name: services
     interval: 15s
     input_series:
-      - { series: 'bookshop_service_up{instance="alpha", service="payment"}', values: "0+0x60" }
-      - { series: 'bookshop_service_up{instance="alpha", service="orders"}', values: "1+0x60" }
-      # One call in ten fails on one host, and none on the other.
-      - { series: 'bookshop_service_calls_total{instance="alpha", service="payment"}', values: "0+100x60" }
-      - { series: 'bookshop_service_calls_total{instance="beta", service="payment"}', values: "0+100x60" }
-      - { series: 'bookshop_service_faults_total{instance="alpha", service="payment"}', values: "0+20x60" }
-      - { series: 'bookshop_service_faults_total{instance="beta", service="payment"}', values: "0+0x60" }
-      - { series: 'bookshop_service_calls_total{instance="alpha", service="orders"}', values: "0+100x60" }
-      - { series: 'bookshop_service_faults_total{instance="alpha", service="orders"}', values: "0+1x60" }
       - { series: 'bookshop_service_duration_seconds_bucket{instance="alpha", service="payment", le="1"}', values: "0+50x60" }
       - { series: 'bookshop_service_duration_seconds_bucket{instance="alpha", service="payment", le="2.5"}', values: "0+100x60" }
       - { series: 'bookshop_service_duration_seconds_bucket{instance="alpha", service="payment", le="+Inf"}', values: "0+100x60" }
@@ -56,18 +117,7 @@ tests:
       - { series: 'bookshop_service_duration_seconds_bucket{instance="alpha", service="orders", le="+Inf"}', values: "0+100x60" }
       - { series: 'bookshop_service_calls_waiting{instance="alpha", service="payment"}', values: "3+0x60" }
       - { series: 'bookshop_service_calls_waiting{instance="alpha", service="orders"}', values: "3 0 3+0x17 0+0x40" }
-      - { series: 'bookshop_service_messages_given_up_total{instance="alpha", service="orders"}', values: "0+0x20 1+0x40" }
     alert_rule_test:
-      - eval_time: 3m
-        alertname: ServiceDown
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, service: payment }
-            exp_annotations: { summary: "payment takes no calls on alpha: `bookshop-host status` says why" }
-      - eval_time: 12m
-        alertname: ServiceFails
-        exp_alerts:
-          - exp_labels: { severity: critical, service: payment }
-            exp_annotations: { summary: "10% of the calls of payment fail" }
       - eval_time: 14m
         alertname: ServiceSlow
         exp_alerts:
@@ -78,38 +128,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: alpha, service: payment }
             exp_annotations: { summary: "calls of payment on alpha wait all the time: limits.concurrency run" }
-      - { eval_time: 4m, alertname: MessagesGivenUp }
-      - eval_time: 10m
-        alertname: MessagesGivenUp
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, service: orders }
-            exp_annotations: { summary: "messages of orders were given up: its log on alpha says why" }
 
   - name: state
     interval: 15s
     input_series:
-      # Cut off: the others have a leader.
-      - { series: 'bookshop_group_has_leader{instance="alpha", group="orders"}', values: "0+0x60" }
-      - { series: 'bookshop_group_has_leader{instance="beta", group="orders"}', values: "1+0x60" }
-      - { series: 'bookshop_group_has_leader{instance="alpha", group="database"}', values: "0+0x60" }
-      - { series: 'bookshop_group_has_leader{instance="beta", group="database"}', values: "0+0x60" }
       - { series: 'bookshop_group_term{instance="alpha", group="orders"}', values: "3+0x30 4+0x30" }
       - { series: 'bookshop_group_term{instance="alpha", group="database"}', values: "3+1x10 13+0x50" }
       - { series: 'bookshop_group_replica_active{instance="alpha", group="orders", replica="gamma"}', values: "0+0x60" }
       - { series: 'bookshop_group_replica_active{instance="alpha", group="orders", replica="beta"}', values: "1+0x60" }
-      - { series: 'bookshop_group_lag_entries{instance="alpha", group="orders", replica="gamma"}', values: "5000+0x60" }
-      # Right after a backup was restored.
-      - { series: 'bookshop_group_lag_entries{instance="alpha", group="orders", replica="beta"}', values: "5000+0x4 0+0x56" }
-      - { series: 'bookshop_group_diverged{instance="gamma", group="orders"}', values: "1+0x60" }
-      - { series: 'bookshop_group_disk_full{instance="gamma", group="orders"}', values: "1+0x60" }
-      - { series: 'bookshop_service_storage_bytes{instance="alpha", service="orders"}', values: "95+0x60" }
-      - { series: 'bookshop_service_storage_limit_bytes{instance="alpha", service="orders"}', values: "100+0x60" }
     alert_rule_test:
-      - eval_time: 1m
-        alertname: NoLeader
-        exp_alerts:
-          - exp_labels: { severity: critical, group: database }
-            exp_annotations: { summary: "database has no leader, and answers nothing" }
       - eval_time: 10m
         alertname: LeaderChangesOften
         exp_alerts:
@@ -120,40 +147,14 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: alpha, group: orders, replica: gamma }
             exp_annotations: { summary: "orders works without its replica on gamma" }
-      - eval_time: 12m
-        alertname: ReplicaLags
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, group: orders, replica: gamma }
-            exp_annotations: { summary: "the replica of orders on gamma lacks 5000 entries and does not catch up" }
-      - eval_time: 1m
-        alertname: StateDiverged
-        exp_alerts:
-          - exp_labels: { severity: critical, instance: gamma, group: orders }
-            exp_annotations: { summary: "the state of orders on gamma differs from that of the others" }
-      - eval_time: 2m
-        alertname: DiskFull
-        exp_alerts:
-          - exp_labels: { severity: critical, instance: gamma, group: orders }
-            exp_annotations: { summary: "the disk of gamma has no room for what orders keeps" }
-      - eval_time: 6m
-        alertname: StorageRunsOut
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, service: orders }
-            exp_annotations: { summary: "orders stores 95% of what it may: raise limits.storage" }
 
   - name: queues
     interval: 15s
     input_series:
-      - { series: 'bookshop_queue_entries{instance="alpha", service="order-queue", state="dead"}', values: "2+0x120" }
       - { series: 'bookshop_queue_entries{instance="alpha", service="order-queue", state="ready"}', values: "200+10x120" }
       # Deep, and getting shorter.
       - { series: 'bookshop_queue_entries{instance="alpha", service="mail", state="ready"}', values: "9000-10x120" }
     alert_rule_test:
-      - eval_time: 2m
-        alertname: DeadLetters
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: alpha, service: order-queue, state: dead }
-            exp_annotations: { summary: "2 entries of order-queue are dead: redrive or discard them in the console" }
       - eval_time: 25m
         alertname: QueueGrows
         exp_alerts:

@@ -70,7 +70,7 @@ test("a host that is stopped stays away until it is started", () =>
     await confirm(page, "Stop gamma", "Stop");
     const start = page.getByRole("button", { name: "Start gamma", exact: true });
     await start.waitFor(SOON);
-    await page.getByRole("link", { name: "gamma is stopped" }).waitFor(SOON);
+    await page.getByRole("link", { name: "gamma: it is stopped" }).waitFor(SOON);
     await start.click();
     await page.getByRole("button", { name: "Kill gamma", exact: true, disabled: false }).waitFor(SOON);
   }));
@@ -83,7 +83,7 @@ test("a fault on a link is seen, and healed", () =>
     await page.getByRole("button", { name: "Inject" }).click();
     const links = page.getByRole("region", { name: "Links" });
     await links.getByText("+50 ms").waitFor(SOON);
-    await page.getByRole("link", { name: "Faults on 1 link" }).waitFor();
+    await page.getByRole("link", { name: "cluster: faults are injected on 1 link" }).waitFor(SOON);
     await page.getByRole("button", { name: "Heal all" }).click();
     await links.getByText("+50 ms").waitFor({ state: "detached", ...SOON });
   }));

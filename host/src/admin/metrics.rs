@@ -1,6 +1,6 @@
 //! `GET /metrics`: what this host has counted since it started, and how it is now, in the format of Prometheus.
 //!
-//! Nothing is counted for it that is not there anyway, and nothing is asked of other hosts: each is scraped itself. Names and units are part of what
+//! Nothing is counted for it that is not there anyway. Each host is scraped itself; only `bookshop_problems` needs the other hosts. Names and units are part of what
 //! programs rely on; `docs/observe.md` lists them, and `config/prometheus` has alerts that use them. Every label has its values from the cluster
 //! file, but for callers, of which [`Callers`](crate::telemetry::Callers) tells a few apart, and for what services record themselves, which
 //! [`Metrics`](crate::telemetry::Metrics) bounds.
@@ -11,6 +11,7 @@ use crate::admin::{Admin, console, status};
 use crate::os::{process, usage};
 use crate::telemetry::exposition::Page;
 use crate::telemetry::{Level, LogSnapshot};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 mod groups;
@@ -32,6 +33,7 @@ pub async fn page(admin: &Admin) -> String {
     groups::lags(&mut page, admin).await;
     log(&mut page, &part.log);
     queues(&mut page, admin).await;
+    problems(&mut page, admin).await;
     let services = admin.services.iter().map(|slot| &slot.service);
     guests::own(
         &mut page,
@@ -141,6 +143,26 @@ fn log(page: &mut Page, log: &LogSnapshot) {
         ),
     ] {
         page.counter(name, help).is(&[], value);
+    }
+}
+
+async fn problems(page: &mut Page, admin: &Admin) {
+    let parts = status::parts(admin).await;
+    let problems = status::problems::of(admin, parts.iter().collect()).await;
+    let mut counts: BTreeMap<[&str; 3], u64> = BTreeMap::new();
+    for it in &problems {
+        let labels = [it.kind.as_str(), it.about.as_str(), it.severity.name()];
+        *counts.entry(labels).or_default() += 1;
+    }
+    let mut family = page.gauge(
+        "bookshop_problems",
+        "Problems of the whole cluster that status lists on this host.",
+    );
+    for ([kind, about, severity], count) in counts {
+        family.is(
+            &[("kind", kind), ("about", about), ("severity", severity)],
+            count,
+        );
     }
 }
 

@@ -8,6 +8,7 @@ use crate::admin::parent::Parent;
 use crate::admin::restart_request::Restart;
 use crate::call::dispatch::Dispatch;
 use crate::config::{Config, Host, HostName};
+use crate::control::rollout_status::RolloutStatus;
 use crate::groups::snapshots::Pins;
 use crate::os::Os;
 use crate::services::Services;
@@ -21,6 +22,7 @@ use crate::transport::peers::Peers;
 use crate::transport::probe::Intention;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -86,6 +88,10 @@ pub struct Admin {
     pub log: Log,
     /// What the host is about to do.
     pub intention: watch::Receiver<Intention>,
+    /// How far the host is with the active revision.
+    pub rollout: watch::Receiver<RolloutStatus>,
+    /// Whether this process has answered yes to `/readyz`.
+    pub was_ready: AtomicBool,
     /// When the host started, on its monotonic clock.
     pub started: Duration,
     /// The outside.

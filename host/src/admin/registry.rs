@@ -47,6 +47,18 @@ pub struct ControlPart {
     /// The folder in which this host and its neighbours keep their data.
     #[serde(default)]
     pub data: Option<PathBuf>,
+    /// What this host runs while there is no revision.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_with: Option<StartedWith>,
+}
+
+/// The file that a host was started with, before any revision is active.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StartedWith {
+    /// Its text, if the host could read it.
+    pub config: Option<String>,
+    /// Why it does not become the first revision.
+    pub obstacle: Option<String>,
 }
 
 /// What `POST /v1/control/apply` takes.
@@ -107,8 +119,15 @@ pub struct Kept {
 /// [`AdminError::Refused`]: the cluster keeps no state of its own, or there is no majority to say so.
 pub async fn show(admin: &Admin) -> Result<ControlPart, AdminError> {
     let registry = registry(admin);
+    let current = registry.current().await.map_err(refused)?;
+    let rollout = admin.rollout.borrow().clone();
+    let started_with = current.is_none().then(|| StartedWith {
+        config: rollout.started_with.as_deref().map(str::to_owned),
+        obstacle: rollout.obstacle,
+    });
     Ok(ControlPart {
-        current: registry.current().await.map_err(refused)?,
+        current,
+        started_with,
         standings: registry.standings().await.map_err(refused)?,
         turn: registry.current_turn().await.map_err(refused)?,
         history: registry
@@ -139,20 +158,22 @@ pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
     let config = read(admin, &application.config)?;
     check_components(&config, &application.components)?;
     let current = registry.current().await.map_err(refused)?;
-    if let Some(value) = &current {
-        let before = read(admin, &value.config)?;
-        let losses = if apply.accept_data_loss {
-            Losses::Accepted
-        } else {
-            Losses::Refused
-        };
-        let data = resolved(&admin.config.cluster.data);
-        let text = &application.config;
-        let problems = refusals(&before, &config, text, losses, Some(&data));
-        if !problems.is_empty() {
-            let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
-            return Err(AdminError::Refused(lines.join("\n")));
-        }
+    // Hosts keep state before the first revision too.
+    let before = match &current {
+        Some(value) => read(admin, &value.config)?,
+        None => Config::clone(&admin.config),
+    };
+    let losses = if apply.accept_data_loss {
+        Losses::Accepted
+    } else {
+        Losses::Refused
+    };
+    let data = resolved(&admin.config.cluster.data);
+    let text = &application.config;
+    let problems = refusals(&before, &config, text, losses, Some(&data));
+    if !problems.is_empty() {
+        let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
+        return Err(AdminError::Refused(lines.join("\n")));
     }
     put_on_majority(spread(admin)?, &application.components).await?;
     match registry.apply(application).await {

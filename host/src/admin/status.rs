@@ -3,26 +3,26 @@
 use crate::admin::client::Place;
 use crate::admin::groups::{self, ReplicaPart};
 use crate::admin::parent::HostStatus;
-use crate::admin::{Admin, client};
+use crate::admin::{Admin, chaos, client};
+use crate::control::rollout_status::RolloutStatus;
 use crate::os::task::{self, Task};
 use crate::os::{Os, process};
-use crate::replica::standing::Role;
 use crate::services::canary::Canary;
 use crate::services::daemon::{Condition, Phase};
-use crate::services::group::GroupHandle;
 use crate::services::{Slot, State};
 use crate::storage::volatile::Storage;
 use crate::telemetry::{CountersSnapshot, FiguresSnapshot, LogSnapshot};
 use crate::transport::peers::Health;
-use crate::values::partition::Slice;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::time::Duration;
 
 mod merged;
 pub(super) mod problems;
+mod readiness;
 
-pub use problems::Problem;
+pub use problems::{Problem, Severity};
+pub use readiness::waits;
 
 /// How long another host may take to say how it is.
 const PEER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -41,6 +41,12 @@ pub struct HostPart {
     /// What was written to the log of its replicas since it started.
     #[serde(default)]
     pub(super) log: LogSnapshot,
+    /// Its groups that have not been founded.
+    #[serde(default)]
+    unfounded: Vec<String>,
+    /// How far it is with the active revision.
+    #[serde(default)]
+    rollout: RolloutStatus,
 }
 
 impl HostPart {
@@ -65,6 +71,9 @@ pub struct LinkPart {
     pub(super) round_trip_us: Option<u64>,
     /// How far its wall clock is ahead.
     pub(super) skew_ms: Option<i64>,
+    /// Whether `chaos` injects a fault into it.
+    #[serde(default)]
+    has_fault: bool,
 }
 
 /// A canary and the version beside it, and what came of the calls of both since it is there.
@@ -136,15 +145,30 @@ pub struct ServicePart {
     pub(super) recent: FiguresSnapshot,
     #[serde(default)]
     pub(super) recent_s: u64,
+    /// Calls of the last 10 to 20 seconds.
+    #[serde(default)]
+    latest: CallCounts,
     /// What it keeps here.
     #[serde(default)]
     pub(super) storage: Option<StoragePart>,
     /// Its messages that were given up since the host started.
     #[serde(default)]
     pub(super) given_up: u64,
+    /// Seconds since the last of them.
+    #[serde(default)]
+    given_up_s: u64,
     /// What its calls cost since the host started.
     #[serde(default)]
     pub(super) counters: CountersSnapshot,
+}
+
+/// How many calls there were, and how many of them failed.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+struct CallCounts {
+    calls: u64,
+    errors: u64,
+    /// The errors that the service caused.
+    faults: u64,
 }
 
 /// How much a service keeps on a host.
@@ -154,22 +178,25 @@ pub struct StoragePart {
     pub(super) bytes: u64,
     /// Bytes that it may store: `limits.storage`.
     pub(super) limit: u64,
+    /// Percent of the limit that its fullest partition uses.
+    #[serde(default)]
+    fullest_percent: u64,
 }
 
 impl StoragePart {
     fn of(slot: &Slot) -> Option<Self> {
         let volatile = slot.service.storage.as_ref().map(Storage::bytes);
-        let kept = || {
-            let mut bytes = slot.groups.iter().map(|it| Some(it.status()?.data_bytes));
-            // Each partition has the limit for itself.
-            let first = bytes.next()??;
-            bytes.try_fold(first, |sum, bytes| Some(sum + bytes?))
+        let kept = slot.groups.iter().map(|it| Some(it.status()?.data_bytes));
+        let parts: Vec<u64> = match volatile {
+            Some(bytes) => vec![bytes],
+            None => kept.collect::<Option<_>>()?,
         };
-        let partitions = slot.groups.len().max(1) as u64;
+        // Each partition has the limit for itself.
         let limit = slot.service.config.limits.storage_bytes;
         Some(Self {
-            bytes: volatile.or_else(kept)?,
-            limit: limit.saturating_mul(partitions),
+            fullest_percent: parts.iter().max()?.saturating_mul(100) / limit.max(1),
+            bytes: parts.iter().sum(),
+            limit: limit.saturating_mul(parts.len() as u64),
         })
     }
 }
@@ -221,42 +248,17 @@ pub fn own(admin: &Admin) -> HostPart {
             .iter()
             .flat_map(|slot| groups::own(slot, &admin.host))
             .collect(),
-        waits: waits(admin),
+        waits: readiness::starting(admin),
+        unfounded: readiness::unfounded(admin),
+        rollout: admin.rollout.borrow().clone(),
         log: admin.log_counters.snapshot(),
     }
-}
-
-/// What keeps this host from serving all that is placed on it.
-#[must_use]
-pub fn waits(admin: &Admin) -> Vec<String> {
-    admin.services.iter().flat_map(awaited).collect()
-}
-
-/// What a service needs until it takes all calls here.
-fn awaited(slot: &Slot) -> Vec<String> {
-    if matches!(&*slot.state(), State::Starting) {
-        return vec![format!("{} is starting", slot.service.name)];
-    }
-    let is_led = |group: &GroupHandle| {
-        let standing = group.standing().borrow().clone();
-        match standing.role {
-            Role::Leader => standing.serves,
-            Role::Follower | Role::Candidate | Role::Learner => standing.leader.is_some(),
-            Role::Removed => true,
-        }
-    };
-    // A new partition has no leader until the last host has restarted with it, and no call needs it until it has a slice.
-    let is_needed = |partition| Slice::all().any(|slice| slot.locate(Some(slice)) == partition);
-    let groups = slot.service.config.groups().zip(&slot.groups);
-    groups
-        .filter(|(name, group)| !is_led(group) && name.partition.is_none_or(is_needed))
-        .map(|(name, _)| format!("{name} has no leader"))
-        .collect()
 }
 
 fn link(admin: &Admin, index: usize) -> LinkPart {
     let (peer, now) = (admin.peers.get(index), admin.os.clock.monotonic());
     let view = peer.view();
+    let faults = chaos::faults(admin).map(|it| it.links).unwrap_or_default();
     let (state, reason, since_s) = match &view.health {
         Health::Unknown => ("unknown", None, None),
         Health::Up => ("up", None, None),
@@ -276,6 +278,7 @@ fn link(admin: &Admin, index: usize) -> LinkPart {
             .round_trip
             .map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX)),
         skew_ms: view.skew_ms,
+        has_fault: faults.iter().any(|it| it.to == peer.name.as_str()),
     }
 }
 
@@ -330,6 +333,7 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
         | State::Stopping => None,
     };
     let recent = slot.service.figures.recent(now);
+    let latest = slot.service.figures.latest(now);
     ServicePart {
         name: slot.service.name.to_string(),
         kind: kind.into(),
@@ -346,7 +350,13 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
         figures: slot.service.figures.snapshot(),
         recent: recent.figures,
         recent_s: recent.within.as_secs(),
+        latest: CallCounts {
+            calls: latest.calls,
+            errors: latest.errors,
+            faults: latest.faults,
+        },
         storage: StoragePart::of(slot),
+        given_up_s: slot.service.figures.since_giving_up(now).as_secs(),
         given_up: slot.service.figures.given_up(),
         counters: slot.service.figures.counters.snapshot(),
     }
@@ -391,6 +401,7 @@ async fn ask(os: &Os, place: Place, name: &str) -> Option<HostPart> {
 /// The whole cluster, as this host sees it.
 pub async fn cluster(admin: &Admin) -> serde_json::Value {
     let parts = parts(admin).await;
+    let problems = problems::of(admin, parts.iter().collect()).await;
     let groups = groups::all(
         &admin.config.services,
         parts.iter().flat_map(HostPart::groups),
@@ -420,7 +431,7 @@ pub async fn cluster(admin: &Admin) -> serde_json::Value {
     json!({
         "cluster": admin.config.cluster.name.as_str(),
         "control": admin.config.cluster.control,
-        "problems": problems::find(&hosts, &parts, &groups),
+        "problems": problems,
         "hosts": shown.collect::<Vec<_>>(),
         "services": merged::services(&parts),
         "links": parts.iter().flat_map(|part| &part.links).collect::<Vec<_>>(),

@@ -1,5 +1,6 @@
 //! `bookshop-host apply`: a cluster file takes the place of the active one, after a look at what that changes.
 
+use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
 use crate::cli::cluster_state::{self, WITHIN};
 use crate::cli::failure::Failure;
@@ -80,7 +81,13 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let base = current.map_or(0, |value| value.revision);
     let changes = match current {
         Some(value) => proposal.changes(value, losses, state.data.as_deref())?,
-        None => Vec::new(),
+        None => {
+            // Only the refusals matter here: the components of that file are unknown.
+            if let Some(running) = started_with(&state) {
+                proposal.changes(&running, losses, state.data.as_deref())?;
+            }
+            Vec::new()
+        }
     };
     let mut applied = Applied {
         base,
@@ -107,6 +114,17 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         output::line(&format!("revision {revision} is active"))?;
     }
     settle(current, &config, revision, &arguments.waiting, admin, os).await
+}
+
+/// The file that the host runs while there is no revision, as revision 0.
+fn started_with(state: &ControlPart) -> Option<Value> {
+    Some(Value {
+        revision: 0,
+        config: state.started_with.as_ref()?.config.clone()?,
+        components: Vec::new(),
+        applied_by: String::new(),
+        applied_at_ms: 0,
+    })
 }
 
 /// Waits until the hosts run `revision`, which has this file, and have the copies of state that it has more than the one `before`; or not at all, if nobody is to wait.

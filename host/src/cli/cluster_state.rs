@@ -17,7 +17,7 @@ const POLL: Duration = Duration::from_millis(200);
 /// Whoever waits for longer is told what for.
 const SILENT: Duration = Duration::from_secs(1);
 
-/// The cluster's state, once a revision is active; without one if there is none within 30 s.
+/// The cluster's state, once a revision is active; without one if the host says why there is none, or after 30 s.
 ///
 /// # Errors
 /// No host answers, or the cluster keeps no state of its own.
@@ -27,7 +27,7 @@ pub async fn state(admin: &Admin, os: &Os) -> Result<ControlPart, Failure> {
     let asked = async {
         loop {
             let state: ControlPart = admin.get(os, "/v1/control", WITHIN).await?;
-            if state.current.is_some() || clock.monotonic() >= until {
+            if state.current.is_some() || obstacle(&state).is_some() || clock.monotonic() >= until {
                 return Ok::<_, Failure>(state);
             }
             sleep(clock, POLL).await;
@@ -53,10 +53,18 @@ pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlPart, Value), Fail
     let mut state = state(admin, os).await?;
     match state.current.take() {
         Some(current) => Ok((state, current)),
-        None => Err(Failure::failed(
-            "the cluster has no active revision yet; `bookshop-host logs host` says why",
-        )),
+        None => Err(Failure::failed(match obstacle(&state) {
+            Some(obstacle) => format!("the cluster has no active revision yet: {obstacle}"),
+            None => {
+                "the cluster has no active revision yet; `bookshop-host logs host` says why".into()
+            }
+        })),
     }
+}
+
+/// Why the host cannot write the first revision.
+fn obstacle(state: &ControlPart) -> Option<&str> {
+    state.started_with.as_ref()?.obstacle.as_deref()
 }
 
 /// What to say of a service that the active cluster file does not have.

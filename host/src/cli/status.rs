@@ -2,7 +2,7 @@
 
 use crate::admin::groups::{GroupPart, Replica};
 use crate::admin::parent::HostStatus;
-use crate::admin::status::{CanaryPart, Problem};
+use crate::admin::status::{CanaryPart, Problem, Severity};
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
@@ -42,7 +42,6 @@ struct Status {
     problems: Vec<Problem>,
     hosts: Vec<Host>,
     services: Vec<Service>,
-    links: Vec<Link>,
     #[serde(default)]
     groups: Vec<GroupPart>,
 }
@@ -54,19 +53,6 @@ struct Host {
     status: HostStatus,
     log: Option<LogSnapshot>,
 }
-
-/// How one host finds another.
-#[derive(Debug, Deserialize)]
-struct Link {
-    from: String,
-    to: String,
-    reason: Option<String>,
-    since_s: Option<u64>,
-    skew_ms: Option<i64>,
-}
-
-/// Clocks that differ by more than this are worth mentioning: a certificate's dates or two logs side by side stop making sense.
-const SKEW_MS_MAX: u64 = 1_000;
 
 #[derive(Debug, Deserialize)]
 struct Service {
@@ -134,12 +120,14 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
 fn text(status: &Status, style: Style) -> String {
     let mut lines = vec![style.bold(&status.cluster), String::new()];
     let problem = |it: &Problem| {
-        let about = style.bad(&format!("{}:", it.about));
+        let paint = match it.severity {
+            Severity::Critical => Paint::Bad,
+            Severity::Warning => Paint::Warn,
+        };
+        let about = style.paint(paint, &format!("{}:", it.about));
         format!("{about} {}\n  → {}", it.message, it.remedy)
     };
-    let mut problems: Vec<String> = status.problems.iter().map(problem).collect();
-    let notes = status.links.iter().filter_map(note);
-    problems.extend(notes.map(|note| style.paint(Paint::Warn, &note)));
+    let problems: Vec<String> = status.problems.iter().map(problem).collect();
     if !problems.is_empty() {
         lines.extend(problems);
         lines.push(String::new());
@@ -164,26 +152,6 @@ fn text(status: &Status, style: Style) -> String {
         lines.extend(logs(&status.hosts).lines(style));
     }
     lines.join("\n")
-}
-
-/// What is wrong between two hosts, as far as the first can tell.
-fn note(link: &Link) -> Option<String> {
-    let Link { from, to, .. } = link;
-    if let Some(reason) = &link.reason {
-        let since = output::uptime(link.since_s.unwrap_or_default());
-        return Some(format!(
-            "{from} sends no calls to {to}: it {reason}, {since} ago"
-        ));
-    }
-    let skew_ms = link
-        .skew_ms
-        .filter(|skew| skew.unsigned_abs() > SKEW_MS_MAX)?;
-    let side = if skew_ms > 0 { "ahead of" } else { "behind" };
-    let seconds = skew_ms.unsigned_abs() / 1_000;
-    Some(format!(
-        "the clock of {to} is {} {side} that of {from}",
-        output::uptime(seconds)
-    ))
 }
 
 /// What is not known, or does not apply.
@@ -442,11 +410,6 @@ mod tests {
                     { "host": "beta", "state": "waiting", "since_s": 2, "restarts": 7, "last_error": "executor: trapped: unreachable" },
                   ] },
             ],
-            "links": [
-                { "from": "alpha", "to": "beta", "state": "down", "reason": "is shutting down", "since_s": 12, "round_trip_us": null, "skew_ms": null },
-                { "from": "alpha", "to": "gamma", "state": "up", "reason": null, "since_s": null, "round_trip_us": 210, "skew_ms": -7_200_000 },
-                { "from": "gamma", "to": "alpha", "state": "up", "reason": null, "since_s": null, "round_trip_us": 210, "skew_ms": 3 },
-            ],
             "groups": [
                 { "service": "orders", "partition": 0, "leader": "alpha", "term": 3, "replicas": [
                     { "host": "alpha", "role": "leader", "applied": 1234, "state_hash": null, "data_bytes": 70_000, "session_bytes": 0, "timers": 0, "messages": 2 },
@@ -467,8 +430,6 @@ mod tests {
 
             payment: it does not run on alpha: it imports a:b/c
               → correct that
-            alpha sends no calls to beta: it is shutting down, 12 s ago
-            the clock of gamma is 2 h 0 min behind that of alpha
 
             HOST   STATE     PID         UP
             alpha  running  4711  2 h 1 min

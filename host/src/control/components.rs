@@ -42,7 +42,11 @@ pub fn digests(config: &Config, target: &Path, os: &Os) -> Result<Vec<Component>
         .collect()
 }
 
-fn digest(
+/// The component of one service.
+///
+/// # Errors
+/// It is missing, or is not a component.
+pub fn digest(
     config: &Config,
     service: &ServiceConfig,
     target: &Path,

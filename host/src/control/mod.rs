@@ -10,6 +10,7 @@ pub mod components;
 pub mod difference;
 pub mod host_revision;
 pub mod registry;
+pub mod rollout_status;
 
 mod first;
 

@@ -45,7 +45,9 @@ impl Leaders {
                 let since = since.get(index);
                 since.is_some_and(|since| now.saturating_sub(*since) >= STEADY)
             };
-            for slot in self.services.iter().filter(|slot| slot.groups.len() > 1) {
+            // A swap gathers the partitions on one host on purpose.
+            let is_spread = |slot: &&Slot| slot.groups.len() > 1 && !slot.is_swapping();
+            for slot in self.services.iter().filter(is_spread) {
                 for (name, group) in slot.service.config.groups().zip(&slot.groups) {
                     let hosts = slot.service.config.hosts_of(&name);
                     let home = hosts.first().and_then(|home| self.home(slot, home));

@@ -1,6 +1,7 @@
 //! What a host is made of, from its configuration: engine, table of services, routes.
 
 use crate::call::dispatch::ServiceId;
+use crate::component::compile::Compiler;
 use crate::component::engine::{self, Allocation, Room, Ticker};
 use crate::component::files::Files;
 use crate::component::imports::postgres::Pools;
@@ -11,11 +12,12 @@ use crate::component::service::Service;
 use crate::config::{
     Config, Host, HostName, InstanceMode, ServiceConfig, ServiceName, StorageMode,
 };
+use crate::control::code;
 use crate::host::error::StartError;
 use crate::os::Os;
 use crate::serve::http::Route;
 use crate::services::group::GroupHandle;
-use crate::services::{Slot, State};
+use crate::services::{Services, Slot, State, supervisor};
 use crate::storage::scratch::Scratch;
 use crate::storage::volatile::Storage;
 use crate::telemetry::{Callers, Figures, Log, Metrics, ServiceLog, traces};
@@ -49,8 +51,33 @@ fn instances(service: &ServiceConfig) -> u32 {
     }
 }
 
+/// Everything that the supervisor needs to load the services of `config`. A start and the rehearsal of a revision both use this, so they cannot disagree.
+pub fn assemble(
+    config: &Arc<Config>,
+    host: &HostName,
+    admin: SocketAddr,
+    groups: &BTreeMap<String, GroupHandle>,
+    compiler: &Compiler,
+    log: &Log,
+    os: &Os,
+) -> Result<(supervisor::Options, Ticker), StartError> {
+    code::write(config, os)?;
+    let (engine, ticker) = engine(config, host, log)?;
+    let slots = slots(config, host, &admins(config, host, admin), groups, log, os);
+    let options = supervisor::Options {
+        config: Arc::clone(config),
+        host: host.clone(),
+        engine,
+        compiler: compiler.clone(),
+        services: Arc::new(Services::new(slots)),
+        log: log.clone(),
+        os: os.clone(),
+    };
+    Ok((options, ticker))
+}
+
 /// An engine with room for the calls of all services placed on `host`, and what makes its guests yield.
-pub fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker), StartError> {
+fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker), StartError> {
     let placed = || {
         config
             .services
@@ -82,7 +109,7 @@ pub fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ti
 }
 
 /// A slot for each service, in the order of the configuration. No grant leads to what is `closed`.
-pub fn slots(
+fn slots(
     config: &Config,
     host: &HostName,
     closed: &Arc<[SocketAddr]>,
@@ -147,7 +174,7 @@ fn stores(config: &Config, service: &ServiceConfig) -> BTreeMap<String, ServiceI
 }
 
 /// The admin interfaces of the cluster. That of `host` is at `admin`, where its port was any.
-pub fn admins(config: &Config, host: &HostName, admin: SocketAddr) -> Arc<[SocketAddr]> {
+fn admins(config: &Config, host: &HostName, admin: SocketAddr) -> Arc<[SocketAddr]> {
     let others = config.hosts.iter().filter(|other| other.name != *host);
     others.map(|other| other.admin).chain([admin]).collect()
 }

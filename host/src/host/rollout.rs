@@ -8,9 +8,9 @@
 use crate::component::Digest;
 use crate::component::compile::Compiler;
 use crate::config::{Config, HostName};
-use crate::control::first_value;
 use crate::control::host_revision::{Before, RevisionFile, effective};
 use crate::control::registry::{Component, Outcome, Registry, Value};
+use crate::control::rollout_status::RolloutStatus;
 use crate::host::Restart;
 use crate::os::Os;
 use crate::services::Services;
@@ -24,10 +24,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch::Sender;
 
 mod canary;
 mod comparison;
 mod error;
+mod gather;
 mod local_file;
 mod rehearsal;
 mod rollback;
@@ -75,6 +77,10 @@ pub struct Rollout {
     pub restart: Restart,
     /// The folder in which cargo leaves the components it builds.
     pub target: PathBuf,
+    /// Tells the admin interface how far this host is.
+    pub status: Sender<RolloutStatus>,
+    /// When the host started, on its monotonic clock.
+    pub started: Duration,
     /// Where to report.
     pub log: Log,
     /// The outside.
@@ -84,9 +90,12 @@ pub struct Rollout {
 impl Rollout {
     /// Follows for as long as the host runs.
     pub async fn run(mut self) {
-        self.compare_with_file().await;
+        self.compare_with_file();
+        self.publish_running();
+        self.saw(self.taken.taken.revision());
         if let Some(trial) = self.taken.taken.trial.clone() {
             self.stand_trial(trial).await;
+            self.publish_running();
         }
         self.restore_canaries().await;
         let clock = Arc::clone(&self.os.clock);
@@ -96,17 +105,22 @@ impl Rollout {
             match self.follow(&mut progress).await {
                 Ok(()) => {
                     well_since = clock.monotonic();
-                    said.clear();
+                    if !std::mem::take(&mut said).is_empty() {
+                        self.publish_obstacle(None);
+                    }
                 }
                 Err(error) => {
                     let problem = chain(&error);
-                    let lasts = clock.monotonic().saturating_sub(well_since) >= PATIENCE;
+                    // No election brings a missing component, so that is reported at once.
+                    let lasts = matches!(error, RolloutError::Components(_))
+                        || clock.monotonic().saturating_sub(well_since) >= PATIENCE;
                     if lasts && problem != said {
                         let line = format!(
                             "cannot follow the cluster's state, and runs on with revision {}: {problem}",
                             self.taken.taken.revision()
                         );
                         self.log.warn(None, &line);
+                        self.publish_obstacle(Some(problem.clone()));
                         said = problem;
                     }
                 }
@@ -116,11 +130,11 @@ impl Rollout {
     }
 
     /// Says so if the host runs something else than the file it was started with.
-    async fn compare_with_file(&self) {
+    fn compare_with_file(&self) {
         let Some(running) = self.taken.taken.running() else {
             return;
         };
-        let text = self.own_text().await;
+        let text = self.own_text();
         if text.is_ok_and(|text| text != running.config) {
             let (revision, file) = (running.revision, self.file.path.display());
             let line = format!(
@@ -142,12 +156,14 @@ impl Rollout {
             return self.propose_own().await;
         };
         let revision = newest.revision;
+        self.saw(revision);
         let taken = &self.taken.taken;
         let failed = taken
             .failed
             .as_ref()
             .filter(|failed| failed.revision == revision);
         if let Some(failed) = failed {
+            self.publish_obstacle(Some(failed.reason.clone()));
             return match failed.goes_back {
                 true => self.roll_back(revision, &failed.reason).await,
                 false => Ok(()),
@@ -207,16 +223,27 @@ impl Rollout {
         Ok(())
     }
 
-    /// Makes the file that this host was started with the first value.
-    async fn propose_own(&self) -> Result<(), RolloutError> {
-        let (config, components) = self.own().await?;
-        for component in &components {
-            self.obtain(component).await?;
-            let spread = self.spread.to_majority(&component.digest).await;
-            spread.map_err(|source| with_service(component, source))?;
-        }
-        let first = first_value(config, components, &self.host, &self.registry).await;
-        first.map(drop).map_err(RolloutError::First)
+    /// Publishes the newest revision that this host has seen.
+    fn saw(&self, revision: u64) {
+        let uptime = self.os.clock.monotonic().saturating_sub(self.started);
+        self.status.send_modify(|status| {
+            if status.active != revision {
+                (status.active, status.seen_at_s) = (revision, uptime.as_secs());
+                status.obstacle = None;
+            }
+        });
+    }
+
+    /// Publishes the revision that this host has settled on.
+    fn publish_running(&self) {
+        let settled = self.taken.taken.value.as_ref();
+        let running = settled.map_or(0, |value| value.revision);
+        self.status.send_modify(|status| status.running = running);
+    }
+
+    /// Publishes why this host does not run the active revision.
+    fn publish_obstacle(&self, obstacle: Option<String>) {
+        self.status.send_modify(|status| status.obstacle = obstacle);
     }
 
     /// Switches to a new revision, which ends this process if the host has to run something else then.
@@ -242,6 +269,7 @@ impl Rollout {
                 self.host
             );
             self.log.warn(None, &line);
+            self.publish_obstacle(Some(line));
             return Ok(());
         }
         for component in value.named() {
@@ -287,7 +315,11 @@ impl Rollout {
         let slot = swapped.and_then(|service| services.find(service));
         let expect = |form| slot.iter().for_each(|slot| slot.set_next_form(form));
         expect(next_form);
-        if !self.all_ready(hosts, swapped, revision).await? || !self.turn(revision).await? {
+        let has_turn = async {
+            let is_ready = self.all_ready(hosts, swapped, revision).await?;
+            Ok::<_, RolloutError>(is_ready && self.turn(revision).await?)
+        };
+        if !has_turn.await.inspect_err(|_| expect(0))? {
             expect(0);
             progress.left_out = Some(revision);
             // It is ready for nothing any more.
@@ -316,6 +348,7 @@ impl Rollout {
     /// This host runs a revision, also after its next start.
     fn settle(&mut self, value: Value) -> Result<(), RolloutError> {
         self.taken.taken.settle(value);
+        self.publish_running();
         Ok(self.taken.write()?)
     }
 

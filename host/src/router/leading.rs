@@ -10,6 +10,7 @@ use crate::call::envelope::Envelope;
 use crate::call::signature::Signature;
 use crate::os::clock::{Elapsed, sleep, timeout_at};
 use crate::replica::published::Snapshot;
+use crate::replica::slices::Stage;
 use crate::replica::standing::{Role, Standing};
 use crate::services::group::GroupHandle;
 use crate::services::version::Version;
@@ -120,7 +121,7 @@ impl Router {
         let prepared = Prepared::new(slot, Arc::clone(&types), &arguments)?;
         let mut arguments = Some(arguments);
         let (mut asked, mut last, mut was_maybe_executed) = (Vec::new(), None, false);
-        let mut place = None;
+        let (mut place, mut met_move) = (None, false);
         loop {
             // Each time anew: the slice may have moved.
             let partition = slot.locate(slice);
@@ -177,6 +178,13 @@ impl Router {
                     };
                     match timeout_at(clock, envelope.deadline, change).await {
                         Ok(()) => continue,
+                        Err(Elapsed)
+                            if met_move
+                                && !was_maybe_executed
+                                && watching.lead().leader.is_some() =>
+                        {
+                            return Err(unmoved(slot));
+                        }
                         Err(Elapsed) => {
                             return Err(self.outgoing.leaderless(
                                 slot,
@@ -195,6 +203,8 @@ impl Router {
                     maybe_executed,
                 } => {
                     was_maybe_executed |= maybe_executed;
+                    met_move |= matches!(error, CallError::Redirected { .. })
+                        && may_move(slot, partition, slice);
                     last = Some(error);
                 }
             }
@@ -298,6 +308,16 @@ impl Router {
             retry_after: RETRY_AFTER,
         })
     }
+}
+
+/// Whether `slice` may be moving to or from `partition`. A host without a replica cannot rule that out.
+fn may_move(slot: &Slot, partition: u32, slice: Option<Slice>) -> bool {
+    let Some(slice) = slice else {
+        return false;
+    };
+    let shown = slot.group(partition).and_then(|it| it.published().asked());
+    let is_owned = shown.is_some_and(|shown| shown.stage(slice) == Some(Stage::Owned));
+    !is_owned || partition != slice.home(slot.partitions())
 }
 
 fn unreadable(slot: &Slot) -> CallError {

@@ -177,6 +177,12 @@ impl Slot {
         self.next_form.store(form, Ordering::Relaxed);
     }
 
+    /// Whether this host waits to swap the service, or is swapping it.
+    #[must_use]
+    pub fn is_swapping(&self) -> bool {
+        self.next_form.load(Ordering::Relaxed) != 0
+    }
+
     /// The version that gets a share of the calls; none most of the time.
     #[must_use]
     pub fn canary(&self) -> Option<Arc<Canary>> {

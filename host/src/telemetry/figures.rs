@@ -27,6 +27,8 @@ pub struct Figures {
     abandoned: AtomicU64,
     faults: AtomicU64,
     given_up: AtomicU64,
+    /// The value of `given_up` at the last mark that found it changed, and the time of that mark.
+    given_up_mark: Mutex<(u64, Duration)>,
     /// What was counted at earlier moments, the oldest first.
     marks: Mutex<VecDeque<(Duration, FiguresSnapshot)>>,
 }
@@ -94,6 +96,19 @@ impl Figures {
         self.given_up.load(Ordering::Relaxed)
     }
 
+    /// How long ago a message was last given up, to within [`MARK_EVERY`].
+    #[must_use]
+    pub fn since_giving_up(&self, now: Duration) -> Duration {
+        let mut mark = self
+            .given_up_mark
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if mark.0 != self.given_up() {
+            *mark = (self.given_up(), now);
+        }
+        now.saturating_sub(mark.1)
+    }
+
     /// The mean latency so far; zero if there was no call.
     #[must_use]
     pub fn mean(&self) -> Duration {
@@ -123,6 +138,7 @@ impl Figures {
 
     /// Remembers the figures of this moment, and forgets those that [`Figures::recent`] needs no more. To be called every [`MARK_EVERY`].
     pub fn mark(&self, now: Duration) {
+        let _ = self.since_giving_up(now);
         let snapshot = self.snapshot();
         let mut marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
         marks.push_back((now, snapshot));
@@ -137,6 +153,20 @@ impl Figures {
         let mut marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
         marks.clear();
         marks.push_back((now, self.snapshot()));
+    }
+
+    /// What was counted since the newest mark that is at least [`MARK_EVERY`] old, or since the first mark.
+    #[must_use]
+    pub fn latest(&self, now: Duration) -> FiguresSnapshot {
+        let snapshot = self.snapshot();
+        let marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
+        let old = marks
+            .iter()
+            .rfind(|(at, _)| now.saturating_sub(*at) >= MARK_EVERY);
+        match old.or(marks.front()) {
+            Some((_, earlier)) => snapshot.since(earlier),
+            None => snapshot,
+        }
     }
 
     /// What was counted in the last minute, or since the first mark.
@@ -213,6 +243,19 @@ mod tests {
         let recent = figures.recent(Duration::from_secs(10));
         let counted = (recent.figures.calls, recent.figures.faults);
         assert_eq!((recent.within, counted), (Duration::from_secs(1), (1, 0)));
+    }
+
+    #[test]
+    fn failures_and_abandoned_messages_age() {
+        let (figures, second) = (Figures::default(), Duration::from_secs);
+        figures.mark(second(0));
+        figures.refused_or_failed();
+        figures.gave_up();
+        figures.mark(second(10));
+        assert_eq!(figures.latest(second(19)).errors, 1);
+        figures.mark(second(20));
+        assert_eq!(figures.latest(second(21)).errors, 0);
+        assert_eq!(figures.since_giving_up(second(25)), second(15));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use crate::cluster::until;
 use crate::hostile_host::neighbour;
+use crate::observing::page;
 use crate::outside::with_users;
 use crate::paths::{data, unique};
 use crate::test_host::{TestHost, cluster_file};
@@ -166,6 +167,33 @@ async fn a_console_hears_what_happens_until_the_host_stops() {
         stream.read_to_end(&mut rest).await
     });
     ended.expect("the answer ends in order");
+}
+
+#[tokio::test]
+async fn status_console_and_metrics_report_the_same_problem() {
+    let host = TestHost::start(&neighbour()).await;
+    let problems = async || {
+        let status = host.admin("/v1/status", None).await.expect("it answers");
+        status["problems"].clone()
+    };
+    assert_eq!(problems().await, serde_json::json!([]));
+    let stop = host
+        .admin("/v1/services/neighbour/stop", Some(&serde_json::json!({})))
+        .await;
+    stop.expect("it stops");
+    let listed = problems().await;
+    assert_eq!(listed[0]["kind"], "service-unavailable", "{listed}");
+    let mut stream = send(&host, EVENTS, &[]).await;
+    read_to(&mut stream, &format!("\"problems\":{listed}")).await;
+    let metrics = page(host.host.admin, "/metrics")
+        .await
+        .expect("it answers")
+        .body;
+    let line =
+        r#"bookshop_problems{kind="service-unavailable",about="neighbour",severity="critical"} 1"#;
+    assert!(metrics.contains(line), "{metrics}");
+    drop(stream);
+    host.stop().await;
 }
 
 #[tokio::test]

@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 use std::path::Path;
 use tokio::task::JoinSet;
 
+mod incomplete;
+
 /// The service that has the state.
 const CONTROL: &str = "control";
 

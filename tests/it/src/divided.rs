@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+mod swapping;
+
 const PARTITIONS: usize = 8;
 /// What is said where the file has another number.
 const REMEDY: &str = "write partitions = 8";

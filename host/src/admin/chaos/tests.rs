@@ -151,6 +151,8 @@ async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) ->
         log,
         credentials: None,
         intention: tokio::sync::watch::channel(Default::default()).1,
+        rollout: tokio::sync::watch::channel(Default::default()).1,
+        was_ready: false.into(),
         started: os.clock.monotonic(),
         os: os.clone(),
     };

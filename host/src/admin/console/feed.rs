@@ -4,6 +4,7 @@ use super::share::{self, Share};
 use super::window::{Counted, Window};
 use super::{changes, groups, hosts, news, queue, services};
 use crate::admin::Admin;
+use crate::admin::status::problems;
 use crate::os::clock::{Elapsed, sleep, timeout_at};
 use crate::os::task::{self, Task};
 use crate::telemetry::FiguresSnapshot;
@@ -88,14 +89,17 @@ impl Feed {
             now.saturating_sub(*at) < silent_max && (*at >= began || !ended.contains(host))
         });
         self.count(now);
+        // First, because it refreshes the number of dead entries that the problems use.
+        let queue = self.queue.look(admin).await;
         let now_ms = u64::try_from(admin.os.clock.wall().as_millis()).unwrap_or(u64::MAX);
         let shares: Vec<&Share> = self.heard.values().map(|(_, share)| share).collect();
         let seen = hosts::see(admin, &shares, &mut self.hosts, now_ms);
+        let problems = problems::of(admin, shares.iter().map(|it| &it.part).collect()).await;
         let elections = groups::elections(&shares);
         let mut parts = vec![
             (
                 "cluster",
-                hosts::show(admin, &shares, &seen, &self.window, now_ms),
+                hosts::show(admin, &shares, &seen, &self.window, &problems, now_ms),
             ),
             (
                 "services",
@@ -109,7 +113,7 @@ impl Feed {
         let changes = self.changes.look(admin, &shares).await;
         let happenings = news::show(&seen, &elections, &changes);
         parts.extend([("changes", changes), ("happenings", happenings)]);
-        parts.push(("queue", self.queue.look(admin).await));
+        parts.push(("queue", queue));
         (parts, lines)
     }
 

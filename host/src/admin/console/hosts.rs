@@ -1,10 +1,10 @@
-//! The part `cluster`: hosts, the links between them with their faults, and what is wrong that only hosts know.
+//! The part `cluster`: hosts, the links between them with their faults, and the list of problems.
 
 use super::share::Share;
 use super::window::{Counted, Window, rounded};
 use crate::admin::Admin;
 use crate::admin::chaos::FaultyLink;
-use crate::admin::status::{self, problems};
+use crate::admin::status::{self, Problem};
 use crate::transport::peers::{Health, Peers};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -92,6 +92,7 @@ pub fn show(
     shares: &[&Share],
     seen: &[Seen],
     window: &Window,
+    problems: &[Problem],
     now_ms: u64,
 ) -> Value {
     let hosts = seen.iter().map(|seen| {
@@ -101,8 +102,6 @@ pub fn show(
             "cpu_percent": seen.cpu_percent, "memory_bytes": seen.memory_bytes, "calls_per_s": window.lately(is_here).calls_per_s,
         })
     });
-    // Hosts, leaders and faults are problems that the page finds by itself, in what else it shows.
-    let parts = shares.iter().map(|share| &share.part);
     json!({
         "cluster": admin.config.cluster.name.as_str(),
         "here": admin.host.as_str(),
@@ -110,7 +109,7 @@ pub fn show(
         "hosts": hosts.collect::<Vec<_>>(),
         "links": links(shares, now_ms),
         "faults": admin.config.chaos.enabled,
-        "problems": problems::own(parts),
+        "problems": problems,
     })
 }
 

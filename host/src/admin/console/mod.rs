@@ -35,6 +35,7 @@ pub struct Console {
     /// Somebody came, or changed something that should be seen soon.
     wanted: Notify,
     record: Record,
+    dead: queue::DeadCounts,
 }
 
 impl Default for Console {
@@ -44,6 +45,7 @@ impl Default for Console {
             shown: watch::channel(Arc::default()).0,
             wanted: Notify::new(),
             record: Record::default(),
+            dead: queue::DeadCounts::default(),
         }
     }
 }

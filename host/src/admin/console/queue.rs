@@ -14,8 +14,8 @@ use crate::values::json::to_json;
 use crate::values::payload::Payload;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::collections::VecDeque;
-use std::sync::Arc;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// What makes an interface that of a queue.
@@ -42,6 +42,16 @@ pub struct Depths {
     /// The position of the queue's state that was looked at, and when that was.
     at: Option<(u64, Duration)>,
     shown: Value,
+}
+
+/// The number of dead entries in each queue, and when it was read. Reading calls the service, so frequent polls of `status` share one answer.
+#[derive(Default)]
+pub struct DeadCounts(Mutex<BTreeMap<Arc<str>, (Duration, u64)>>);
+
+impl DeadCounts {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, (Duration, u64)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// `POST /v1/console/queue/redrive` and `discard`: of what.
@@ -74,6 +84,9 @@ impl Depths {
                 Ok(shown) => shown,
                 Err(problem) => json!({ "problem": problem, "entries": [], "counts": {} }),
             };
+            let dead = self.shown["counts"]["dead"].as_u64().unwrap_or(0);
+            let name = Arc::clone(&queue.slot.service.name);
+            admin.console.dead.lock().insert(name, (now, dead));
             self.shown["service"] = json!(&*queue.slot.service.name);
             self.shown["interface"] = json!(queue.interface);
         }
@@ -135,6 +148,29 @@ pub async fn depths(admin: &Admin, which: Queues) -> Vec<(String, [(&'static str
         }
     }
     depths
+}
+
+/// Each queue with its number of dead entries, at most [`EVERY`] old. A queue that does not answer counts as having none.
+pub async fn dead(admin: &Admin) -> Vec<(String, u64)> {
+    let (now, counts) = (admin.os.clock.monotonic(), &admin.console.dead);
+    let mut dead = Vec::new();
+    for queue in all(admin) {
+        let (name, groups) = (&queue.slot.service.name, &queue.slot.groups);
+        let known = counts.lock().get(name).copied();
+        let count = match known.filter(|(at, _)| now.saturating_sub(*at) < EVERY) {
+            Some((_, count)) => count,
+            // The call would only wait for its deadline and count as an error.
+            None if !groups.iter().all(GroupHandle::knows_leader) => 0,
+            None => {
+                let depth = queue.call(admin, "depth", json!([]), WITHIN).await;
+                let count = depth.map_or(0, |depth| sum(&depth, "dead"));
+                counts.lock().insert(Arc::clone(name), (now, count));
+                count
+            }
+        };
+        dead.push((name.to_string(), count));
+    }
+    dead
 }
 
 /// The queue that is shown: the first one.

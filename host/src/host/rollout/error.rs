@@ -7,7 +7,6 @@ use crate::host::{RestartError, StartError};
 use crate::os::task::TaskError;
 use crate::services::supervisor::SupervisorError;
 use crate::transport::component_replication::SpreadError;
-use std::io;
 
 /// Why a host does not get further with the cluster's state for now.
 #[derive(Debug, thiserror::Error)]
@@ -28,12 +27,8 @@ pub(super) enum RolloutError {
     },
     #[error(transparent)]
     Components(#[from] ComponentsError),
-    #[error("cannot read the cluster file {file}")]
-    File {
-        file: String,
-        #[source]
-        source: io::Error,
-    },
+    #[error("could not read the cluster file {0} when this host started")]
+    File(String),
     #[error(transparent)]
     Taken(#[from] RevisionError),
     #[error(transparent)]

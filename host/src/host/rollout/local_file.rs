@@ -1,31 +1,59 @@
-//! The file that this host was started with, as it is now.
+//! The file that this host was started with, which becomes the first revision.
 
-use super::{Rollout, RolloutError};
-use crate::control::components::digests;
+use super::{Rollout, RolloutError, with_service};
+use crate::control::components::{ComponentsError, digest};
+use crate::control::first_value;
 use crate::control::registry::Component;
 use crate::os::task;
-use std::io;
 use std::sync::Arc;
 
 impl Rollout {
-    /// The text of the file that this host was started with, and the components that it names.
-    pub(super) async fn own(&self) -> Result<(String, Vec<Component>), RolloutError> {
-        let text = self.own_text().await?;
-        let (file, target, os) = (Arc::clone(&self.file), self.target.clone(), self.os.clone());
-        let components = task::blocking(move || digests(&file, &target, &os)).await??;
-        Ok((text, components))
+    /// Makes the file that this host was started with the first revision.
+    pub(super) async fn propose_own(&self) -> Result<(), RolloutError> {
+        let (config, components) = self.own().await?;
+        for component in &components {
+            self.obtain(component).await?;
+            let spread = self.spread.to_majority(&component.digest).await;
+            spread.map_err(|source| with_service(component, source))?;
+        }
+        let first = first_value(config, components, &self.host, &self.registry).await;
+        first.map(drop).map_err(RolloutError::First)
     }
 
-    pub(super) async fn own_text(&self) -> Result<String, RolloutError> {
-        let (path, disk) = (self.file.path.clone(), Arc::clone(&self.os.disk));
-        let read = task::blocking(move || disk.read(&path)).await?;
-        let text = read.and_then(|text| {
-            let text = String::from_utf8(text);
-            text.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    /// The text of the file that this host was started with, and all components that it names.
+    pub(super) async fn own(&self) -> Result<(String, Vec<Component>), RolloutError> {
+        let text = self.own_text()?;
+        let components = self.own_components().await?;
+        let missing = components.iter().filter_map(|it| match it {
+            Err(ComponentsError::Missing { service, .. }) => Some(service.clone()),
+            Ok(_) | Err(ComponentsError::Unusable { .. }) => None,
         });
-        text.map_err(|source| RolloutError::File {
-            file: self.file.path.display().to_string(),
-            source,
-        })
+        self.status
+            .send_modify(|status| status.undelivered = missing.collect());
+        Ok((text, components.into_iter().collect::<Result<_, _>>()?))
+    }
+
+    /// Each component that the file names, or why it cannot be used.
+    pub(super) async fn own_components(
+        &self,
+    ) -> Result<Vec<Result<Component, ComponentsError>>, RolloutError> {
+        let (file, target, os) = (Arc::clone(&self.file), self.target.clone(), self.os.clone());
+        let read = task::blocking(move || {
+            let services = file.own_services();
+            let components = services.map(|service| digest(&file, service, &target, &os));
+            components.collect::<Vec<_>>()
+        });
+        Ok(read.await?)
+    }
+
+    /// The text as it was at the start. A later edit could remove state, so only `apply` may make it active.
+    pub(super) fn own_text(&self) -> Result<String, RolloutError> {
+        let text = self
+            .status
+            .borrow()
+            .started_with
+            .as_deref()
+            .map(str::to_owned);
+        text.ok_or_else(|| RolloutError::File(self.file.path.display().to_string()))
     }
 }

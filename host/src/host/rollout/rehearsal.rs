@@ -4,10 +4,10 @@ use super::{Rollout, Unfit};
 use crate::config::{self, Config};
 use crate::host::{listening, parts};
 use crate::os::listeners::Listeners;
-use crate::services::Services;
 use crate::services::supervisor;
 use crate::values::error_chain::chain;
 use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 impl Rollout {
@@ -16,28 +16,12 @@ impl Rollout {
         self.try_addresses(&config)?;
         let config = Arc::new(config);
         let engine = |error: String| Unfit::Engine(error);
-        // Made for the limits of the new services.
-        let (for_these, _ticker) =
-            parts::engine(&config, &self.host, &self.log).map_err(|error| engine(chain(&error)))?;
-        // Nothing is called here.
-        let closed = Arc::new([]) as Arc<[_]>;
-        let slots = parts::slots(
-            &config,
-            &self.host,
-            &closed,
-            &BTreeMap::new(),
-            &self.log,
-            &self.os,
-        );
-        let rehearsal = supervisor::Options {
-            config,
-            host: self.host.clone(),
-            engine: for_these,
-            compiler: self.compiler.clone(),
-            services: Arc::new(Services::new(slots)),
-            log: self.log.clone(),
-            os: self.os.clone(),
-        };
+        // No replica runs and no guest is called in a rehearsal.
+        let (admin, groups) = (SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), BTreeMap::new());
+        let (host, compiler) = (&self.host, &self.compiler);
+        let assembled =
+            parts::assemble(&config, host, admin, &groups, compiler, &self.log, &self.os);
+        let (rehearsal, _ticker) = assembled.map_err(|error| engine(chain(&error)))?;
         let failed = supervisor::rehearse(rehearsal).await;
         let failed = failed.map_err(|error| engine(format!("{error:#}")))?;
         let misfits = self.supervisor.misfits().await?;

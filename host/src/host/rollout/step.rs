@@ -43,7 +43,8 @@ impl Rollout {
         }
         let running = match self.taken.taken.running() {
             Some(running) => running.components.clone(),
-            None => self.own().await?.1,
+            // A component that was missing at the start is new to this host.
+            None => self.own_components().await?.into_iter().flatten().collect(),
         };
         let others = components.iter().filter(|it| !running.contains(it));
         let mut others = others.filter(|it| config.service(&it.service).is_some());

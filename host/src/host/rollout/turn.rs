@@ -4,7 +4,6 @@ use super::{Rollout, RolloutError};
 use crate::config::HostName;
 use crate::control::registry::{Outcome, TurnError};
 use crate::os::clock::sleep;
-use crate::replica::standing::Role;
 use crate::transport::peers::Health;
 use std::time::Duration;
 
@@ -16,7 +15,8 @@ const READY_MAX: Duration = Duration::from_secs(60);
 
 impl Rollout {
     /// Waits until all hosts that are there could run `revision`, so that none begins with what another cannot run. A host that leads a service which is
-    /// `swapped` waits until all others run it: what it writes from then on, the next leader can read. False if a host cannot, or it is not to be taken up
+    /// `swapped` waits until all others run it, so the next leader can read what the new version writes. If several hosts lead partitions of it, they first
+    /// [gather](Self::gather) those on one host. False if a host cannot, or it is not to be taken up
     /// any more.
     pub(super) async fn all_ready(
         &self,
@@ -26,10 +26,11 @@ impl Rollout {
     ) -> Result<bool, RolloutError> {
         let clock = self.os.clock.as_ref();
         let until = clock.monotonic().saturating_add(READY_MAX);
+        let slot = swapped.and_then(|service| self.services.find(service));
+        let mut gathering_since = None;
         loop {
-            let leads = swapped.is_some_and(|service| self.leads(service));
             let standings = self.registry.standings().await?;
-            let mut missing = Vec::new();
+            let (mut missing, mut ready) = (Vec::new(), Vec::new());
             for host in hosts.iter().filter(|host| **host != self.host) {
                 let standing = standings.iter().find(|it| it.host == host.as_str());
                 match standing.filter(|it| it.revision >= revision) {
@@ -39,15 +40,17 @@ impl Rollout {
                             self.stays(host.as_str(), revision);
                             return Ok(false);
                         }
-                        Outcome::Ready if leads && self.is_reachable(host) => {
-                            missing.push(host.as_str());
-                        }
+                        Outcome::Ready if self.is_reachable(host) => ready.push(host),
                         Outcome::Ready | Outcome::Running => {}
                     },
                     None if self.is_reachable(host) => missing.push(host.as_str()),
                     // It takes up whatever is active when it is back.
                     None => {}
                 }
+            }
+            if let Some(slot) = slot.filter(|_| missing.is_empty()) {
+                let awaited = self.gather(slot, ready, &mut gathering_since).await;
+                missing.extend(awaited.into_iter().map(HostName::as_str));
             }
             if missing.is_empty() {
                 return Ok(true);
@@ -64,13 +67,6 @@ impl Rollout {
         }
     }
 
-    /// Whether the replica of a service on this host leads.
-    fn leads(&self, service: &str) -> bool {
-        let slot = self.services.find(service);
-        let mut groups = slot.iter().flat_map(|slot| &slot.groups);
-        groups.any(|group| group.standing().borrow().role == Role::Leader)
-    }
-
     /// Whether another host answers.
     pub(super) fn is_reachable(&self, host: &HostName) -> bool {
         let mut peers = self.peers.indexes().map(|index| self.peers.get(index));
@@ -84,6 +80,7 @@ impl Rollout {
             self.taken.taken.revision()
         );
         self.log.warn(None, &line);
+        self.publish_obstacle(Some(format!("{host} cannot run it")));
     }
 
     /// Waits for the turn of this host. False if the revision is not to be taken up any more.

@@ -25,6 +25,8 @@ pub struct Loaded {
     pub compiler: Compiler,
     /// Makes guests yield.
     pub ticker: Ticker,
+    /// The cluster file as it was at the start, if it could be read.
+    pub text: Option<Arc<str>>,
 }
 
 impl Loaded {
@@ -44,36 +46,32 @@ impl Loaded {
             os,
             ..
         } = opened;
-        let (engine, ticker) = parts::engine(config, host, log)?;
+        // Read before anything slow: a later edit of the file must not become the first revision.
+        let text = os.disk.read(&opened.file.path).ok();
+        let text = text.and_then(|bytes| String::from_utf8(bytes).ok());
         let recovered = groups::recovery::recover(groups::Options {
             config: Arc::clone(config),
             host: host.clone(),
             log: log.clone(),
             os: os.clone(),
         })?;
-        let closed = parts::admins(config, host, bound.admin);
-        let slots = parts::slots(config, host, &closed, &recovered.handles, log, os);
-        let services = Arc::new(Services::new(slots));
         let folder = config.cluster.data.join(COMPILED_FOLDER);
         let compiler = Compiler::new(program, folder, os.clone());
         let compiler = compiler.yielding().reporting_to(log.clone());
-        let (supervisor, supervising) = supervisor::start(supervisor::Options {
-            config: Arc::clone(config),
-            host: host.clone(),
-            engine,
-            compiler: compiler.clone(),
-            services: Arc::clone(&services),
-            log: log.clone(),
-            os: os.clone(),
-        })
-        .await
-        .map_err(|error| StartError::Engine(format!("{error:#}")))?;
+        let groups = &recovered.handles;
+        let (options, ticker) =
+            parts::assemble(config, host, bound.admin, groups, &compiler, log, os)?;
+        let services = Arc::clone(&options.services);
+        let (supervisor, supervising) = supervisor::start(options)
+            .await
+            .map_err(|error| StartError::Engine(format!("{error:#}")))?;
         let loaded = Self {
             services,
             supervisor,
             supervising,
             compiler,
             ticker,
+            text: text.map(Arc::from),
         };
         Ok((loaded, recovered))
     }

@@ -13,6 +13,7 @@ use crate::admin::parent::Parent;
 use crate::admin::restart_request::Restart;
 use crate::control::host_revision::RevisionFile;
 use crate::control::registry::Registry;
+use crate::control::rollout_status::RolloutStatus;
 use crate::os::network::TcpListener;
 use crate::os::process;
 use crate::os::task::{self, Task};
@@ -20,6 +21,7 @@ use crate::transport::component_replication::Spread;
 use crate::transport::components::Carrier;
 use crate::transport::probe::{self, Schedule};
 use std::sync::Arc;
+use tokio::sync::watch;
 
 /// The tasks of a host that nobody outside causes.
 pub struct Tended {
@@ -48,6 +50,10 @@ pub fn start(
     );
     let spread = shared.components.clone();
     let spread = spread.map(|depot| Spread::new(depot, carrier));
+    let (status, rollout_status) = watch::channel(RolloutStatus {
+        started_with: loaded.text.clone(),
+        ..RolloutStatus::default()
+    });
     let state = Arc::new(admin::Admin {
         config: Arc::clone(config),
         host: opened.host.clone(),
@@ -67,6 +73,8 @@ pub fn start(
         log: opened.log.clone(),
         credentials: Some(shared.credentials.clone()),
         intention: wired.intention.subscribe(),
+        rollout: rollout_status,
+        was_ready: false.into(),
         started: os.clock.monotonic(),
         os: os.clone(),
     });
@@ -108,7 +116,7 @@ pub fn start(
     let exporter = Exporter::new(config, &opened.host, &shared.traces, &opened.log, os);
     tasks.extend(exporter.map(|exporter| task::spawn(exporter.run())));
     if let (Some(taken), Some(spread)) = (taken, spread) {
-        let rollout = rollout(opened, loaded, wired, taken, spread, restart);
+        let rollout = rollout(opened, loaded, wired, taken, spread, restart, status);
         tasks.push(task::spawn(rollout.run()));
     }
     Tended {
@@ -134,6 +142,7 @@ fn rollout(
     taken: RevisionFile,
     spread: Spread,
     restart: &Restart,
+    status: watch::Sender<RolloutStatus>,
 ) -> Rollout {
     let Opened {
         config, file, os, ..
@@ -151,6 +160,8 @@ fn rollout(
         peers: Arc::clone(&wired.shared.peers),
         supervisor: loaded.supervisor.clone(),
         restart: restart.clone(),
+        status,
+        started: os.clock.monotonic(),
         log: opened.log.clone(),
         os: os.clone(),
     }

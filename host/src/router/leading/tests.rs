@@ -121,9 +121,9 @@ fn standing(term: u64, role: Role, leader: Option<&str>) -> Standing {
 
 impl Scene {
     /// `name` is that of the test.
-    fn new(name: &str) -> Self {
+    fn new(name: &str, file: &str) -> Self {
         let os = Os::real();
-        let config = Config::parse(Path::new("test.toml"), FILE).expect("a good file");
+        let config = Config::parse(Path::new("test.toml"), file).expect("a good file");
         let log = Log::silent("alpha", Arc::clone(&os.clock));
         let peers = Arc::new(Peers::new(&config, &host("alpha"), log.clone(), os.clone()));
         #[allow(
@@ -176,7 +176,7 @@ impl Scene {
 
     fn run(name: &str, test: impl AsyncFnOnce(&mut Self)) {
         let runtime = task::runtime().expect("a runtime");
-        runtime.block_on(async { test(&mut Self::new(name)).await });
+        runtime.block_on(async { test(&mut Self::new(name, FILE)).await });
     }
 
     /// Calls `keep` with 7.
@@ -291,6 +291,35 @@ fn without_a_leader_a_command_ends_at_its_deadline_and_was_not_executed() {
         assert!(!was_maybe_executed(
             scene.call(SOON, Reach::Cluster, None).await
         ));
+    });
+}
+
+#[test]
+fn a_command_whose_slice_moves_does_not_blame_the_leader() {
+    let file = FILE.replace(
+        "replicas = 3",
+        "replicas = 3, partitions = 1, by = \"number\"",
+    );
+    task::runtime().expect("a runtime").block_on(async {
+        let mut scene = Scene::new("moving", &file);
+        scene
+            .standing
+            .send_replace(standing(1, Role::Leader, Some("alpha")));
+        let calling = scene.call(SOON, Reach::Cluster, None);
+        let refusing = async {
+            loop {
+                let moved = CallError::Redirected { to: "alpha".into() };
+                let _ = scene.command().await.reply.send(Err(moved));
+            }
+        };
+        let error = tokio::select! {
+            answer = calling => answer.err().expect("it fails").to_string(),
+            () = refusing => unreachable!("the loop has no end"),
+        };
+        assert!(
+            error.contains("its slice did not reach its next partition"),
+            "{error}"
+        );
     });
 }
 

@@ -22,6 +22,8 @@ use wasmtime::component::Val;
 /// How long a leader that was replaced may still answer what it was asked before: it may have committed it, and be about to say so.
 /// One that vanished never will, and its host is known to be gone only when probes say so.
 const LAST_WORDS: Duration = Duration::from_millis(50);
+/// The same for a command without an idempotency key. It cannot be sent again, so giving up early would fail it during an ordinary transfer on a busy machine.
+const LAST_WORDS_UNKEYED: Duration = Duration::from_millis(500);
 
 /// A command as it is sent, however often.
 pub struct Prepared {
@@ -233,11 +235,15 @@ impl Outgoing {
             envelope,
             prepared.body.clone(),
         );
+        let patience = match envelope.idempotency_key {
+            Some(_) => LAST_WORDS,
+            None => LAST_WORDS_UNKEYED,
+        };
         let attempt = async {
             tokio::select! {
                 biased;
                 attempted = attempt => attempted,
-                () = self.replaced(index, watching.clone()) => Err(Failed {
+                () = self.replaced(index, watching.clone(), patience) => Err(Failed {
                     error: self.unavailable(index, slot, "was replaced as the leader and did not answer", true),
                     did_nothing: false,
                     led: None,
@@ -259,14 +265,14 @@ impl Outgoing {
         }
     }
 
-    /// Resolves when another leader has been known for a while.
-    async fn replaced(&self, index: usize, mut watching: Watching<'_>) {
+    /// Resolves when another leader has been known for `patience`.
+    async fn replaced(&self, index: usize, mut watching: Watching<'_>, patience: Duration) {
         let before = watching.lead().term;
         loop {
             watching.changed().await;
             let lead = watching.lead();
             if lead.term > before && lead.leader.is_some_and(|leader| leader != index) {
-                return sleep(self.os.clock.as_ref(), LAST_WORDS).await;
+                return sleep(self.os.clock.as_ref(), patience).await;
             }
         }
     }

@@ -40,6 +40,12 @@ impl View {
         self.service(service).is_none_or(|state| state == "running")
     }
 
+    /// Whether the peer answers, and runs a cluster file that does not place the service on it.
+    #[must_use]
+    pub fn lacks(&self, service: ServiceId) -> bool {
+        self.health == Health::Up && self.service(service).is_none_or(|it| it == "elsewhere")
+    }
+
     /// The state of a service there, in its own words.
     pub(super) fn service(&self, service: ServiceId) -> Option<&str> {
         self.services.get(service.0 as usize)?.as_deref()

@@ -58,10 +58,11 @@ function keepFocus() {
 /** Tells those who do not see the page what is wrong now, once. */
 function announce() {
   const worst = problems(latest).find(({ kind }) => kind === "bad");
-  const text = worst && latest.connection === "live" ? worst.text.replace(/[\d.,]+ %/, "some") : "";
-  if (text !== announced) {
-    announced = text;
-    byId("announcement").textContent = text || "All is well again";
+  // The text of a problem has figures that change every second; its key does not.
+  const key = worst && latest.connection === "live" ? worst.key : "";
+  if (key !== announced) {
+    announced = key;
+    byId("announcement").textContent = worst && key ? worst.text : "Nothing is critical any more";
   }
 }
 

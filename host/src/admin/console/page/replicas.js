@@ -5,7 +5,12 @@ import { html, svg } from "./elements.js";
 import { clock, count, rate, span } from "./format.js";
 import { badge, card, empty } from "./parts.js";
 import { spacetime } from "./spacetime.js";
-import { behind, isBehind } from "./status.js";
+
+/** A replica that is further behind than this is drawn as catching up. */
+const BEHIND_MIN = 60;
+
+/** Entries that a replica still has to get. @param {import("./types.js").Group} group @param {{applied: number}} replica */
+const behind = (group, replica) => Math.max(0, Math.max(...group.replicas.map(({ log }) => log)) - replica.applied);
 
 const SHOWN_MS = 180_000;
 /** An election is much shorter than a pixel, and has to be seen. */
@@ -43,7 +48,7 @@ function replicaRow(group, replica) {
   const shown = Math.max(100, missing * 1.25);
   const share = (entries) => Math.max(0, Math.min(100, (100 * entries) / shown));
   const parts = [{ percent: 100 - share(missing), kind: "applied" }, { percent: share(replica.log - replica.applied), kind: "stored" }, { percent: share(newest - replica.log), kind: "missing" }];
-  const isLate = isBehind(group, replica);
+  const isLate = missing > BEHIND_MIN;
   const says = replica.role === "absent" ? "no answer" : replica.fetching ? "fetches its state" : replica.role === "candidate" ? "no leader" : isLate ? `${count(missing)} to go` : "up to date";
   return html(
     "li",

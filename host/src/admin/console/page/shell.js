@@ -23,7 +23,11 @@ export const viewsOf = ({ queue }) => VIEWS.filter(([name]) => name !== "orders"
 /** The content of the navigation. */
 export function side(state, view, views) {
   const known = ["live", "lost"].includes(state.connection) ? problems(state) : [];
+  /** @type {Map<string, string>} */
   const worst = new Map(known.reverse().map((problem) => [problem.view, problem.kind]));
+  if (!worst.has("changes") && state.changes?.trials.length) {
+    worst.set("changes", "change");
+  }
   const links = views.map(([name, text], index) => {
     const icon = svg("svg", { class: "icon", viewBox: "0 0 16 16", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
     const note = worst.has(name) ? [mark(worst.get(name)), html("span", { class: "unseen" }, " (needs a look)")] : [];
@@ -45,18 +49,20 @@ function says(state) {
     return [html("strong", { class: "worst bad" }, mark("bad"), html("span", {}, `Disconnected for ${lasting(state.now - state.heard_ms)}`)), html("span", { class: "also" }, `What you see is from ${clock(state.heard_ms)}. Connecting again…`)];
   }
   const [worst, ...others] = problems(state);
-  if (worst === undefined || worst.kind === "change") {
+  if (worst === undefined) {
+    const [trial] = state.changes?.trials ?? [];
     const up = state.hosts.length;
     // What comes in where no service calls.
     const served = state.calls.filter(({ from }) => !state.services.some(({ name }) => name === from)).reduce((sum, { calls_per_s }) => sum + calls_per_s, 0);
-    const facts = worst ? link(worst, "also change") : html("span", { class: "also" }, `${counted(up, "host")}, ${counted(state.services.length, "service")}, ${rate(served)} from outside`);
+    const facts = trial ? link({ kind: "change", text: `${trial.service}: version ${trial.next.ordinal} gets ${trial.percent} % of the calls`, href: "#/changes" }, "also change") : html("span", { class: "also" }, `${counted(up, "host")}, ${counted(state.services.length, "service")}, ${rate(served)} from outside`);
     return [html("strong", { class: "worst good" }, mark("good"), html("span", {}, "All is well")), facts];
   }
   const more = others.length > 2 && html("span", { class: "more" }, `+${others.length - 2}`);
   return [link(worst, `worst ${worst.kind}`), ...others.slice(0, 2).map((problem) => link(problem, `also ${problem.kind}`)), more].filter(Boolean);
 }
 
-const link = ({ kind, text, href }, classes) => html("a", { class: classes, href, title: text }, mark(kind), html("span", {}, text));
+/** @param {{kind: string, text: string, href: string, remedy?: string}} item @param {string} classes */
+const link = ({ kind, text, href, remedy }, classes) => html("a", { class: classes, href, title: remedy ? `${text}\n→ ${remedy}` : text }, mark(kind), html("span", {}, text));
 
 function stream({ connection }, isPaused) {
   const text = connection !== "live" ? "Offline" : isPaused ? "Paused" : "Live";

@@ -12,7 +12,7 @@
  * @property {boolean} faults Whether they may be injected.
  * @property {Host[]} hosts
  * @property {Link[]} links
- * @property {{about: string, message: string, remedy: string}[]} problems
+ * @property {Problem[]} problems
  * @property {Service[]} services
  * @property {Call[]} calls
  * @property {Group[]} groups
@@ -21,6 +21,13 @@
  * @property {Changes|null} changes
  * @property {{at_ms: number, kind: string, text: string, href: string}[]} happenings The newest first.
  * @property {Line[]} log
+ *
+ * @typedef {object} Problem An entry of the list that `status` shows.
+ * @property {string} about
+ * @property {string} message
+ * @property {string} remedy
+ * @property {string} kind
+ * @property {"critical"|"warning"} severity
  *
  * @typedef {object} Host A process that runs services.
  * @property {string} name

@@ -1,0 +1,110 @@
+//! Problems of replicated state: groups without a leader, and replicas that are missing or behind.
+
+use super::{Facts, Problem, critical, warning};
+use crate::admin::groups::{GroupPart, Replica, unsettled};
+
+/// Changes that a copy may lack without being a problem: what a busy service writes in a second, about.
+const LAG_MAX: u64 = 1_000;
+
+pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for group in &facts.groups {
+        if let Some(waiting) = unfounded(facts, group) {
+            problems.push(waiting);
+            continue;
+        }
+        problems.extend(leaderless(facts, group));
+        let newest = group.newest();
+        // A host that does not answer is a problem of its own.
+        let answers = |it: &&Replica| facts.part(&it.host).is_some();
+        let copies = group.replicas.iter().filter(answers);
+        problems.extend(copies.filter_map(|copy| behind(&group.service, copy, newest)));
+    }
+    for (service, message) in unsettled(&facts.groups) {
+        let remedy = "they move by themselves once all of its hosts run the active cluster file";
+        problems.push(warning("slices-moving", service, message, remedy));
+    }
+    problems
+}
+
+/// A new group that waits for its hosts. It has no data, so nothing is lost.
+fn unfounded(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
+    let waits = |host: &str| {
+        let part = facts.part(host);
+        part.is_some_and(|part| part.unfounded.contains(&group.service))
+    };
+    let hosts = || group.replicas.iter().map(|it| it.host.as_str());
+    if group.leader.is_some() || group.newest() > 1 || !hosts().any(waits) {
+        return None;
+    }
+    let missing = hosts().filter(|host| !waits(host) && !facts.is_unreported(host));
+    let missing: Vec<&str> = missing.collect();
+    let message = match missing.as_slice() {
+        [] => "it is new and has not started yet".to_owned(),
+        hosts => format!(
+            "it is new and has not started yet: it waits for {}",
+            hosts.join(", ")
+        ),
+    };
+    let remedy = "a new group starts once all of its hosts run a cluster file that has it; start them, or `apply` a file that places it on other hosts";
+    Some(warning("group-waiting", &group.service, message, remedy))
+}
+
+fn leaderless(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
+    let of = group.replicas.len();
+    let here = group.replicas.iter().filter(|it| it.role != "unreachable");
+    let here = here.count();
+    let is_unknown = here == 0
+        && group
+            .replicas
+            .iter()
+            .any(|it| facts.is_unreported(&it.host));
+    if group.leader.is_some() || is_unknown {
+        return None;
+    }
+    let message = format!("it has no leader and takes no writes; {here} of its {of} copies answer");
+    let remedy = format!(
+        "start the hosts of the others: more than half have to answer; `bookshop-host group members {}` lists them",
+        group.service
+    );
+    Some(critical("no-leader", &group.service, message, remedy))
+}
+
+/// A copy that lacks much, or all.
+fn behind(service: &str, copy: &Replica, newest: u64) -> Option<Problem> {
+    let host = &copy.host;
+    if let Some(how) = &copy.diverged {
+        let message = format!("the copy on {host} differs from the others ({how})");
+        let remedy = format!("it is fetched again; look for a bad disk or memory of {host}");
+        return Some(critical("diverged", service, message, remedy));
+    }
+    if copy.role == "removed" {
+        let message = format!("the copy on {host} was removed");
+        let remedy = format!("`bookshop-host group add {service} {host}` adds it again");
+        return Some(warning("replica-missing", service, message, remedy));
+    }
+    if let Some(fetching) = &copy.fetching {
+        let from = &fetching.from;
+        let (message, remedy) = match &fetching.problem {
+            Some(reason) => (
+                format!("{host} cannot fetch its copy from {from}: {reason}"),
+                "correct that; it is tried again by itself",
+            ),
+            None => (
+                format!("the copy on {host} is not whole yet ({fetching})"),
+                "it goes on by itself; until then no other copy should be stopped",
+            ),
+        };
+        return Some(warning("replica-behind", service, message, remedy));
+    }
+    let lacks = newest.saturating_sub(copy.applied.unwrap_or(0));
+    let message = match copy.applied {
+        None => format!("{host} has no copy yet"),
+        Some(_) if lacks > LAG_MAX => format!("the copy on {host} lacks {lacks} changes"),
+        Some(_) => return None,
+    };
+    let remedy = format!(
+        "it catches up by itself; until then no other copy should be stopped. If it does not get further: `bookshop-host logs host` on {host}"
+    );
+    Some(warning("replica-behind", service, message, remedy))
+}

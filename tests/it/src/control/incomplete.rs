@@ -1,0 +1,166 @@
+//! Clusters that lack something: a store, a host, a component or a first revision. What serves stays ready, and `status` says what waits.
+
+use crate::between_cluster::placed;
+use crate::cluster::until;
+use crate::durable_hosts::{Hosts, KEYS};
+use crate::groups_scene::{HOSTS, operate, queue, run};
+use crate::observing::page;
+use crate::paths;
+use serde_json::Value;
+
+fn store(name: &str, hosts: &[&str]) -> String {
+    format!(
+        "\n[store.{name}]\nreplicas = {}\nhosts = {hosts:?}\n",
+        hosts.len()
+    )
+}
+
+async fn start(names: &[&'static str], sections: &str) -> Hosts {
+    let mut hosts = Hosts::prepare(names, &format!("{KEYS}control = true\n"), sections);
+    names.iter().for_each(|host| hosts.launch(host));
+    for host in names {
+        until_ready(&hosts, host).await;
+    }
+    hosts
+}
+
+async fn until_ready(hosts: &Hosts, host: &str) {
+    until(&format!("{host} is ready"), async || {
+        let page = page(hosts.address(host).admin, "/readyz").await?;
+        (page.status == 200).then_some(())
+    })
+    .await;
+}
+
+fn edit(hosts: &Hosts, change: impl FnOnce(String) -> String) {
+    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    std::fs::write(&hosts.file, change(text)).expect("it can be written");
+}
+
+/// Runs a command at alpha, and returns its exit code and all its output.
+async fn command(hosts: &Hosts, arguments: &[&str]) -> (i32, String) {
+    let admin = hosts.address("alpha").admin.to_string();
+    let (code, stdout, stderr) = run(&[arguments, &["--admin", &admin]].concat()).await;
+    (code, stdout + &stderr)
+}
+
+async fn apply(hosts: &Hosts, flags: &[&str]) -> (i32, String) {
+    let file = hosts.file.display().to_string();
+    command(hosts, &[&["apply", &file, "--yes"], flags].concat()).await
+}
+
+/// Waits until `status` lists a problem of this kind that contains `text`.
+async fn until_problem(hosts: &Hosts, kind: &str, text: &str) -> Vec<Value> {
+    until(&format!("status reports {kind}: {text}"), async || {
+        let (_, said) = command(hosts, &["status", "--json"]).await;
+        let status: Value = serde_json::from_str(&said).ok()?;
+        let problems = status["problems"].as_array()?;
+        let fits = |it: &Value| it["kind"] == kind && it["message"].to_string().contains(text);
+        problems.iter().any(fits).then(|| problems.clone())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_running_cluster_gets_its_first_store_and_reports_a_file_that_nobody_runs() {
+    let alpha = &HOSTS[..1];
+    let hosts = start(alpha, &queue(alpha)).await;
+    edit(&hosts, |text| text + &store("carts", alpha));
+    let (code, said) = apply(&hosts, &[]).await;
+    assert_eq!(code, 0, "{said}");
+    let (code, said) = command(&hosts, &["store", "set", "carts", "a", "1"]).await;
+    assert_eq!(code, 0, "{said}");
+
+    // It imports a service that the file does not have.
+    edit(&hosts, |text| {
+        text + &placed("caller", "fixture-caller", alpha, "")
+    });
+    let (code, said) = apply(&hosts, &[]).await;
+    assert_eq!(code, 1, "{said}");
+    let expected = "revision 3 was applied, but no host runs it";
+    until_problem(&hosts, "revision-not-running", expected).await;
+    until_ready(&hosts, "alpha").await;
+    hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn without_a_revision_nothing_removes_a_store_unless_the_loss_is_accepted() {
+    let alpha = &HOSTS[..1];
+    let (carts, gone) = (
+        store("carts", alpha),
+        "\n[service.gone]\nwasm = \"missing.wasm\"\n",
+    );
+    let hosts = start(alpha, &(store("kept", alpha) + &carts + gone)).await;
+    until_problem(&hosts, "revision-not-running", "missing.wasm").await;
+    let original = std::fs::read_to_string(&hosts.file).expect("it was written");
+    edit(&hosts, |text| text.replace(&carts, "").replace(gone, ""));
+    let (code, said) = apply(&hosts, &[]).await;
+    assert!(code == 2 && said.contains("--accept-data-loss"), "{said}");
+
+    // The component arrives while the file on disk lacks the store.
+    let component = hosts.file.with_file_name("missing.wasm");
+    std::fs::copy(paths::guest("fixture-neighbour"), component).expect("it was built");
+    let first = until("there is a revision", async || {
+        let state = operate(&hosts, "alpha", &["control"]).await;
+        state["current"]["config"].as_str().map(str::to_owned)
+    })
+    .await;
+    assert_eq!(first, original);
+    hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn apply_delivers_a_component_that_was_missing_at_the_start() {
+    let alpha = &HOSTS[..1];
+    let hosts = start(alpha, "\n[service.gone]\nwasm = \"missing.wasm\"\n").await;
+    // The same text in another folder, where the component exists.
+    let folder = hosts.file.with_file_name("elsewhere");
+    std::fs::create_dir(&folder).expect("it is new");
+    std::fs::copy(
+        paths::guest("fixture-neighbour"),
+        folder.join("missing.wasm"),
+    )
+    .expect("it was built");
+    let file = folder.join("cluster.toml");
+    std::fs::copy(&hosts.file, &file).expect("it was written");
+    let (code, said) = command(&hosts, &["apply", &file.display().to_string(), "--yes"]).await;
+    assert_eq!(code, 0, "{said}");
+    hosts.serves("alpha").await;
+    hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn a_host_with_a_service_that_failed_to_load_is_not_ready() {
+    let alpha = &HOSTS[..1];
+    let mut hosts = Hosts::prepare(alpha, KEYS, &placed("caller", "fixture-caller", alpha, ""));
+    hosts.launch("alpha");
+    let refusal = until("it names the service", async || {
+        let page = page(hosts.address("alpha").admin, "/readyz").await?;
+        page.body
+            .contains("caller could not be loaded")
+            .then_some(page)
+    })
+    .await;
+    assert_eq!(refusal.status, 503);
+    hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn a_store_that_waits_for_a_host_leaves_the_others_ready() {
+    let mut hosts = start(&HOSTS, &queue(&HOSTS)).await;
+    until("there is a revision", async || {
+        let state = operate(&hosts, "alpha", &["control"]).await;
+        (state["standings"].as_array()?.len() == HOSTS.len()).then_some(())
+    })
+    .await;
+    hosts.kill("gamma").await;
+    edit(&hosts, |text| text + &store("carts", &HOSTS));
+    let (code, said) = apply(&hosts, &["--no-wait"]).await;
+    assert_eq!(code, 0, "{said}");
+    let problems = until_problem(&hosts, "group-waiting", "it waits for gamma").await;
+    let is_lost = |it: &Value| it["about"] == "carts" && it["kind"] == "no-leader";
+    assert!(!problems.iter().any(is_lost), "{problems:?}");
+    until_ready(&hosts, "alpha").await;
+    until_ready(&hosts, "beta").await;
+    hosts.stop_all().await;
+}
