@@ -13,7 +13,7 @@ use crate::proposals::Proposals;
 use crate::reads::Reads;
 use crate::store::{Log, Store};
 use crate::time::{Passed, Time};
-use crate::{Action, Boot, Event, Members, Output, Progress, Role, Standing, Status};
+use crate::{Action, Boot, Event, Members, MessageKind, Output, Progress, Role, Standing, Status};
 use raft::{Config, ProgressState, RawNode, StateRole};
 use std::collections::BTreeMap;
 
@@ -108,7 +108,9 @@ impl<L: Log> Replica<L> {
         if let Some(Event::Applied(index)) = events.first() {
             self.applied(*index);
         }
-        self.tick(&passed);
+        if !self.preview(&events) {
+            self.tick(&passed);
+        }
         for context in self.raw.mut_store().take_waiting() {
             self.raw.on_entries_fetched(context);
         }
@@ -162,6 +164,38 @@ impl<L: Log> Replica<L> {
         }
     }
 
+    /// Looks at the messages of a step before its ticks: they arrived during that time, so a slow step must not take their senders for silent.
+    ///
+    /// A leader marks the senders as active. Returns whether a follower has a message from its leader, which restarts its timeout.
+    fn preview(&mut self, events: &[Event]) -> bool {
+        let raft = &mut self.raw.raft;
+        for event in events {
+            let Event::Message(message) = event else {
+                continue;
+            };
+            if message.term != raft.term {
+                continue;
+            }
+            match (raft.state, message.kind) {
+                (StateRole::Follower, MessageKind::Append | MessageKind::Heartbeat)
+                    if message.from == raft.leader_id =>
+                {
+                    return true;
+                }
+                (
+                    StateRole::Leader,
+                    MessageKind::AppendResponse | MessageKind::HeartbeatResponse,
+                ) => {
+                    if let Some(progress) = raft.mut_prs().get_mut(message.from) {
+                        progress.recent_active = true;
+                    }
+                }
+                _ => {}
+            }
+        }
+        false
+    }
+
     /// Lets time pass.
     fn tick(&mut self, passed: &Passed) {
         let is_leader = self.raw.raft.state == StateRole::Leader;
@@ -183,6 +217,11 @@ impl<L: Log> Replica<L> {
             }
         };
         for _ in 0..ticks {
+            let raft = &mut self.raw.raft;
+            if raft.leader_id != raft::INVALID_ID && self.time.skips_tick() {
+                // The tick still drives a leader's heartbeats.
+                raft.election_elapsed = raft.election_elapsed.saturating_sub(1);
+            }
             if self.raw.raft.state == StateRole::Leader {
                 self.raw.tick();
                 continue;

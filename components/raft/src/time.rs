@@ -5,6 +5,13 @@
 
 use crate::failover::Failover;
 
+/// A save of this many bytes is bulk load: one step can then take longer than a heartbeat interval, on every replica of the group.
+const BULK_BYTES: usize = 128 << 10;
+/// Under bulk load the election timeout is this many times as long. An election would only add to the load.
+const BULK_SLOWDOWN: u64 = 5;
+/// Bulk load ends this many election timeouts after the last large save.
+const BULK_TIMEOUTS: u64 = 10;
+
 /// The time of one replica.
 pub struct Time {
     seed: u64,
@@ -16,6 +23,10 @@ pub struct Time {
     now_ms: u64,
     /// How often this replica campaigned because its patience ended.
     campaigns: u64,
+    /// Until when the group is under bulk load.
+    bulk_until_ms: u64,
+    /// Ticks under bulk load.
+    bulk_ticks: u64,
 }
 
 /// What passed since the step before.
@@ -39,6 +50,8 @@ impl Time {
             counted_ms: None,
             now_ms: 0,
             campaigns: 0,
+            bulk_until_ms: 0,
+            bulk_ticks: 0,
         }
     }
 
@@ -76,6 +89,21 @@ impl Time {
     /// The longest time between two steps of a replica that waits for a leader: a longer one shall be known for a pause.
     pub fn longest_wait_ticks(&self) -> u64 {
         (self.election_ticks / 2).max(1)
+    }
+
+    /// Notes a save with `bytes` of entries.
+    pub fn saved(&mut self, bytes: usize) {
+        if bytes >= BULK_BYTES {
+            let length_ms = self.election_ms().saturating_mul(BULK_TIMEOUTS);
+            self.bulk_until_ms = self.now_ms.saturating_add(length_ms);
+        }
+    }
+
+    /// Whether the next tick does not count towards the election timeout, because of bulk load.
+    pub fn skips_tick(&mut self) -> bool {
+        let is_bulk = self.now_ms < self.bulk_until_ms;
+        self.bulk_ticks += u64::from(is_bulk);
+        is_bulk && !self.bulk_ticks.is_multiple_of(BULK_SLOWDOWN)
     }
 
     /// This replica campaigned because its patience had ended.

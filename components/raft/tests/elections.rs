@@ -3,7 +3,7 @@
 mod cluster;
 
 use cluster::Cluster;
-use engine::Event;
+use engine::{Event, MessageKind};
 use raft_engine as engine;
 
 #[test]
@@ -157,4 +157,34 @@ fn leadership_is_handed_over() {
     cluster.pass_ms(50);
     cluster.tell(leader, vec![Event::Transfer(leader)]);
     assert!(cluster.until(30, |cluster| cluster.leader() == Some(leader)));
+}
+
+#[test]
+fn a_follower_with_a_heartbeat_in_a_slow_step_does_not_campaign() {
+    let (mut cluster, leader) = Cluster::led(3, 1);
+    let follower = (1..=3).find(|id| *id != leader).unwrap();
+    let mut unread = Vec::new();
+    for _ in 0..60 {
+        unread.extend(cluster.net.due(follower, u64::MAX));
+        cluster.pass();
+    }
+    cluster.now_ms += 90;
+    cluster.tell(follower, unread.into_iter().map(Event::Message).collect());
+    let sent = cluster.net.due(leader, u64::MAX);
+    assert!(sent.iter().all(|it| it.kind != MessageKind::PreVote));
+}
+
+#[test]
+fn a_leader_under_bulk_load_has_five_times_the_timeout() {
+    for (bytes, keeps_lead) in [(100, false), (256 << 10, true)] {
+        let (mut cluster, leader) = Cluster::led(3, 1);
+        let proposals = cluster.hosts[&leader].proposals(vec![vec![0; bytes]]);
+        cluster.tell(leader, proposals);
+        cluster.pass_ms(20);
+        cluster.net.isolate(leader, 1..=3);
+        cluster.pass_ms(300);
+        assert_eq!(cluster.leader() == Some(leader), keeps_lead, "{bytes}");
+        let is_replaced = |cluster: &Cluster| cluster.leader().is_some_and(|new| new != leader);
+        assert!(cluster.until(500, is_replaced), "{bytes}");
+    }
 }

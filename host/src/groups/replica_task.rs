@@ -23,9 +23,8 @@ use crate::values::error_chain::chain;
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::Duration;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
 mod answer_budget;
@@ -34,9 +33,11 @@ mod handover;
 mod hashing;
 mod incoming_snapshot;
 mod install;
+mod intake;
 mod jobs;
 mod members;
 mod parts;
+mod queue;
 mod reads;
 mod removal;
 mod requests;
@@ -46,9 +47,6 @@ use incoming_snapshot::IncomingSnapshot;
 pub use jobs::refused;
 pub use members::BEHIND_MAX;
 pub use parts::Parts;
-
-/// Things that are taken in before the engine has its turn. Enough to share a turn and a sync among many, few enough not to keep those waiting who came first.
-const TAKEN_MAX: usize = 64;
 
 /// How soon the newest state is shown although nobody asked for it.
 const PUBLISHED_WITHIN: Duration = Duration::from_millis(100);
@@ -82,6 +80,7 @@ pub struct ReplicaTask {
     member: Member<Engine>,
     outputs: Vec<Output>,
     commands: BTreeMap<CommandId, Waiting>,
+    queue: queue::Queue,
     next_command: u64,
     answer_budget: answer_budget::AnswerBudget,
     /// Answers of messages, until their handler has taken effect.
@@ -164,6 +163,7 @@ impl ReplicaTask {
             member,
             outputs,
             commands: BTreeMap::new(),
+            queue: queue::Queue::default(),
             next_command: 0,
             answer_budget: answer_budget::AnswerBudget::default(),
             replies: BTreeMap::new(),
@@ -221,51 +221,6 @@ impl ReplicaTask {
             }
             self.wait().await?;
         }
-    }
-
-    /// Takes everything that is there already, up to a bound.
-    async fn take_ready(&mut self) -> Result<(), Ended> {
-        for _ in 0..TAKEN_MAX {
-            let mut took = false;
-            match self.parts.progress.has_changed() {
-                Ok(false) => {}
-                Ok(true) => {
-                    self.progressed()?;
-                    took = true;
-                }
-                Err(_) => return Err(self.log_ended()),
-            }
-            while let Ok(incoming) = self.parts.incoming.try_recv() {
-                self.on_message(incoming)?;
-                took = true;
-            }
-            if let Some(running) = &mut self.running {
-                let ran = std::future::poll_fn(|context| {
-                    Poll::Ready(match running.as_mut().poll(context) {
-                        Poll::Ready(ran) => Some(ran),
-                        Poll::Pending => None,
-                    })
-                });
-                if let Some(ran) = ran.await {
-                    self.running = None;
-                    self.ran(ran)?;
-                    took = true;
-                }
-            }
-            took |= self.take_readers()?;
-            match self.parts.requests.try_recv() {
-                Ok(request) => {
-                    self.handle_request(request)?;
-                    took = true;
-                }
-                Err(mpsc::error::TryRecvError::Empty) => {}
-                Err(mpsc::error::TryRecvError::Disconnected) => return Err(Ended::Alone),
-            }
-            if !took {
-                return Ok(());
-            }
-        }
-        Ok(())
     }
 
     /// Waits until there is something to take, or time has come.
@@ -469,9 +424,11 @@ impl ReplicaTask {
 /// The clocks now.
 #[must_use]
 pub fn now(clock: &dyn clock::Clock) -> Now {
+    let cluster = clock::cluster::now(clock);
     Now {
         monotonic: clock.monotonic(),
-        wall_ms: u64::try_from(clock.wall().as_millis()).unwrap_or(u64::MAX),
+        wall_ms: cluster.wall_ms,
+        confirmation: cluster.confirmation,
     }
 }
 

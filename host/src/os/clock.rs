@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+pub mod cluster;
+
 /// A future that resolves at a moment.
 pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send>>;
 
@@ -19,6 +21,11 @@ pub trait Clock: Send + Sync {
 
     /// Resolves once [`monotonic`](Clock::monotonic) has reached `moment`; at once if it has.
     fn sleep_until(&self, moment: Duration) -> Sleep;
+
+    /// The readings of the other hosts' clocks, if this is the clock of a running host. Read the time with [`cluster::now`].
+    fn cluster(&self) -> Option<&cluster::ClusterTime> {
+        None
+    }
 }
 
 /// The clocks of the machine.

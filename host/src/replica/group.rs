@@ -35,8 +35,10 @@ mod unfinished;
 
 /// Commands that wait for their turn. Admission bounds them too, by the service's own limits; this bounds what a bug there could do.
 const QUEUE_MAX: usize = 100_000;
-/// Bytes of entries that are made and not committed. More would only wait for the disk, and be undone if it refuses.
-const PENDING_BYTES_MAX: usize = 16 << 20;
+/// Bytes of entries that are made and not committed. More would only lengthen the wait for a majority, during which a command can no longer be refused.
+const PENDING_BYTES_MAX: usize = 4 << 20;
+/// How often a new leader checks whether other hosts have confirmed its clock.
+const CLOCK_POLL: Duration = Duration::from_millis(5);
 /// Handlers of timers that wait for their turn among the commands. Enough to keep the group busy, few enough to let commands in between.
 const TIMERS_BUSY_MAX: usize = 16;
 /// Messages on their way at once.
@@ -230,6 +232,9 @@ impl Group {
         if !self.leads() || self.is_closing || self.is_full {
             return None;
         }
+        if !self.knows_time(now) {
+            return Some(now.monotonic.saturating_add(CLOCK_POLL));
+        }
         let time_ms = self.time.at(now);
         let due = self.timers.first_ready().map(|(due_ms, _)| {
             let left = due_ms.saturating_sub(time_ms);
@@ -326,7 +331,7 @@ impl Group {
                 Delivery::Failed => self.messages.failed(&id, now.monotonic),
             },
         }
-        if !self.leads() || self.is_closing || self.is_full {
+        if !self.leads() || self.is_closing || self.is_full || !self.knows_time(now) {
             // Not kept for later: the state store uses no page again that they see.
             self.siblings = None;
             return Ok(());
@@ -334,6 +339,11 @@ impl Group {
         self.fire(now);
         self.deliver(now, actions)?;
         self.run(now, actions)
+    }
+
+    /// Whether the group may use the time of `now`. A host that has just started can win an election before it has read another host's clock.
+    fn knows_time(&self, now: Now) -> bool {
+        now.confirmation.suffices(!self.is_alone)
     }
 
     /// Why a command cannot be taken, if so.

@@ -1,5 +1,6 @@
-//! A group's time: never goes back, and follows the clock of the host that leads it.
+//! A group's time: never goes back, and follows cluster time (`os/clock/cluster.rs`) on the host that leads it.
 
+use crate::os::clock::cluster::Confirmation;
 use std::time::Duration;
 
 /// The clocks at one moment.
@@ -7,13 +8,11 @@ use std::time::Duration;
 pub struct Now {
     /// Time since an arbitrary moment before the host started.
     pub monotonic: Duration,
-    /// Milliseconds since 1970-01-01T00:00:00Z, as the host believes.
+    /// Cluster time, in milliseconds since 1970-01-01T00:00:00Z.
     pub wall_ms: u64,
+    /// Whether other hosts have confirmed `wall_ms`.
+    pub confirmation: Confirmation,
 }
-
-/// How far the group's time may jump ahead of what has really passed, at once. A clock that is far ahead is followed in steps, so that
-/// a wrong one that is soon put right does little.
-const STEP_MS_MAX: u64 = 1_000;
 
 /// The time of a group, in milliseconds since 1970-01-01T00:00:00Z.
 #[derive(Debug, Clone, Copy)]
@@ -35,22 +34,13 @@ impl GroupTime {
 
     /// The time at `now`.
     ///
-    /// The wall clock's, as long as that moves at between half and twice the speed of the monotonic clock: a clock that was put back slows the
-    /// group's time down instead of stopping its timers. The first look after a start follows the wall clock wherever it is ahead.
+    /// Cluster time, unless that is behind the group's time. The group's time then runs at half speed until they meet, so its timers do not stop.
     pub fn at(&mut self, now: Now) -> u64 {
-        let ms = match self.seen {
-            None => now.wall_ms.max(self.last_ms),
-            Some(seen) => {
-                let elapsed = now.monotonic.saturating_sub(seen);
-                let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
-                let low = self.last_ms.saturating_add(elapsed_ms / 2);
-                let high = self
-                    .last_ms
-                    .saturating_add(elapsed_ms.saturating_mul(2))
-                    .saturating_add(STEP_MS_MAX);
-                now.wall_ms.clamp(low, high)
-            }
-        };
+        let elapsed = now
+            .monotonic
+            .saturating_sub(self.seen.unwrap_or(now.monotonic));
+        let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
+        let ms = now.wall_ms.max(self.last_ms.saturating_add(elapsed_ms / 2));
         // Only when it moved: many looks within a millisecond must not each lose the part of it that has passed.
         if ms > self.last_ms || self.seen.is_none() {
             self.seen = Some(now.monotonic);
@@ -68,6 +58,7 @@ mod tests {
         Now {
             monotonic: Duration::from_secs(seconds),
             wall_ms,
+            confirmation: Confirmation::Confirmed,
         }
     }
 
@@ -85,13 +76,5 @@ mod tests {
         assert_eq!(time.at(now(1, 20_000)), 50_000);
         assert_eq!(time.at(now(3, 22_000)), 51_000);
         assert_eq!(GroupTime::new(90_000).at(now(1, 50_000)), 90_000);
-    }
-
-    #[test]
-    fn a_clock_that_jumps_ahead_is_followed_in_steps() {
-        let mut time = GroupTime::new(0);
-        time.at(now(1, 50_000));
-        assert_eq!(time.at(now(2, 10_000_000)), 53_000);
-        assert_eq!(time.at(now(2, 10_000_000)), 54_000);
     }
 }

@@ -14,7 +14,7 @@ use crate::os::Os;
 use crate::os::clock::timeout_at;
 use crate::os::task;
 use crate::replica::published::Snapshot;
-use crate::services::admission::{Permit, Refusal};
+use crate::services::admission::Permit;
 use crate::services::canary::{self, Canary};
 use crate::services::group::Command;
 use crate::services::group::GroupHandle;
@@ -32,6 +32,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
+mod admit;
 mod failures;
 mod guest_body;
 mod handler;
@@ -46,9 +47,6 @@ mod waiting;
 use failures::{failure, host_failed, late, may_call, not_an_argument, too_far, too_late};
 use route::Route;
 use turnstile::Turnstile;
-
-/// Shortest wait asked of a caller that was refused: less would only make it knock again before anything changed.
-const RETRY_AFTER_MIN: Duration = Duration::from_millis(10);
 
 /// Carries out calls. Each thread that makes calls has one, with the connections that thread uses.
 pub struct Router {
@@ -237,6 +235,9 @@ impl Router {
     ) -> Result<Payload, CallError> {
         let (function, envelope) = (&invocation.function, &invocation.envelope);
         let mut snapshot = self.read(slot, slice, envelope).await?;
+        if !self.knows_time(slot, envelope) {
+            Box::pin(self.wait_for_time(slot, envelope)).await?;
+        }
         if !version.reads(&snapshot.meta) {
             // Boxed, so that other calls do not make room for it.
             (version, snapshot) = Box::pin(self.read_soon(slot, slice, function, envelope)).await?;
@@ -295,28 +296,6 @@ impl Router {
             }
             Payload::Response(_) => Err(not_an_argument(slot)),
         }
-    }
-
-    /// Lets a call in, at once or when others have ended.
-    async fn admit(
-        &self,
-        slot: &Slot,
-        deadline: Duration,
-        started: Duration,
-        is_urgent: bool,
-    ) -> Result<Permit, CallError> {
-        let clock = self.os.clock.as_ref();
-        let entered = match is_urgent {
-            false => slot.admission.enter(clock, deadline).await,
-            true => slot.admission.enter_urgently(clock, deadline).await,
-        };
-        entered.map_err(|refusal| match refusal {
-            Refusal::Full => CallError::Overloaded {
-                service: slot.service.name.to_string(),
-                retry_after: retry_after(slot),
-            },
-            Refusal::Deadline => late(&slot.service, "got no free slot", started, deadline),
-        })
     }
 
     /// Runs a function. Its results may come before it ends (an `async` one may go on), so the permit stays with the task.
@@ -464,13 +443,6 @@ fn types(slot: &Slot, invocation: &Invocation) -> Result<Arc<Signature>, CallErr
         Some(types) => Ok(Arc::clone(types)),
         None => outgoing::find(slot, &invocation.function),
     }
-}
-
-/// How long the calls that wait now will take, by the mean of those that were.
-fn retry_after(slot: &Slot) -> Duration {
-    let limits = &slot.service.config.limits;
-    let rounds = limits.queue / limits.concurrency.max(1) + 1;
-    (slot.service.figures.mean() * rounds).clamp(RETRY_AFTER_MIN, limits.time)
 }
 
 /// Tells the operator about failures that are not the caller's doing. Refusals are in the figures, not one line each.

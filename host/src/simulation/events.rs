@@ -69,6 +69,8 @@ pub(super) enum Local {
     Join,
     /// It looks whether its replica of a group was removed.
     Leave(GroupId),
+    /// It reads the clocks of its peers.
+    Probe,
     /// A client's request arrives.
     Arrive {
         /// The client and its call.
@@ -209,6 +211,7 @@ impl World<'_> {
         match local {
             Local::Start => self.start(host),
             Local::Join => self.join(host),
+            Local::Probe => self.probe(host),
             Local::Leave(group) => self.leave(host, group),
             Local::Arrive {
                 caller,

@@ -85,6 +85,7 @@ impl World<'_> {
             self.hosts[host].disk.crash_after(operations);
         }
         let failed_syncs = self.hosts[host].disk.injected().failed_syncs;
+        self.begin_probes(host);
         let started = Node::start(
             &self.hosts[host],
             &self.names,

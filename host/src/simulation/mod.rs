@@ -6,6 +6,7 @@
 
 mod calls;
 mod clients;
+mod clocks;
 pub mod disk;
 mod durable;
 pub mod engine;

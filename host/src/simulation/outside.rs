@@ -2,6 +2,7 @@
 
 use super::random::Random;
 use crate::os::clock::Sleep;
+use crate::os::clock::cluster::ClusterTime;
 use crate::os::entropy::Entropy;
 use crate::os::network::{Connecting, Network, Resolving, TcpListener};
 use crate::os::{Clock, Os, disk};
@@ -13,9 +14,10 @@ use std::time::Duration;
 
 /// The wall clock when a simulation begins: 2026-01-01T00:00:00Z.
 const BEGIN_MS: u64 = 1_767_225_600_000;
+/// Shorter than on a real host, so that a run of a few seconds follows some jumps.
+const JUMP_PATIENCE: Duration = Duration::from_millis(500);
 
 /// A clock of a host, which the simulation moves. All hosts share true time, and read it each in its own way.
-#[derive(Default)]
 pub struct SimClock {
     /// True time, in microseconds since the simulation began.
     true_us: Arc<AtomicU64>,
@@ -23,6 +25,10 @@ pub struct SimClock {
     drift_ppm: i64,
     /// How far the wall clock is wrong.
     skew_ms: AtomicI64,
+    /// The furthest that it has been ahead.
+    highest_skew_ms: AtomicI64,
+    /// Its readings of the other hosts' clocks.
+    pub(super) cluster: ClusterTime,
 }
 
 const MILLION: i128 = 1_000_000;
@@ -39,12 +45,25 @@ impl SimClock {
             true_us: Arc::clone(true_us),
             drift_ppm,
             skew_ms: AtomicI64::new(0),
+            highest_skew_ms: AtomicI64::new(0),
+            cluster: ClusterTime::new(JUMP_PATIENCE),
         }
     }
 
     /// Makes the wall clock wrong by so much.
     pub fn skew(&self, ms: i64) {
         self.skew_ms.store(ms, Ordering::Relaxed);
+        self.highest_skew_ms.fetch_max(ms, Ordering::Relaxed);
+    }
+
+    /// The furthest that the wall clock has been ahead.
+    pub(super) fn highest_skew_ms(&self) -> u64 {
+        self.highest_skew_ms.load(Ordering::Relaxed).unsigned_abs()
+    }
+
+    /// The wall clock with its drift and without its skew.
+    pub(super) fn unskewed_ms(&self) -> u64 {
+        BEGIN_MS.saturating_add(self.now_us() / 1_000)
     }
 
     /// The true time at which the monotonic clock shows a moment, or just after.
@@ -76,13 +95,17 @@ impl Clock for SimClock {
     }
 
     fn wall(&self) -> Duration {
-        let right = BEGIN_MS.saturating_add(self.now_us() / 1_000);
+        let right = self.unskewed_ms();
         Duration::from_millis(right.saturating_add_signed(self.skew_ms.load(Ordering::Relaxed)))
     }
 
     fn sleep_until(&self, _moment: Duration) -> Sleep {
         // Nothing in a simulation waits for time but the simulation itself; a deadline never ends what takes no time.
         Box::pin(std::future::pending())
+    }
+
+    fn cluster(&self) -> Option<&ClusterTime> {
+        Some(&self.cluster)
     }
 }
 

@@ -179,6 +179,7 @@ impl World<'_> {
                 meta,
                 time_ms,
             } => {
+                self.check_time(host, time_ms)?;
                 let ran = self.run_job(host, group, job, view, meta, time_ms)?;
                 let took = Duration::from_micros(30 + self.random.below(JOB_US));
                 let at = self.now + took;
@@ -251,7 +252,7 @@ impl World<'_> {
             return Ok(());
         };
         let next = replica.member.next_tick(now);
-        // A few times in a row are no harm: its time follows a clock that jumped ahead in steps. An engine that is about to be told of what happened has not
+        // A few times in a row are no harm. An engine that is about to be told of what happened has not
         // said yet when it wants to be woken: after a long pause much happens before that.
         replica.hasty_ticks = match (next <= now.monotonic, replica.is_turning) {
             (false, _) => 0,

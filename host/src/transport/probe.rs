@@ -172,7 +172,14 @@ async fn probe(
 ) {
     let clock = introducer.os.clock.as_ref();
     let (sent, wall) = (clock.monotonic(), clock.wall());
-    match timeout(clock, within, ask(index, peers, wire, introducer)).await {
+    let answered = timeout(clock, within, ask(index, peers, wire, introducer)).await;
+    if let Some(cluster) = clock.cluster() {
+        match &answered {
+            Ok(Ok(answer)) => cluster.heard(clock, index, answer.wall_ms, sent),
+            Ok(Err(_)) | Err(_) => cluster.missed(index),
+        }
+    }
+    match answered {
         Ok(Ok(answer)) if answer.is_stopping => peers.leaves(index, answer.is_restarting),
         Ok(Ok(answer)) => {
             let round_trip = clock.monotonic().saturating_sub(sent);

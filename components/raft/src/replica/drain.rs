@@ -73,6 +73,8 @@ impl<L: Log> Replica<L> {
         if !changes_vote && ready.entries().is_empty() && snapshot.is_empty() {
             return;
         }
+        let bytes = ready.entries().iter().map(|entry| entry.data.len());
+        self.time.saved(bytes.sum());
         let hard = self.raw.raft.hard_state();
         self.saved = (hard.term, hard.vote);
         self.outbox.save(self.number, changes_vote);

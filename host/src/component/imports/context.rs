@@ -49,7 +49,9 @@ impl context::Host for CallState {
             None => self.envelope.deadline,
         };
         let left = deadline.saturating_sub(self.service.os.clock.monotonic());
-        Some(milliseconds(self.service.os.clock.wall() + left))
+        // Guests subtract `now-ms` from it, so both come from the same clock.
+        let now_ms = self.now_ms();
+        Some(now_ms.saturating_add(milliseconds(left)))
     }
 }
 

@@ -8,6 +8,7 @@ use crate::component::imports::answer::Answering;
 use crate::component::imports::wasi::Wasi;
 use crate::component::limits::MemoryMeter;
 use crate::component::service::Service;
+use crate::os::clock::cluster;
 use crate::replica::published::Snapshot;
 use crate::replica::work::{Access, Effects, Work};
 use crate::storage::volatile::Transaction;
@@ -62,7 +63,7 @@ pub enum NoState {
 const STATE_SEEN_MAX: Duration = Duration::from_secs(60);
 
 /// Handles (streams, pollables, HTTP bodies) that one call may hold at once.
-const RESOURCES_MAX: usize = 4096;
+pub const RESOURCES_MAX: usize = 4096;
 
 /// What a call does to its service's state.
 pub enum Kept {
@@ -275,10 +276,8 @@ impl CallState {
             };
             let chosen = given.or_else(|| published.newest());
             let snapshot = chosen.ok_or(NoState::Missing)?;
-            let wall = self.service.os.clock.wall().as_millis();
-            let time_ms = u64::try_from(wall)
-                .unwrap_or(u64::MAX)
-                .max(snapshot.meta.time_ms);
+            let now = cluster::now(self.service.os.clock.as_ref());
+            let time_ms = now.wall_ms.max(snapshot.meta.time_ms);
             self.kept = Kept::Replicated(Box::new(Work::new(
                 snapshot.view.clone(),
                 snapshot.meta,

@@ -3,15 +3,15 @@
 use super::{Ran, ReplicaTask, Waiting, refuse};
 use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
-use crate::call::signature::Signature;
 use crate::groups::run::{self, Call};
 use crate::os::clock::timeout_at;
 use crate::replica::event::{Answer, CommandId, Event, Job, Outcome, Refusal};
 use crate::replica::keyspace::Meta;
 use crate::replica::member::{Input, MemberError};
-use crate::replica::sessions::{Recorded, SessionKey};
+use crate::replica::sessions::Recorded;
 use crate::replica::work::{Access, Work};
 use crate::services::group::Command;
+use crate::services::waits::RETRY_AFTER;
 use crate::services::{Slot, not_running};
 use crate::storage::state::View;
 use crate::telemetry::Counters;
@@ -24,6 +24,14 @@ const HANDLER_CALLER: &str = "host";
 
 impl ReplicaTask {
     pub(super) fn admit(&mut self, command: Command) -> Result<(), MemberError> {
+        let id = CommandId(self.next_command);
+        self.next_command += 1;
+        let now = self.parts.os.clock.monotonic();
+        let delay = self.queue.delay(now, |id| self.commands.contains_key(&id));
+        if !self.queue.enter(id, now, command.envelope.deadline, delay) {
+            refuse(command, overloaded(self.name(), delay));
+            return Ok(());
+        }
         let types = command.types.clone().or_else(|| {
             let types = self.slot().and_then(Slot::types)?;
             Some(Arc::clone(&types.get(&command.function)?.signature))
@@ -45,17 +53,7 @@ impl ReplicaTask {
             }
             (None, _) => None,
         };
-        self.admitted(command, types, key)
-    }
-
-    fn admitted(
-        &mut self,
-        command: Command,
-        types: Option<Arc<Signature>>,
-        key: Option<SessionKey>,
-    ) -> Result<(), MemberError> {
-        let (id, slice) = (CommandId(self.next_command), command.slice);
-        self.next_command += 1;
+        let slice = command.slice;
         let waiting = Waiting {
             command,
             types,
@@ -64,6 +62,13 @@ impl ReplicaTask {
         };
         self.commands.insert(id, waiting);
         self.step(Input::Group(Event::Command { id, key, slice }))
+    }
+
+    /// Refuses a command that has waited too long to finish in time. The group skips it when its turn comes.
+    pub(super) fn shed(&mut self, id: CommandId, waited: Duration) {
+        if let Some(waiting) = self.commands.remove(&id) {
+            refuse(waiting.command, overloaded(self.name(), waited));
+        }
     }
 
     pub(super) fn ran(&mut self, ran: Ran) -> Result<(), MemberError> {
@@ -115,6 +120,12 @@ impl ReplicaTask {
         time_ms: u64,
     ) -> Option<Event> {
         let failed = Some(Event::Ran(Outcome::Failed));
+        if let Job::Command { id, .. } = job
+            && let Some(waited) = self.queue.begin(id, self.parts.os.clock.monotonic())
+        {
+            self.shed(id, waited);
+            return failed;
+        }
         let services = Arc::clone(&self.parts.services);
         let slot = self.parts.service.and_then(|id| services.get(id));
         let Some((version, slot)) = slot.and_then(|slot| Some((slot.writer(meta.form)?, slot)))
@@ -261,6 +272,14 @@ impl ReplicaTask {
     }
 }
 
+/// Asks the caller to come back when the commands that wait now have had their turn.
+fn overloaded(service: String, delay: Duration) -> CallError {
+    CallError::Overloaded {
+        service,
+        retry_after: delay.max(RETRY_AFTER),
+    }
+}
+
 /// A refusal in the caller's terms.
 #[must_use]
 pub fn refused(service: String, refusal: Refusal) -> CallError {
@@ -268,13 +287,12 @@ pub fn refused(service: String, refusal: Refusal) -> CallError {
     match refusal {
         Refusal::KeyReused => CallError::KeyReused { service, message },
         Refusal::KeyExpired => CallError::KeyExpired { service, message },
-        Refusal::TooLarge { .. } => CallError::Incompatible { service, message },
-        Refusal::DiskFull | Refusal::Overloaded | Refusal::NotLeading | Refusal::Moved => {
-            CallError::Unavailable {
-                service,
-                message,
-                maybe_executed: false,
-            }
-        }
+        Refusal::TooLarge { .. } => CallError::Trapped { service, message },
+        Refusal::Overloaded => overloaded(service, Duration::ZERO),
+        Refusal::DiskFull | Refusal::NotLeading | Refusal::Moved => CallError::Unavailable {
+            service,
+            message,
+            maybe_executed: false,
+        },
     }
 }

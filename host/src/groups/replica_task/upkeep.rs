@@ -31,6 +31,9 @@ impl ReplicaTask {
         if now < self.next_upkeep {
             return Ok(());
         }
+        for (id, waited) in self.queue.take_late(now) {
+            self.shed(id, waited);
+        }
         let has_more = self.hash(now);
         for number in self.reads.take_retries() {
             self.step(Input::Read(number))?;

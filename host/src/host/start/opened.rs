@@ -8,6 +8,7 @@ use crate::control::code;
 use crate::control::host_revision::{RevisionFile, effective};
 use crate::host::StartError;
 use crate::os::Os;
+use crate::os::clock::cluster::HostClock;
 use crate::os::disk::FolderLock;
 use crate::os::process;
 use crate::telemetry::Log;
@@ -77,6 +78,7 @@ impl Opened {
         let host = parts::host(&config, name)?;
         whose::note(&config, host, os)?;
         code::write(&config, os)?;
+        let clock = HostClock::new(Arc::clone(&os.clock), config.hosts.len() - 1);
         let opened = Self {
             host: host.name.clone(),
             config,
@@ -85,7 +87,10 @@ impl Opened {
             open_files,
             log,
             lock,
-            os: os.clone(),
+            os: Os {
+                clock: Arc::new(clock),
+                ..os.clone()
+            },
         };
         Ok((opened, Operation { door, taken }))
     }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::os::clock::cluster::Confirmation;
 use crate::replica::entry::ENTRY_BYTES_MAX;
 use crate::replica::event::Outgoing;
 use crate::replica::event::{Delivery, Job, Outcome};
@@ -55,6 +56,7 @@ impl Host {
             now: Now {
                 monotonic: Duration::from_secs(1),
                 wall_ms: START_MS,
+                confirmation: Confirmation::Confirmed,
             },
             job: None,
             told: Vec::new(),

@@ -4,6 +4,9 @@ use super::{ReadError, View};
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
 
+/// Bytes that one slice of a [`ViewHash`] takes: about a millisecond, during which its thread sends no heartbeat.
+const SLICE_BYTES: usize = 1 << 20;
+
 /// A hash that is fed pair by pair.
 pub(super) struct PairHash(Sha256);
 
@@ -45,7 +48,7 @@ impl ViewHash {
         }
     }
 
-    /// Takes up to `pairs_max` pairs more, at least one. The hash once all are in it, and from then on.
+    /// Takes up to `pairs_max` pairs or about a mebibyte more, at least one pair. The hash once all are in it, and from then on.
     ///
     /// # Errors
     /// As [`Base::get`](super::Base::get); the same call may follow.
@@ -53,7 +56,7 @@ impl ViewHash {
         if self.done.is_some() {
             return Ok(self.done);
         }
-        let mut taken = 0;
+        let (mut taken, mut bytes) = (0, 0);
         let mut last = None;
         for pair in self.view.scan_after(self.after.as_ref()) {
             // What was taken before an error stays taken.
@@ -65,9 +68,10 @@ impl ViewHash {
                 }
             };
             self.hash.pair(&key, &value);
+            bytes += key.len() + value.len();
             last = Some(key);
             taken += 1;
-            if taken >= pairs_max {
+            if taken >= pairs_max || bytes >= SLICE_BYTES {
                 self.after = last;
                 return Ok(None);
             }

@@ -69,3 +69,23 @@ fn a_full_disk_refuses_what_is_new_and_leaves_the_rest_open() {
     host.commit();
     assert_eq!(host.get("a"), Some("1".into()));
 }
+
+#[test]
+fn a_leader_does_not_use_its_clock_before_a_peer_has_confirmed_it() {
+    let mut host = Host::new();
+    host.command(1, None);
+    host.run("command 1", |work| {
+        work.set_timer("t".into(), 5_000, vec![]).expect("room");
+    });
+    host.commit();
+    host.group.is_alone = false;
+    host.now.wall_ms += 3_600_000;
+    host.now.confirmation = Confirmation::Alone;
+    host.command(2, None);
+    assert!(host.job.is_none() && host.group.next_tick(host.now).is_some());
+    host.now.wall_ms = START_MS;
+    host.now.confirmation = Confirmation::Confirmed;
+    host.pass(1);
+    host.set("command 2", "a", "1");
+    assert!(host.job.is_none(), "the timer is not due");
+}

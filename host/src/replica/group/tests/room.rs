@@ -65,3 +65,38 @@ fn what_a_handler_may_do_always_fits_into_an_entry() {
     });
     check_handler(|work, number| work.set(&number.to_be_bytes(), vec![7; 20_000]).is_ok());
 }
+
+#[test]
+fn commands_wait_while_four_mebibytes_are_not_committed() {
+    let mut host = Host::new();
+    let value = "v".repeat(512 << 10);
+    for id in 0..8 {
+        host.command(id, None);
+        host.set(&format!("command {id}"), "k", &value);
+    }
+    host.command(8, None);
+    assert!(host.job.is_none());
+    host.commit();
+    assert!(host.job.is_some());
+}
+
+/// Whether a key whose answer is gone is still known `ms` after its call, if the group knows `others` such keys.
+fn is_remembered(ms: u64, others: u64) -> bool {
+    let mut host = Host::new();
+    for (id, pause_ms) in [(1, 60_000), (2, ms - 60_000), (3, 0)] {
+        host.command(id.into(), session(id, id));
+        host.set(&format!("command {id}"), "a", "1");
+        host.commit();
+        host.group.meta.expired_sessions += if id == 2 { others } else { 0 };
+        host.pass(pause_ms);
+    }
+    host.command(4, session(1, 1));
+    host.job.is_none()
+}
+
+#[test]
+fn a_used_key_is_known_for_seven_times_the_session_age_and_among_a_million() {
+    assert!(is_remembered(7 * 60_000 - 1, 999_990));
+    assert!(!is_remembered(7 * 60_000, 0));
+    assert!(!is_remembered(60_000, 1_000_000));
+}

@@ -449,3 +449,12 @@ fn damage_on_the_way_is_noticed_or_harmless() {
     }
     assert!(noticed > 20, "only {noticed} were noticed");
 }
+
+#[test]
+fn a_slice_of_a_hash_is_bounded_in_bytes() {
+    let value = Bytes::from(vec![0; 256 << 10]);
+    let pair = |number: u8| (Bytes::from(vec![number]), value.clone());
+    let mut hash = as_view(&(0..16).map(pair).collect()).hash(APPLIED);
+    let slices = std::iter::from_fn(|| hash.advance(500).unwrap().is_none().then_some(()));
+    assert_eq!(slices.count(), 4);
+}
