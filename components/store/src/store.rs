@@ -1,7 +1,6 @@
 //! The keys of a store over the ordered keys of the host.
 //!
-//! Expiry is a fact of the state and not of anybody's clock: a key is gone once a timer has said so on the replica that leads, and from then on for
-//! every read on every host. What no timer has come to yet is there.
+//! Every operation compares a record's expiry with the time of its call, so no read depends on the timer. The timer only frees the room.
 
 use crate::number::sum;
 use crate::record::{BYTES_BESIDE_KEY_MAX, Kept, Record};
@@ -11,8 +10,6 @@ use keys::{Bytes, Direction, Keys, Timers, prefix_end};
 const RECORDS: &[u8] = b"k";
 const VALUES: &[u8] = b"v";
 const EXPIRIES: &[u8] = b"x";
-/// Key of the time up to which all keys have expired, also those that could not be removed yet.
-const EXPIRED: &[u8] = b"expired";
 
 /// The timer that removes what has expired.
 pub const TIMER: &str = "expiry";
@@ -85,7 +82,6 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         let found = self
             .keys
             .scan(&low, end.as_deref(), limit, Direction::Forward);
-        let expired_ms = self.expired_ms();
         let mut may_go_on = found.len() == limit as usize;
         let (mut keys, mut last, mut bytes) = (Vec::new(), None, 0);
         for (key, record) in found {
@@ -95,7 +91,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
             }
             bytes += key.len();
             let key = text(&key[RECORDS.len()..]);
-            if !is_over(&Record::read(&record), expired_ms) {
+            if !self.is_expired(&Record::read(&record)) {
                 keys.push(key.clone());
             }
             last = Some(key);
@@ -131,11 +127,10 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
 
     /// Deletes keys; how many had a value.
     pub fn delete(&self, keys: &[String]) -> u32 {
-        let expired_ms = self.expired_ms();
         let mut deleted = 0;
         for key in keys {
             if let Some(record) = self.kept(key) {
-                deleted += u32::from(!is_over(&record, expired_ms));
+                deleted += u32::from(!self.is_expired(&record));
                 self.remove(key, &record);
             }
         }
@@ -180,8 +175,6 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         }
         let is_rest = removed < found.len() || found.len() == PAGE_KEYS_MAX as usize;
         if is_rest {
-            // All at the same moment for whoever reads, although their removal takes a while.
-            self.keys.set(EXPIRED, &self.now_ms.to_be_bytes());
             return self.timers.set(TIMER, 0, &[]);
         }
         if let Some(next_ms) = self.next_expiry_ms() {
@@ -199,9 +192,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
 
     /// What is kept of a key, unless it has expired.
     fn record(&self, key: &str) -> Option<Record> {
-        let record = self.kept(key)?;
-        let is_there = record.expires_ms == 0 || !is_over(&record, self.expired_ms());
-        is_there.then_some(record)
+        self.kept(key).filter(|record| !self.is_expired(record))
     }
 
     fn kept(&self, key: &str) -> Option<Record> {
@@ -209,10 +200,8 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         Some(Record::read(&bytes))
     }
 
-    fn expired_ms(&self) -> u64 {
-        let bytes = self.keys.get(EXPIRED);
-        let bytes = bytes.and_then(|bytes| bytes.try_into().ok());
-        bytes.map_or(0, u64::from_be_bytes)
+    fn is_expired(&self, record: &Record) -> bool {
+        record.expires_ms > 0 && record.expires_ms <= self.now_ms
     }
 
     fn next_expiry_ms(&self) -> Option<u64> {
@@ -283,10 +272,6 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         });
         takes(value.len(), self.ttl_ms.is_some()) - before
     }
-}
-
-fn is_over(record: &Record, expired_ms: u64) -> bool {
-    record.expires_ms > 0 && record.expires_ms <= expired_ms
 }
 
 fn named(prefix: &[u8], key: &str) -> Bytes {

@@ -174,7 +174,7 @@ fn a_value_is_swapped_only_for_the_one_that_was_seen() {
 }
 
 #[test]
-fn a_value_expires_when_a_timer_says_so_and_each_write_begins_its_time_again() {
+fn a_value_expires_after_its_ttl_and_each_write_begins_its_time_again() {
     let scene = Scene::new(Some(10_000));
     scene.set("early", b"1");
     scene.pass(5_000);
@@ -194,6 +194,27 @@ fn a_value_expires_when_a_timer_says_so_and_each_write_begins_its_time_again() {
     scene.pass(5_000);
     assert_eq!((scene.get("again"), scene.pairs()), (None, 0));
     assert_eq!(scene.alarms.next_due_ms(), None);
+}
+
+#[test]
+fn no_operation_sees_an_expired_value_while_the_timer_is_late() {
+    let scene = Scene::new(Some(1_000));
+    for key in ["read", "added", "swapped", "deleted"] {
+        scene.set(key, b"41");
+    }
+    scene.alarms.now_ms.set(1_000);
+    let store = scene.store();
+    assert_eq!((scene.get("read"), store.size("read")), (None, None));
+    assert_eq!(store.scan("", None, 10).keys, [""; 0]);
+    assert_eq!(store.add("added", 1), Ok(1_u64));
+    let swap = |old: Option<Bytes>| store.swap("swapped", old, b"1".to_vec());
+    assert_eq!(
+        (swap(Some(b"41".to_vec())), swap(None)),
+        (Ok(false), Ok(true))
+    );
+    assert_eq!(store.delete(&["deleted".to_owned()]), 0);
+    scene.pass(100);
+    assert_eq!(scene.store().scan("", None, 10).keys, ["added", "swapped"]);
 }
 
 #[test]
@@ -233,9 +254,9 @@ fn keys_that_expire_together_are_gone_together() {
     }
     scene.set("2999", b"new");
     assert!(scene.pass(100) > 1);
-    // The new one, its expiry, and how far expiry was.
+    // The new one and its expiry.
     assert_eq!(
         (scene.get("2999"), scene.pairs()),
-        (Some(b"new".to_vec()), 3)
+        (Some(b"new".to_vec()), 2)
     );
 }

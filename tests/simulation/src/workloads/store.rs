@@ -1,5 +1,5 @@
 //! Clients read and write a few keys of a store, whose values expire after a second. Each answer is that of a map at its place in the order of commands, and a
-//! value is there until a timer has gone off.
+//! value is visible until its time is over, whether or not the timer has removed it.
 
 use super::{choose, same};
 use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
@@ -33,8 +33,9 @@ fn text(value: &Value) -> &str {
 }
 
 impl Model {
-    fn get(&self, key: &Value) -> Value {
+    fn get(&self, key: &Value, time_ms: u64) -> Value {
         let found = self.0.get(text(key));
+        let found = found.filter(|(_, expires_ms)| *expires_ms > time_ms);
         found.map_or(Value::Null, |(value, _)| value.clone())
     }
 
@@ -59,13 +60,12 @@ impl Model {
             }
             "delete" => {
                 let keys = first.as_array().into_iter().flatten();
-                json!(
-                    keys.filter(|key| self.0.remove(text(key)).is_some())
-                        .count()
-                )
+                let removed = keys.filter_map(|key| self.0.remove(text(key)));
+                let live = removed.filter(|(_, expires_ms)| *expires_ms > time_ms);
+                json!(live.count())
             }
             "add" => {
-                let before = match self.get(first) {
+                let before = match self.get(first, time_ms) {
                     Value::Null => Some(0),
                     value => text(&value["text"]).parse().ok(),
                 };
@@ -79,7 +79,7 @@ impl Model {
                 json!({ "ok": sum })
             }
             "swap" => {
-                let is_same = self.get(first) == *second;
+                let is_same = self.get(first, time_ms) == *second;
                 if is_same {
                     self.set(first, third.clone(), time_ms);
                 }
@@ -89,11 +89,11 @@ impl Model {
         })
     }
 
-    fn query(&self, function: &str, arguments: &Value) -> Result<Value, String> {
+    fn query(&self, function: &str, arguments: &Value, time_ms: u64) -> Result<Value, String> {
         Ok(match function {
             "get" => {
                 let keys = arguments[0].as_array().into_iter().flatten();
-                keys.map(|key| self.get(key)).collect()
+                keys.map(|key| self.get(key, time_ms)).collect()
             }
             "scan" => {
                 let (prefix, after) = (text(&arguments[0]), text(&arguments[1]));
@@ -108,7 +108,9 @@ impl Model {
                     .filter(|key| key.starts_with(prefix));
                 let keys: Vec<&String> = keys.take(limit).collect();
                 let next = keys.last().filter(|_| keys.len() == limit);
-                json!({ "keys": keys, "next": next })
+                // Expired keys take their place in a page until the timer removes them.
+                let live = keys.iter().filter(|key| self.0[**key].1 > time_ms);
+                json!({ "keys": live.collect::<Vec<_>>(), "next": next })
             }
             other => return Err(format!("{other} is no query")),
         })
@@ -147,7 +149,7 @@ impl Workload for Store {
             35..55 => ("add", json!([key, random.below(30) as i64 - 10])),
             55..75 => {
                 let seen = match random.chance(700) {
-                    true => self.model.get(&json!(key)),
+                    true => self.model.get(&json!(key), 0),
                     false => value(random),
                 };
                 ("swap", json!([key, seen, value(random)]))
@@ -208,7 +210,8 @@ impl Workload for Store {
         } = looked.request;
         let what = || format!("{function}{arguments}");
         if looked.is_query {
-            return same(what, looked.result, &self.model.query(function, arguments)?);
+            let expected = self.model.query(function, arguments, looked.time_ms)?;
+            return same(what, looked.result, &expected);
         }
         let mut model = self.model.clone();
         let expected = model.command(function, arguments, looked.time_ms)?;
@@ -228,7 +231,9 @@ impl Workload for Store {
         for arguments in [json!(["", null, 1_000]), json!(["user/", null, 2])] {
             let asked = look.ask(SERVICE, INTERFACE, "scan", arguments.clone());
             let actual = asked.map_err(|error| format!("scan{arguments}: {error}"))?;
-            let expected = self.model.query("scan", &arguments)?;
+            let expected = self
+                .model
+                .query("scan", &arguments, look.time_ms(SERVICE))?;
             same(|| format!("in the end scan{arguments}"), &actual, &expected)?;
         }
         Ok(())
