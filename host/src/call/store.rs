@@ -226,11 +226,8 @@ impl<C: Caller> Store<'_, C> {
         let again = given.then(|| (envelope.clone(), arguments.clone()));
         let answer = self.dispatch(&name, envelope, arguments).await;
         let answer = match (answer, again) {
-            // The request is repeated, and does something else this time, or so late that nobody remembers the first one.
-            (
-                Err(CallError::KeyReused { .. } | CallError::KeyExpired { .. }),
-                Some((mut envelope, arguments)),
-            ) => {
+            // The repeated request does something else this time. An expired key stays an error: the operation may be the same one.
+            (Err(CallError::KeyReused { .. }), Some((mut envelope, arguments))) => {
                 envelope.idempotency_key = Some(self.caller.new_key());
                 self.dispatch(&name, envelope, arguments).await
             }
@@ -332,6 +329,9 @@ fn page(value: Val) -> Option<Page> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::os::Os;
+    use std::sync::atomic::{AtomicU32, Ordering};
+    use std::time::Duration;
 
     #[test]
     fn a_value_arrives_as_it_was_sent() {
@@ -340,6 +340,48 @@ mod tests {
         }
         assert_eq!(bytes(carried(&[0xff, 0])), Some(vec![0xff, 0]));
         assert_eq!(bytes(Val::String("text".into())), None);
+    }
+
+    /// A store that has forgotten the result of every key, and counts its calls.
+    #[derive(Default)]
+    struct Forgetful(AtomicU32);
+
+    impl Dispatch for Forgetful {
+        fn dispatch(self: Arc<Self>, _: Invocation) -> Answer {
+            self.0.fetch_add(1, Ordering::Relaxed);
+            Box::pin(std::future::ready(Err(CallError::KeyExpired {
+                service: "counts".into(),
+                message: String::new(),
+            })))
+        }
+    }
+
+    impl Caller for Arc<Forgetful> {
+        fn envelope(&mut self, _: &str) -> Envelope {
+            let entropy = Os::real().entropy;
+            let mut envelope = Envelope::enter(entropy.as_ref(), &"test".into(), Duration::MAX, 1);
+            envelope.idempotency_key = Some("once".into());
+            envelope
+        }
+
+        fn new_key(&self) -> Arc<str> {
+            "new".into()
+        }
+
+        fn dispatch(&self) -> Arc<dyn Dispatch> {
+            Arc::clone(self) as Arc<dyn Dispatch>
+        }
+    }
+
+    #[tokio::test]
+    async fn an_operation_whose_result_is_forgotten_is_not_executed_again() {
+        let (caller, id) = (&mut Arc::<Forgetful>::default(), ServiceId(0));
+        let sum = Store { caller, id }.increment("n".into(), 1).await;
+        assert!(matches!(
+            sum,
+            Err(StoreError::Call(CallError::KeyExpired { .. }))
+        ));
+        assert_eq!(caller.0.load(Ordering::Relaxed), 1);
     }
 
     #[track_caller]

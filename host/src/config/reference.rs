@@ -288,6 +288,12 @@ const KEYS: &[KeyDoc] = &[
         "/",
         "Requests whose path is this or below it go to the service; the longest prefix wins. Unique on each host.",
     ),
+    KeyDoc::default(
+        "service.NAME.http.deduplicate",
+        Kind::Boolean,
+        "false",
+        "Whether the calls that the handler makes to stores and replicated services have one effect when a client repeats a request with the same Idempotency-Key, method, path and credentials. Unless set, the handler decides what the key means.",
+    ),
     KeyDoc::optional(
         "service.NAME.swap",
         Kind::Table,

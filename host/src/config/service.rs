@@ -166,6 +166,8 @@ impl Pulled {
 pub struct Http {
     /// Those whose path is this or below it: `/`, or `/api` without a slash at its end. Unique on each host of the service.
     pub path: String,
+    /// Whether the idempotency keys of the handler's calls derive from the client's key.
+    pub deduplicate: bool,
 }
 
 /// How long an instance lives.
@@ -208,7 +210,7 @@ pub(super) struct RawService {
     pub instance: InstanceMode,
     pub storage: Option<StorageMode>,
     pub replicated: Option<RawReplicated>,
-    pub http: Option<At<String>>,
+    pub http: Option<At<Http>>,
     pub swap: Swap,
     pub limits: Limits,
     pub settings: Settings,
@@ -319,7 +321,7 @@ impl RawService {
                 Some(replicated) => Some(replicated.complete()?),
                 None => None,
             },
-            http: self.http.map(|http| Http { path: http.value }),
+            http: self.http.map(|http| http.value),
             swap: self.swap,
             limits: self.limits,
             secrets: self.settings.secrets(folder),
@@ -446,10 +448,12 @@ fn refuse_beside_replicated(section: &Section<'_>, has_grants: bool) {
     }
 }
 
-fn read_http(section: Section<'_>) -> At<String> {
-    let path = section.text_or_default("path", path::url_prefix);
+fn read_http(section: Section<'_>) -> At<Http> {
+    let At { value: path, place } = section.text_or_default("path", path::url_prefix);
+    let deduplicate = section.boolean("deduplicate");
     section.finish();
-    path
+    let value = Http { path, deduplicate };
+    At { value, place }
 }
 
 fn read_grants(section: &Section<'_>) -> Vec<At<Grant>> {

@@ -68,7 +68,7 @@ fn every_key_is_read() {
         instance = "pooled"
         retire-after = 50
         storage = "volatile"
-        http = {{ path = "/fraud" }}
+        http = {{ path = "/fraud", deduplicate = true }}
         config = {{ threshold = "0.8", token = {{ file = "secrets/token" }}, key = {{ env = "KEY" }} }}
         env = {{ REGION = "north", TOKEN = {{ env = "KEY" }} }}
         args = ["--verbose"]
@@ -169,6 +169,7 @@ fn every_key_is_read() {
             http: Some(
                 Http {
                     path: "/fraud",
+                    deduplicate: true,
                 },
             ),
             swap: Swap {

@@ -270,7 +270,7 @@ fn prefixes_do_not_meet(services: &[RawService], hosts: &[RawHost], report: &Rep
             other
                 .http
                 .as_ref()
-                .is_some_and(|http| http.value == prefix.value)
+                .is_some_and(|http| http.value.path == prefix.value.path)
         };
         let meeting = services[..index].iter().filter(same).find_map(|other| {
             let mut names = hosts
@@ -282,7 +282,7 @@ fn prefixes_do_not_meet(services: &[RawService], hosts: &[RawHost], report: &Rep
             ))
         });
         if let Some((other, host)) = meeting {
-            let prefix_text = &prefix.value;
+            let prefix_text = &prefix.value.path;
             let message = format!(
                 "{other} answers {prefix_text} on host {host} too; give one of them another path or other hosts"
             );

@@ -106,9 +106,14 @@ impl Shared {
     /// What one serving thread needs.
     pub(super) fn doors(&self) -> Doors {
         let (_, dispatch) = self.router();
+        let deduplicating = self.services.iter().filter(|slot| {
+            let http = slot.service.config.http.as_ref();
+            http.is_some_and(|http| http.deduplicate)
+        });
         Doors {
             front: Arc::new(Front::new(http::Options {
                 routes: parts::routes(&self.config, &self.host),
+                deduplicating: deduplicating.map(|slot| slot.service.id).collect(),
                 dispatch: Arc::clone(&dispatch),
                 hops_max: self.config.cluster.hops_max,
                 idle_timeout: self.config.cluster.idle_timeout,

@@ -5,7 +5,7 @@
 //! Nobody is called before it is clear whom a request is for and, unless it is large, before all of it is here.
 
 use crate::call::dispatch::{Dispatch, Invocation, Reach, ServiceId};
-use crate::call::envelope::{Envelope, IDEMPOTENCY_KEY_BYTES_MAX};
+use crate::call::envelope::Envelope;
 use crate::component::linker::HTTP_INTERFACE;
 use crate::config::Limits;
 use crate::os::Os;
@@ -31,6 +31,7 @@ use tokio::sync::watch;
 use uploads::Uploads;
 
 mod answer;
+mod idempotency;
 pub mod refusal;
 mod request;
 mod stream;
@@ -59,6 +60,8 @@ pub struct Route {
 pub struct Options {
     /// Who serves what.
     pub routes: Vec<Route>,
+    /// The services with `http.deduplicate`.
+    pub deduplicating: Vec<ServiceId>,
     /// Carries out calls.
     pub dispatch: Arc<dyn Dispatch>,
     /// Calls in a chain.
@@ -140,10 +143,17 @@ impl Front {
             let refusal = refusal::failure(StatusCode::NOT_FOUND, "NOT_FOUND", message);
             return Err(refusal.into());
         };
+        let key = match self.options.deduplicating.contains(&route.service) {
+            true => idempotency::derived(&request).map_err(|error| {
+                refusal::failure(StatusCode::BAD_REQUEST, "BAD_REQUEST", &error.to_string())
+            })?,
+            false => idempotency::random(request.headers(), self.options.os.entropy.as_ref()),
+        };
         visitor.course.set_stall(route.limits.stall);
         let request = self.receive(request, route, visitor).await?;
         visitor.seat.works();
-        let envelope = self.envelope(&request, route);
+        let mut envelope = self.envelope(&request, route);
+        envelope.idempotency_key = key;
         let trace_id = envelope.trace_id;
         let invocation = Invocation {
             service: route.service,
@@ -202,20 +212,6 @@ impl Front {
         let mut envelope = Envelope::enter(entropy, &self.caller, deadline, hops_max);
         // Whoever traces the request finds what happened here under the same trace; without one, or with nonsense, it is our own.
         envelope.follow(request.headers());
-        if let Some(key) = request
-            .headers()
-            .get("idempotency-key")
-            .and_then(|key| key.to_str().ok())
-        {
-            // The client may repeat this request, so calls below it may be repeated too, on other hosts. Their keys come from one of this
-            // request's own: a handler that is run again need not call the same with the same arguments, and what the client's key
-            // stands for is its application's to say.
-            envelope.idempotency_key = (key.len() <= IDEMPOTENCY_KEY_BYTES_MAX).then(|| {
-                let mut random = [0; 16];
-                entropy.fill(&mut random);
-                hex::encode(random).into()
-            });
-        }
         envelope
     }
 }

@@ -1,5 +1,7 @@
 //! Stores: what any component keeps by `wasi:keyvalue`, on one host and on three of which the leader is killed.
 
+mod failures;
+
 use crate::cluster::{PATIENCE, until};
 use crate::durable_hosts::Hosts;
 use crate::groups_scene::{HOSTS, operate, run};

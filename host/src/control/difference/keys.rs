@@ -157,12 +157,10 @@ pub fn service(side: Side<'_>, service: &ServiceConfig) -> Keys {
             ]);
         }
     }
-    keys.extend(
-        service
-            .http
-            .as_ref()
-            .map(|http| key("http.path", &http.path)),
-    );
+    if let Some(http) = &service.http {
+        keys.push(key("http.path", &http.path));
+        keys.extend(http.deduplicate.then(|| key("http.deduplicate", true)));
+    }
     let swap = &service.swap;
     keys.extend([
         key("swap.watch", duration::format(swap.watch)),

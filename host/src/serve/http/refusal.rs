@@ -150,6 +150,11 @@ mod tests {
             message: message(),
         };
         check(hops, 500, "INTERNAL", false).await;
+        let late = CallError::DeadlineExceeded {
+            service: service(),
+            message: message(),
+        };
+        check(late, 504, "DEADLINE_EXCEEDED", true).await;
     }
 
     #[test]
