@@ -185,6 +185,29 @@ impl CallError {
         }
     }
 
+    /// This error as the result of a retried call. If an earlier attempt may have been executed, the result must not claim that the call had no effect.
+    #[must_use]
+    pub fn after_attempt(self, was_maybe_executed: bool) -> Self {
+        let (service, last) = match self {
+            Self::Overloaded { service, .. } if was_maybe_executed => {
+                (service, "it is overloaded".to_owned())
+            }
+            Self::Unavailable {
+                service,
+                message,
+                maybe_executed: false,
+            } if was_maybe_executed => (service, message),
+            other => return other,
+        };
+        Self::Unavailable {
+            service,
+            message: format!(
+                "an earlier attempt may have been executed, and the last one failed: {last}"
+            ),
+            maybe_executed: true,
+        }
+    }
+
     /// This error, as one that came from another host, which its message then names.
     #[must_use]
     pub fn on_host(mut self, host: &str) -> Self {

@@ -20,9 +20,6 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use wasmtime::component::Val;
 
-/// How long one attempt may take. The service's own limit is usually shorter.
-const ATTEMPT_TIME: Duration = Duration::from_secs(30);
-
 /// How often messages leave. Those of one departure reach their service together, so that it writes them, and later their answers, to the disk with one sync;
 /// nobody waits for a message.
 const DEPARTURE_EVERY: Duration = Duration::from_millis(5);
@@ -134,7 +131,8 @@ pub async fn attempt(
             }));
         }
     };
-    let deadline = os.clock.monotonic().saturating_add(ATTEMPT_TIME);
+    let time = slot.service.config.limits.time;
+    let deadline = os.clock.monotonic().saturating_add(time);
     let mut envelope = Envelope::enter(os.entropy.as_ref(), &sender, deadline, hops_max);
     causes.continue_trace(outgoing.id, &mut envelope);
     envelope.idempotency_key = Some(hex::encode(outgoing.key).into());

@@ -1,5 +1,6 @@
 //! What happens to a group, and what it wants done: the border between what is decided and what touches the outside.
 
+use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{KeyHash, MessageId, Meta};
 use super::sessions::{Recorded, SessionKey};
 use super::slices::moves::Siblings;
@@ -135,7 +136,7 @@ pub enum Refusal {
     DiskFull,
     /// The entry would be too large.
     #[error(
-        "it changes {bytes} bytes at once, more than fit into one entry; change less in one call"
+        "its changes and the answer kept for its idempotency key take {bytes} bytes, at most {ENTRY_BYTES_MAX} fit into one entry; change or return less in one call"
     )]
     TooLarge {
         /// Its bytes.

@@ -29,6 +29,8 @@ pub const TAG_BYTES_MAX: usize = 256;
 pub const MESSAGES_BYTES_MAX: u64 = 64 << 20;
 /// Part of an entry that the group needs for itself: the session's keys, and what it throws away for them.
 pub(super) const ENTRY_BYTES_RESERVED: usize = 16 << 10;
+/// Bytes that the changes of one call may take in its entry.
+const CHANGES_BYTES_MAX: usize = ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED;
 /// What a pair takes besides its key and value, about; counts towards `limits.storage`.
 const PAIR_BYTES: u64 = 64;
 
@@ -52,7 +54,7 @@ pub enum WorkError {
     },
     /// All changes together are too large for an entry.
     #[error(
-        "it changes {bytes} bytes at once, at most {ENTRY_BYTES_MAX} fit into one entry; change less in one call"
+        "it changes at least {bytes} bytes at once, at most {CHANGES_BYTES_MAX} fit into one entry; change less in one call"
     )]
     TooLarge {
         /// Bytes so far.
@@ -416,7 +418,7 @@ impl Work {
     /// Something takes other room in the entry than before.
     fn change_room(&mut self, before: usize, after: usize) -> Result<(), WorkError> {
         let bytes = self.bytes.saturating_sub(before).saturating_add(after);
-        if bytes > ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED {
+        if bytes > CHANGES_BYTES_MAX {
             return Err(WorkError::TooLarge { bytes });
         }
         self.bytes = bytes;

@@ -7,7 +7,7 @@ use crate::call::pace::Pace;
 use crate::call::scope::Scope;
 use crate::component::imports::answer::{Answering, RestLost};
 use crate::component::imports::service::FailedCall;
-use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
+use crate::component::imports::{CallState, HasCallState, Kept, RESOURCES_MAX, StoreData};
 use crate::component::limits::{CpuExceeded, CpuMeter, MemoryMeter};
 use crate::os::task;
 use crate::replica::published::Snapshot;
@@ -20,7 +20,7 @@ use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::oneshot;
-use wasmtime::component::{Accessor, Instance as Instantiated, Val};
+use wasmtime::component::{Accessor, Instance as Instantiated, ResourceTableError, Val};
 use wasmtime::{Store, Trap, UpdateDeadline};
 
 /// Ticks of the epoch after which a guest lets others run. One tick is about a millisecond.
@@ -362,8 +362,12 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
                 message: message.clone(),
                 maybe_executed: true,
             },
-            CallError::Overloaded { .. }
-            | CallError::DeadlineExceeded { .. }
+            CallError::Overloaded { service, .. } => CallError::Unavailable {
+                service: service.clone(),
+                message: "it is overloaded".into(),
+                maybe_executed: true,
+            },
+            CallError::DeadlineExceeded { .. }
             | CallError::Cancelled
             | CallError::Redirected { .. }
             | CallError::HopLimit { .. }
@@ -412,6 +416,10 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
             "passed more data at once than its limit of {} bytes; raise limits.result or limits.arguments",
             limits.arguments_bytes.max(limits.result_bytes)
         )
+    } else if let Some(ResourceTableError::Full) = error.downcast_ref::<ResourceTableError>() {
+        format!(
+            "held more than {RESOURCES_MAX} handles at once; drop streams, sockets and timers when they are done"
+        )
     } else if let Some(lost) = error.downcast_ref::<RestLost>() {
         lost.to_string()
     } else {
@@ -424,8 +432,9 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
 fn refused(error: &WorkError, service: String) -> CallError {
     let message = error.to_string();
     match error {
-        WorkError::ReadOnly | WorkError::TooLong { .. } => CallError::Trapped { service, message },
-        WorkError::TooLarge { .. } => CallError::Incompatible { service, message },
+        WorkError::ReadOnly | WorkError::TooLong { .. } | WorkError::TooLarge { .. } => {
+            CallError::Trapped { service, message }
+        }
         WorkError::Full(_) | WorkError::Read(_) => CallError::Unavailable {
             service,
             message,

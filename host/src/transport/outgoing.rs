@@ -98,7 +98,7 @@ impl Outgoing {
             message: error.to_string(),
         })?);
         let has_key = envelope.idempotency_key.is_some();
-        let (mut tried, mut last) = (Vec::new(), None);
+        let (mut tried, mut last, mut has_acted) = (Vec::new(), None, false);
         while let Some(index) = self.host((slot, partition), envelope, &mut tried).await {
             let attempted = timeout_at(
                 self.os.clock.as_ref(),
@@ -108,8 +108,11 @@ impl Outgoing {
             .await;
             match attempted {
                 Ok(Ok(values)) => return Ok(values),
-                Ok(Err(failed)) if failed.may_be_repeated(has_key) => last = Some(failed.error),
-                Ok(Err(failed)) => return Err(failed.error),
+                Ok(Err(failed)) if failed.may_be_repeated(has_key) => {
+                    last = Some(failed.error.after_attempt(has_acted));
+                    has_acted |= !failed.did_nothing;
+                }
+                Ok(Err(failed)) => return Err(failed.error.after_attempt(has_acted)),
                 Err(Elapsed) => return Err(self.late(index, slot, envelope, started)),
             }
         }

@@ -372,3 +372,17 @@ fn classify_h2(error: &h2::Error) -> ExchangeError {
         reason: format!("lost the connection: {error}"),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_has_2048_calls_under_way_at_most() {
+        let count = AtomicU32::new(0);
+        let mut calls: Vec<_> = std::iter::from_fn(|| UnderWay::enter(&count)).collect();
+        assert_eq!(calls.len(), 2_048);
+        calls.pop();
+        assert!(UnderWay::enter(&count).is_some());
+    }
+}

@@ -141,8 +141,12 @@ async fn a_call_that_changes_too_much_at_once_changes_nothing() {
         .await;
     assert_failure(
         &failure.expect_err("it is too much"),
-        "incompatible",
-        &["keeper", "fit into one entry", "change less in one call"],
+        "trapped",
+        &[
+            "keeper",
+            "at most 1032192 fit into one entry",
+            "change less in one call",
+        ],
     );
     for number in 0..5 {
         let key = format!("\"a{number}\"");

@@ -1,10 +1,10 @@
-//! The cases here and those of `wit/platform/call-error.wit` are the same.
+//! The cases here are those of `wit/platform/call-error.wit`, and say truthfully whether a call had an effect.
 
 use std::path::Path;
 
 use wit_parser::{Resolve, Type, TypeDefKind};
 
-use super::CASES;
+use super::{CASES, CallError};
 
 #[test]
 fn the_cases_are_those_of_the_interface_in_its_order() {
@@ -38,4 +38,27 @@ fn the_cases_are_those_of_the_interface_in_its_order() {
         .map(|(name, fields)| (*name, fields.to_vec()))
         .collect();
     assert_eq!(written, known);
+}
+
+#[test]
+fn a_refusal_after_an_attempt_in_doubt_does_not_claim_that_nothing_happened() {
+    let overloaded = CallError::Overloaded {
+        service: "orders".into(),
+        retry_after: std::time::Duration::ZERO,
+    };
+    let unavailable = CallError::Unavailable {
+        service: "orders".into(),
+        message: "its disk is full".into(),
+        maybe_executed: false,
+    };
+    for refusal in [overloaded, unavailable] {
+        assert_eq!(refusal.clone().after_attempt(false), refusal);
+        assert!(matches!(
+            refusal.after_attempt(true),
+            CallError::Unavailable {
+                maybe_executed: true,
+                ..
+            }
+        ));
+    }
 }

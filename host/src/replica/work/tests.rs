@@ -141,3 +141,29 @@ fn what_is_written_again_and_again_counts_once() {
             .expect("it takes its own place");
     }
 }
+
+#[test]
+fn timers_and_messages_are_refused_beyond_their_limits() {
+    let message = |tag_bytes| Message {
+        service: "orders".into(),
+        interface: "shop:orders/orders".into(),
+        function: "place".into(),
+        arguments: "[]".into(),
+        tag: "t".repeat(tag_bytes),
+    };
+    let finish = |timers, message_bytes| {
+        let mut work = work(&[], u64::MAX, Access::Write);
+        (work.meta.timers, work.meta.message_bytes) = (timers, message_bytes);
+        work.set_timer("t".into(), 0, vec![]).expect("room");
+        assert!(matches!(
+            work.send(message(257)),
+            Err(WorkError::TooLong { .. })
+        ));
+        work.send(message(256)).expect("room");
+        work.finish()
+    };
+    let room = (64 << 20) - message(256).bytes() as u64;
+    assert!(finish(199_999, room).is_ok());
+    assert!(matches!(finish(200_000, room), Err(WorkError::Full(_))));
+    assert!(matches!(finish(0, room + 1), Err(WorkError::Full(_))));
+}
