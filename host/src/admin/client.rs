@@ -2,12 +2,11 @@
 
 use crate::os::Os;
 use crate::os::clock::timeout;
-use crate::os::task;
+use crate::os::http::{Client, ConnectError, Ends, Options, SendError};
 use crate::transport::certificates::explain;
+use crate::values::error_chain::chain;
 use bytes::Bytes;
 use http::{Method, Request, StatusCode, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use serde_json::Value;
@@ -16,8 +15,6 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsConnector;
 
 /// Whether a host can serve.
 pub const READY_PATH: &str = "/readyz";
@@ -220,73 +217,54 @@ async fn exchange(
 ) -> Result<Answer, ClientError> {
     let address = place.address;
     let protocol = |reason: String| ClientError::Protocol { address, reason };
-    let stream = os
-        .network
-        .connect(address)
-        .await
-        .map_err(|source| ClientError::Connect { address, source })?;
-    let ends = (stream.peer_addr(), stream.local_addr());
+    let scheme = if place.tls.is_some() { "https" } else { "http" };
     let mut builder = Request::builder()
         .method(if content.is_some() {
             Method::POST
         } else {
             Method::GET
         })
-        .uri(path)
+        .uri(format!("{scheme}://{address}{path}"))
         .header(header::HOST, address.to_string());
     if let Some(token) = token {
         builder = builder.header(header::AUTHORIZATION, format!("Bearer {token}"));
     }
     let request = match content {
-        Some((media, bytes)) => builder
-            .header(header::CONTENT_TYPE, media)
-            .body(Full::new(bytes)),
-        None => builder.body(Full::default()),
+        Some((media, bytes)) => builder.header(header::CONTENT_TYPE, media).body(bytes),
+        None => builder.body(Bytes::new()),
     };
     let request = request.map_err(|error| protocol(error.to_string()))?;
-    let (status, body) = match &place.tls {
-        None => over(stream, request).await,
-        Some((config, name)) => {
-            let shake = TlsConnector::from(Arc::clone(config)).connect(name.clone(), stream);
-            let stream = shake.await.map_err(|error| protocol(explain(&error)))?;
-            over(stream, request).await
-        }
-    }
-    .map_err(protocol)?;
+    // One client per request: a host that refuses a request may close its connection.
+    let (tls, server_name) = place.tls.clone().unzip();
+    // No proxy: hosts are reached directly, as they reach each other.
+    let options = Options {
+        tls,
+        server_name,
+        ..Options::default()
+    };
+    let client = Client::new(options, os);
+    let response = client.fetch(request, ANSWER_BYTES_MAX).await;
+    let response = response.map_err(|error| match error {
+        SendError::Connect(ConnectError::Unreachable(error)) => ClientError::Connect {
+            address,
+            source: io::Error::new(error.kind(), error),
+        },
+        SendError::Connect(ConnectError::Tls(error)) => protocol(explain(&error)),
+        error => protocol(chain(&error)),
+    })?;
+    let (status, body) = (response.status(), response.body());
     let value = match path {
         // Made for orchestrators, and a text.
-        READY_PATH => Value::String(String::from_utf8_lossy(&body).into_owned()),
-        _ => serde_json::from_slice(&body).map_err(|error| protocol(error.to_string()))?,
+        READY_PATH => Value::String(String::from_utf8_lossy(body).into_owned()),
+        _ => serde_json::from_slice(body).map_err(|error| protocol(error.to_string()))?,
     };
-    let offered = match ends {
-        (Ok(theirs), Ok(ours)) if status == StatusCode::FORBIDDEN && token.is_none() => {
-            offered(os, &value, theirs, ours)
-        }
-        (_, _) => None,
-    };
+    let ends = response.extensions().get::<Ends>();
+    let offered = ends
+        .filter(|_| status == StatusCode::FORBIDDEN && token.is_none())
+        .and_then(|ends| offered(os, &value, ends.remote, ends.local));
     Ok(Answer {
         status,
         value,
         offered,
     })
-}
-
-/// Sends a request over a connection of its own, and reads the answer.
-async fn over<S>(stream: S, request: Request<Full<Bytes>>) -> Result<(StatusCode, Bytes), String>
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
-    let text = |error: hyper::Error| error.to_string();
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-        .await
-        .map_err(text)?;
-    // Drives the connection; ends with this function.
-    let _connection = task::spawn(async move { drop(connection.await) });
-    let response = sender.send_request(request).await.map_err(text)?;
-    let status = response.status();
-    let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX)
-        .collect()
-        .await
-        .map_err(|error| error.to_string())?;
-    Ok((status, body.to_bytes()))
 }

@@ -2,6 +2,7 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::launcher::{self, RunError};
+use crate::cli::oci::fetch;
 use crate::config::duration;
 use crate::host::StartError;
 use crate::os::clock::SkewedClock;
@@ -13,7 +14,7 @@ use std::time::Duration;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The cluster file
+    /// The cluster file, a packed application, or oci://REFERENCE of one in a registry
     #[arg(default_value = "config/cluster.toml")]
     pub config: PathBuf,
     /// Run only this host, in this process
@@ -82,6 +83,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     if log == LogForm::Json {
         structured::start();
     }
+    let config = fetch::application(config, data.as_deref(), os).await?;
     let mut os = os.clone();
     if clock_ahead.is_some() || clock_behind.is_some() {
         let (ahead, behind) = (

@@ -14,7 +14,7 @@ use wasmtime::component::types::{ComponentFunc, ComponentItem};
 
 pub mod compat;
 pub mod compile;
-pub mod connect;
+pub(crate) use crate::os::connect;
 pub mod depot;
 pub mod engine;
 pub mod files;

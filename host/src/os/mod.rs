@@ -13,10 +13,12 @@ use std::sync::Arc;
 
 pub mod block;
 pub mod clock;
+pub mod connect;
 pub mod console;
 pub mod disk;
 pub mod entropy;
 pub mod executor;
+pub mod http;
 pub mod listeners;
 pub mod network;
 pub mod owner;

@@ -13,6 +13,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::Notify;
 
+mod outgoing;
+
 async fn ask(host: &TestHost, function: &str, argument: &str) -> String {
     let argument = format!("{argument:?}");
     host.call(function, &[&argument])

@@ -6,6 +6,8 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+pub mod server;
+
 type Names = dyn Fn(&str) -> Resolving + Send + Sync;
 type Users = dyn Fn(SocketAddr) -> io::Result<Option<u32>> + Send + Sync;
 

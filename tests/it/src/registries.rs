@@ -2,15 +2,15 @@
 
 use crate::cluster::{Cluster, write_config_with};
 use crate::durable_hosts::KEYS;
+use crate::outside::server::{Answer, Asked, Server, status};
 use crate::paths;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
+
+mod answers;
 
 /// Name and password `ann:books`, as the tools that log in write it down.
 const LOGIN: &str = "YW5uOmJvb2tz";
@@ -19,50 +19,74 @@ const TOKEN: &str = "for-an-hour";
 /// What it keeps: bytes by digest, and manifests by tag and digest.
 type Kept = Arc<Mutex<BTreeMap<String, Vec<u8>>>>;
 
+/// May answer in place of the registry.
+type Interceptor = Arc<Mutex<Box<dyn Fn(&Asked) -> Option<Answer> + Send>>>;
+
 /// A registry that wants a token, and keeps its bytes elsewhere, as large ones do.
 struct Registry {
-    address: SocketAddr,
+    server: Server,
     kept: Kept,
+    interceptor: Interceptor,
+    /// The working folder and the home of the program.
     folder: PathBuf,
-}
-
-/// What was asked.
-struct Asked {
-    method: String,
-    path: String,
-    authorization: String,
-    body: Vec<u8>,
+    /// Added to the program's environment.
+    variables: Vec<(&'static str, String)>,
 }
 
 impl Registry {
     async fn start() -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0")
-            .await
-            .expect("a port is free");
-        let address = listener.local_addr().expect("it is bound");
         let kept = Kept::default();
-        let keeping = Arc::clone(&kept);
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(serve(stream, address, Arc::clone(&keeping)));
-            }
-        });
+        let interceptor: Interceptor = Arc::new(Mutex::new(Box::new(|_| None)));
+        let (keeping, first) = (Arc::clone(&kept), Arc::clone(&interceptor));
+        let server = Server::start(move |asked| {
+            let intercepted = first.lock().expect("nobody panicked")(asked);
+            intercepted.unwrap_or_else(|| answer(asked, &keeping))
+        })
+        .await;
         let folder = paths::data().join("registries").join(paths::unique("here"));
         std::fs::create_dir_all(&folder).expect("it can be made");
-        let login = json!({ "auths": { address.to_string(): { "auth": LOGIN } } });
+        let login = json!({ "auths": { server.address.to_string(): { "auth": LOGIN } } });
         std::fs::write(folder.join("login.json"), login.to_string()).expect("written");
         Self {
-            address,
+            server,
             kept,
+            interceptor,
             folder,
+            variables: Vec::new(),
         }
     }
 
-    /// The program with this login; its code, and what it printed.
-    async fn run(&self, arguments: &[&str]) -> (i32, String, String) {
-        let output = Command::new(paths::program())
-            .args(arguments)
+    fn intercept(&self, answer: impl Fn(&Asked) -> Option<Answer> + Send + 'static) {
+        *self.interceptor.lock().expect("nobody panicked") = Box::new(answer);
+    }
+
+    /// The program with this login, and with none of the logins and proxy exemptions of whoever runs the test.
+    fn program(&self) -> Command {
+        let mut program = Command::new(paths::program());
+        for name in [
+            "HOME",
+            "DOCKER_CONFIG",
+            "XDG_RUNTIME_DIR",
+            "XDG_CONFIG_HOME",
+        ] {
+            program.env(name, &self.folder);
+        }
+        let path = std::env::var("PATH").expect("every process here has one");
+        program
+            .current_dir(&self.folder)
+            .env("PATH", format!("{}:{path}", self.folder.display()))
             .env("REGISTRY_AUTH_FILE", self.folder.join("login.json"))
+            .env_remove("NO_PROXY")
+            .env_remove("no_proxy")
+            .envs(self.variables.clone());
+        program
+    }
+
+    /// Runs the program; its code, and what it printed.
+    async fn run(&self, arguments: &[&str]) -> (i32, String, String) {
+        let output = self
+            .program()
+            .args(arguments)
             .output()
             .await
             .expect("the program starts");
@@ -80,62 +104,19 @@ impl Registry {
     }
 
     fn name(&self, name: &str) -> String {
-        format!("{}/{name}", self.address)
+        format!("{}/{name}", self.server.address)
     }
 }
 
-async fn serve(stream: TcpStream, own: SocketAddr, kept: Kept) -> Option<()> {
-    let mut stream = BufReader::new(stream);
-    loop {
-        let asked = read(&mut stream).await?;
-        let (status, headers, body) = answer(&asked, own, &kept);
-        let length = body.len();
-        let head = format!("HTTP/1.1 {status} x\r\ncontent-length: {length}\r\n{headers}\r\n");
-        stream.write_all(head.as_bytes()).await.ok()?;
-        if asked.method != "HEAD" {
-            stream.write_all(&body).await.ok()?;
-        }
-        stream.flush().await.ok()?;
-    }
-}
-
-async fn read(stream: &mut BufReader<TcpStream>) -> Option<Asked> {
-    let mut lines = Vec::new();
-    loop {
-        let mut line = String::new();
-        stream
-            .read_line(&mut line)
-            .await
-            .ok()
-            .filter(|read| *read > 0)?;
-        match line.trim_end() {
-            "" => break,
-            line => lines.push(line.to_owned()),
-        }
-    }
-    let header = |name: &str| {
-        let mut pairs = lines.iter().filter_map(|line| line.split_once(": "));
-        let found = pairs.find(|(key, _)| key.eq_ignore_ascii_case(name));
-        found.map_or_else(String::new, |(_, value)| value.to_owned())
-    };
-    let mut body = vec![0; header("content-length").parse().unwrap_or(0)];
-    stream.read_exact(&mut body).await.ok()?;
-    let mut words = lines.first()?.split(' ').map(str::to_owned);
-    Some(Asked {
-        method: words.next()?,
-        path: words.next()?,
-        authorization: header("authorization"),
-        body,
-    })
-}
-
-fn answer(asked: &Asked, own: SocketAddr, kept: &Kept) -> (u16, String, Vec<u8>) {
+fn answer(asked: &Asked, kept: &Kept) -> Answer {
+    let (own, authorization) = (asked.header("host"), asked.header("authorization"));
     let mut kept = kept.lock().expect("nobody panicked");
     let path = asked.path.as_str();
     let last = path.rsplit('/').next().unwrap_or_default();
     let none = String::new;
     if path.starts_with("/token") {
-        return match asked.authorization == format!("Basic {LOGIN}") {
+        let is_refresh = String::from_utf8_lossy(&asked.body).ends_with("refresh_token=refresh");
+        return match is_refresh || authorization == format!("Basic {LOGIN}") {
             true => (200, none(), json!({ "token": TOKEN }).to_string().into()),
             false => (401, none(), Vec::new()),
         };
@@ -143,7 +124,7 @@ fn answer(asked: &Asked, own: SocketAddr, kept: &Kept) -> (u16, String, Vec<u8>)
     if path.starts_with("/store/") {
         // Who we are is nobody's business but the registry's.
         assert_eq!(
-            asked.authorization,
+            authorization,
             format!("Bearer {TOKEN}"),
             "it is the same host"
         );
@@ -151,13 +132,15 @@ fn answer(asked: &Asked, own: SocketAddr, kept: &Kept) -> (u16, String, Vec<u8>)
             .get(last)
             .map_or((404, none(), Vec::new()), |it| (200, none(), it.clone()));
     }
-    if asked.authorization != format!("Bearer {TOKEN}") {
+    if authorization != format!("Bearer {TOKEN}") {
         let wanted = format!(
             "www-authenticate: Bearer realm=\"http://{own}/token\",service=\"here\",scope=\"all of it\"\r\n"
         );
         return (401, wanted, Vec::new());
     }
     match (asked.method.as_str(), kept.get(last)) {
+        // As Google's registries do.
+        ("POST" | "PUT", _) if asked.header("content-length").is_empty() => status(411),
         ("POST", _) => (202, "location: /upload?state=1\r\n".into(), Vec::new()),
         ("PUT", _) => {
             let key = path

@@ -1,64 +1,155 @@
-//! Who a person is to a registry: what `docker login` and `podman login` have written down.
+//! Finds the registry credentials that `docker login` or `podman login` stored, in a file or behind a credential helper.
+//!
+//! `docker_credential` decodes entries and runs helpers. This module chooses the file and the entry.
 
-use crate::os::{Os, process};
-use serde::Deserialize;
-use std::collections::BTreeMap;
+use super::registry::DOCKER_HUB;
+use crate::config::Artifact;
+use crate::os::http::excerpt;
+use crate::os::{Disk, process};
+use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential_from_reader};
+use serde_json::Value;
+use std::io;
 use std::path::PathBuf;
 
-#[derive(Debug, Deserialize)]
-struct File {
-    #[serde(default)]
-    auths: BTreeMap<String, Entry>,
+/// The name under which Docker stores the credentials for Docker Hub.
+const DOCKER_HUB_KEY: &str = "https://index.docker.io/v1/";
+
+/// The credentials from the first file that has some for the artifact. May block while a helper runs.
+///
+/// # Errors
+/// No file has any, and a file or a helper failed.
+pub fn find(artifact: &Artifact, disk: &dyn Disk) -> Result<Option<DockerCredential>, String> {
+    let mut failure = None;
+    for file in files() {
+        let found = match disk.read(&file) {
+            Ok(text) => in_file(&text, artifact),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            Err(error) => Err(error.to_string()),
+        };
+        match found {
+            Ok(None) => {}
+            Ok(found) => return Ok(found),
+            Err(reason) => failure = failure.or(Some(format!("{}: {reason}", file.display()))),
+        }
+    }
+    failure.map_or(Ok(None), Err)
 }
 
-#[derive(Debug, Deserialize)]
-struct Entry {
-    /// Name and password with a colon between them, in base64.
-    auth: Option<String>,
-}
-
-/// What is known for a registry, as the header `Authorization: Basic` has it.
-pub fn find(registry: &str, os: &Os) -> Option<String> {
-    files().into_iter().find_map(|file| {
-        let text = os.disk.read(&file).ok()?;
-        in_file(&text, registry)
-    })
-}
-
-/// Where it can be, the first that has the registry counts.
+/// In the order in which podman reads them.
 fn files() -> Vec<PathBuf> {
-    let variable = |name: &str| Some(PathBuf::from(process::variable(name)?));
+    let variable = |name: &str| {
+        let value = process::variable(name).filter(|value| !value.is_empty());
+        value.map(PathBuf::from)
+    };
+    let home = |folder: &str| variable("HOME").map(|home| home.join(folder));
+    let podman = |folder: PathBuf| folder.join("containers/auth.json");
+    let docker = |folder: PathBuf| folder.join("config.json");
+    let without_session = format!("/run/containers/{}/auth.json", process::user());
     let found = [
         variable("REGISTRY_AUTH_FILE"),
-        variable("XDG_RUNTIME_DIR").map(|folder| folder.join("containers/auth.json")),
-        variable("DOCKER_CONFIG").map(|folder| folder.join("config.json")),
-        variable("HOME").map(|home| home.join(".docker/config.json")),
+        Some(variable("XDG_RUNTIME_DIR").map_or(without_session.into(), podman)),
+        variable("XDG_CONFIG_HOME").or(home(".config")).map(podman),
+        variable("DOCKER_CONFIG").map(docker),
+        home(".docker").map(docker),
     ];
     found.into_iter().flatten().collect()
 }
 
-fn in_file(text: &[u8], registry: &str) -> Option<String> {
-    let file: File = serde_json::from_slice(text).ok()?;
-    let host = |key: &str| {
-        let key = key.split_once("://").map_or(key, |(_, rest)| rest);
-        key.trim_end_matches('/') == registry
-    };
-    let entry = file.auths.into_iter().find(|(key, _)| host(key));
-    entry
-        .and_then(|(_, entry)| entry.auth)
-        .filter(|auth| !auth.is_empty())
+fn in_file(text: &[u8], artifact: &Artifact) -> Result<Option<DockerCredential>, String> {
+    let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
+    if text.trim_ascii().is_empty() {
+        return Ok(None);
+    }
+    let file = serde_json::from_slice::<Value>(text);
+    let mut file = file.map_err(|error| format!("it is not JSON: {error}"))?;
+    drop_empty_texts(&mut file);
+    let server = server(&file, artifact);
+    let helper = file["credHelpers"][&server].as_str();
+    let helper = helper.or(file["credsStore"].as_str()).unwrap_or_default();
+    let helper = format!("the credential helper docker-credential-{helper}");
+    match get_credential_from_reader(file.to_string().as_bytes(), &server) {
+        // Some helpers answer an unknown server with empty fields.
+        Ok(DockerCredential::UsernamePassword(_, password)) if password.is_empty() => Ok(None),
+        Ok(found) => Ok(Some(found)),
+        Err(CredentialRetrievalError::NoCredentialConfigured) => Ok(None),
+        Err(CredentialRetrievalError::HelperFailure { stdout, stderr, .. }) => {
+            match stdout.contains("credentials not found") {
+                true => Ok(None),
+                false => Err(format!("{helper} failed: {}", excerpt(&(stderr + &stdout)))),
+            }
+        }
+        Err(CredentialRetrievalError::HelperCommunicationError) => {
+            Err(format!("{helper} cannot be run; is it on the PATH?"))
+        }
+        Err(error) => Err(error.to_string().to_lowercase()),
+    }
+}
+
+/// Docker writes `"auth": ""` beside a helper, and `"credsStore": ""` for none.
+fn drop_empty_texts(value: &mut Value) {
+    if let Value::Object(fields) = value {
+        fields.retain(|_, field| field.as_str() != Some(""));
+        fields.values_mut().for_each(drop_empty_texts);
+    }
+}
+
+/// The key to look up: a helper for the registry, else the longest namespace that has an entry (`podman login HOST/team`), else the registry.
+fn server(file: &Value, artifact: &Artifact) -> String {
+    let registry = artifact.registry.to_ascii_lowercase();
+    let mut hosts = vec![artifact.registry.as_str(), registry.as_str()];
+    if DOCKER_HUB.contains(&registry.as_str()) {
+        hosts = [DOCKER_HUB_KEY].into_iter().chain(DOCKER_HUB).collect();
+    }
+    let has = |section: &str, key: &str| !file[section][key].is_null();
+    if let Some(host) = hosts.iter().find(|host| has("credHelpers", host)) {
+        return (*host).to_owned();
+    }
+    let name = artifact.name.as_str();
+    let namespaces = std::iter::successors(Some(name), |name| Some(name.rsplit_once('/')?.0));
+    let keys = namespaces.flat_map(|name| hosts.iter().map(move |host| format!("{host}/{name}")));
+    let mut keys = keys.chain(hosts.iter().map(|host| (*host).to_owned()));
+    keys.find(|key| has("auths", key))
+        .unwrap_or_else(|| hosts[0].to_owned())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// `keys` have logins whose user name is the key.
+    #[track_caller]
+    fn check(keys: &[&str], artifact: &str, expected: Option<&str>) {
+        let entry = |key: &&str| {
+            let login = serde_json::json!({ "username": key, "password": "p", "auth": "" });
+            ((*key).to_owned(), login)
+        };
+        let auths: serde_json::Map<_, _> = keys.iter().map(entry).collect();
+        let file = serde_json::json!({ "auths": auths, "credsStore": "" });
+        let file = format!("\u{feff}{file}\r\n");
+        let found = in_file(file.as_bytes(), &artifact.parse().unwrap());
+        let login = |key: &str| DockerCredential::UsernamePassword(key.into(), "p".into());
+        assert_eq!(found, Ok(expected.map(login)));
+    }
+
     #[test]
-    fn a_registry_is_found_by_its_host() {
-        let text = br#"{ "auths": { "https://ghcr.io/": { "auth": "YTpi" }, "other.io": {} }, "credsStore": "x" }"#;
-        assert_eq!(in_file(text, "ghcr.io").as_deref(), Some("YTpi"));
-        assert_eq!(in_file(text, "other.io"), None);
-        assert_eq!(in_file(text, "io"), None);
-        assert_eq!(in_file(b"no JSON", "ghcr.io"), None);
+    fn the_most_specific_entry_of_the_registry_is_used() {
+        let url = "https://a.test/v1/";
+        check(&[url, "b.test"], "a.test/x", Some(url));
+        check(&["a.test"], "A.test/x", Some("a.test"));
+        check(&["a.test"], "a.test:5000/x", None);
+        let keys = ["a.test", "a.test/team", "a.test/team/x"];
+        check(&keys, "a.test/team/x", Some("a.test/team/x"));
+        check(&keys, "a.test/team/y", Some("a.test/team"));
+        check(&keys, "a.test/teams/y", Some("a.test"));
+        check(&keys[1..], "a.test/other/y", None);
+    }
+
+    #[test]
+    fn all_names_of_docker_hub_share_their_logins() {
+        for key in [DOCKER_HUB_KEY, "docker.io", "docker.io/ann"] {
+            for host in DOCKER_HUB {
+                check(&[key], &format!("{host}/ann/x"), Some(key));
+            }
+        }
     }
 }

@@ -1,13 +1,15 @@
-//! Gets the components that a cluster file names by registry. Each is fetched once: a tag that leads elsewhere later changes nothing here.
+//! Fetches what `run` and other commands need from registries: the components that a cluster file names, and an application that is named by reference.
 
-use super::registry::{Registry, RegistryError};
+use super::registry::Registry;
 use super::{component, wasm};
 use crate::cli::failure::Failure;
-use crate::cli::pack::image::{MANIFEST_BYTES_MAX, Manifest, digest};
+use crate::cli::pack::image::{Manifest, digest};
 use crate::config::{Artifact, Config, Pulled, ServiceName};
 use crate::os::disk::Entry;
-use crate::os::{Os, console};
-use std::path::Path;
+use crate::os::process::{self, Program};
+use crate::os::{Os, console, listeners, trust};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 
 /// A component cannot be had.
 #[derive(Debug, thiserror::Error)]
@@ -24,40 +26,94 @@ impl From<FetchError> for Failure {
     }
 }
 
-/// Fetches what is not there yet.
+/// Fetches the components that are not there yet. Each is fetched once: a tag that moves later changes nothing here.
 ///
 /// # Errors
-/// A registry does not have it, or it cannot be written.
+/// A registry does not have one, or it cannot be written.
 pub async fn components(config: &Config, os: &Os) -> Result<(), FetchError> {
     for service in &config.services {
         let Some(Pulled { artifact, path }) = &service.pulled else {
             continue;
         };
-        let is_there = matches!(os.disk.entry(path), Ok(Entry::File { .. }));
-        if service.pinned.is_some() || is_there {
+        if service.pinned.is_some() || is_file(path, os) {
             continue;
         }
-        let fetched = fetch(artifact, path, os).await;
-        let digest = fetched.map_err(|reason| FetchError {
+        let fetched = match trust::is_system_store_usable() {
+            true => one_component(artifact, path, os).await,
+            false => pull_in_child(artifact, path, "--for-service").await,
+        };
+        fetched.map_err(|reason| FetchError {
             service: service.name.clone(),
             artifact: artifact.clone(),
             reason,
         })?;
-        console::line(&format!("fetched {artifact}, which is {digest}"));
     }
     Ok(())
 }
 
-/// Returns the digest by which it can be had again.
-async fn fetch(artifact: &Artifact, path: &Path, os: &Os) -> Result<String, String> {
-    let mut registry = Registry::of(artifact, os);
-    let text = |error: RegistryError| error.to_string();
-    let manifest = registry.manifest(MANIFEST_BYTES_MAX).await.map_err(text)?;
+fn is_file(path: &Path, os: &Os) -> bool {
+    matches!(os.disk.entry(path), Ok(Entry::File { .. }))
+}
+
+/// Fetches one component into `path`.
+pub(super) async fn one_component(artifact: &Artifact, path: &Path, os: &Os) -> Result<(), String> {
+    let mut registry = Registry::for_pull(artifact, os);
+    let manifest = registry.manifest().await;
+    let manifest = manifest.map_err(|error| error.to_string())?;
     let parsed = Manifest::parse(&manifest).map_err(|error| error.to_string())?;
     let layer = wasm::layer(&parsed).map_err(|error| error.to_string())?;
-    let layer = layer.ok_or("it is no component")?;
-    let content = component(&mut registry, layer).await.map_err(text)?;
+    let layer = layer.ok_or("it is an application, not a component")?;
+    let content = component(&mut registry, layer).await;
+    let content = content.map_err(|error| error.to_string())?;
     let written = os.disk.write_atomic(path, &content);
     written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-    Ok(digest(&manifest))
+    let digest = digest(&manifest);
+    console::line(&format!("fetched {artifact}, which is {digest}"));
+    Ok(())
+}
+
+/// If `given` is `oci://REFERENCE`, pulls that application into `data` and returns its file. While the registry is down, returns the copy of an earlier start.
+///
+/// # Errors
+/// The reference is invalid, `data` is missing, or there is neither a registry nor a copy.
+pub async fn application(given: PathBuf, data: Option<&Path>, os: &Os) -> Result<PathBuf, Failure> {
+    let Some(text) = given.to_str().filter(|text| text.starts_with("oci://")) else {
+        return Ok(given);
+    };
+    let artifact = text.parse::<Artifact>();
+    let artifact = artifact.map_err(|error| Failure::usage(error.to_string()))?;
+    let data = data.ok_or_else(|| {
+        Failure::usage("an application from a registry needs a folder; add --data DIR")
+    })?;
+    // One file per reference, so that another application's copy is never started.
+    let file = data.join("pulled.d").join(artifact.file());
+    let file = file.with_extension("tar");
+    // During a restart in place, clients wait in the listening sockets.
+    if process::variable(listeners::VARIABLE).is_some() && is_file(&file, os) {
+        return Ok(file);
+    }
+    let pulled = pull_in_child(&artifact, &file, "--keep-if-down").await;
+    pulled.map_err(Failure::failed)?;
+    Ok(file)
+}
+
+/// Runs `pull`, which may restart itself (see [`trust::restart_with_store`]) and whose memory a host should not keep.
+async fn pull_in_child(artifact: &Artifact, path: &Path, flag: &str) -> Result<(), String> {
+    let mut output = OsString::from("--output=");
+    output.push(path);
+    let arguments = [
+        "pull".into(),
+        flag.into(),
+        output,
+        "--".into(),
+        artifact.to_string().into(),
+    ];
+    let program = process::running_program().map_err(|error| error.to_string())?;
+    let ended = Program::new::<OsString>(program, arguments).run().await;
+    let (status, said) = ended.map_err(|error| format!("cannot run `pull`: {error}"))?;
+    if !status.success() {
+        return Err(said.trim().trim_start_matches("error: ").to_owned());
+    }
+    said.lines().for_each(console::line);
+    Ok(())
 }

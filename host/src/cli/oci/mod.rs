@@ -5,21 +5,23 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::cli::pack::{self, Image, image};
+use crate::cli::pack::{self, Image, Unusable, image};
 use crate::component::depot::COMPONENT_BYTES_MAX;
 use crate::config::Artifact;
-use crate::os::Os;
+use crate::os::{Os, console, trust};
 use bytes::Bytes;
 use clap::Args;
-use image::{MANIFEST, MANIFEST_BYTES_MAX, Manifest};
-use registry::{Registry, RegistryError};
+use error::RegistryError;
+use image::Manifest;
+use registry::Registry;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 mod credentials;
-mod exchange;
+mod error;
 pub mod fetch;
+mod login;
 mod registry;
 mod wasm;
 
@@ -47,9 +49,15 @@ pub struct Pull {
     /// The file to write; by default the last part of the name, with `.wasm` or `.tar`, in this folder
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
+    /// If the registry is down and the output file is already there and intact, keep it and succeed
+    #[arg(long, requires = "output")]
+    keep_if_down: bool,
     /// Print what was pulled as JSON
     #[arg(long)]
     json: bool,
+    /// Another command started this process to fetch the component of a service
+    #[arg(long, hide = true, requires = "output")]
+    for_service: bool,
 }
 
 /// What was pushed or pulled.
@@ -58,6 +66,15 @@ struct Moved {
     /// By which it can be had again, always the same.
     reference: String,
     file: PathBuf,
+}
+
+/// Why a pull failed.
+#[derive(Debug, thiserror::Error)]
+enum PullError {
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    #[error(transparent)]
+    Unusable(#[from] Unusable),
 }
 
 impl From<RegistryError> for Failure {
@@ -72,13 +89,14 @@ impl Push {
     /// # Errors
     /// The file is neither a component nor an application, or the registry does not take it.
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
+        require_trust_store()?;
         let image = self.image(os).await?;
-        let mut registry = Registry::of(&self.to, os);
+        let mut registry = Registry::for_push(&self.to, os);
         for blob in image.blobs.values() {
-            registry.put_blob(blob.clone()).await?;
+            registry.put_blob(blob).await?;
         }
+        registry.put_manifest(&image.manifest).await?;
         let digest = image.digest();
-        registry.put_manifest(image.manifest, MANIFEST).await?;
         print(&self.to, digest, self.file, self.json)
     }
 
@@ -106,23 +124,30 @@ impl Pull {
     /// # Errors
     /// The registry does not have it, it is damaged or something else, or it cannot be written.
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
-        let Self { from, output, json } = self;
-        let unusable = |error| Failure::failed(format!("cannot use {from}: {error}"));
-        let mut registry = Registry::of(&from, os);
-        let manifest = registry.manifest(MANIFEST_BYTES_MAX).await?;
-        let digest = image::digest(&manifest);
-        let parsed = Manifest::parse(&manifest).map_err(unusable)?;
-        let last = from.name.rsplit('/').next().unwrap_or_default();
-        let (content, ending) = match wasm::layer(&parsed).map_err(unusable)? {
-            Some(layer) => (component(&mut registry, layer).await?, "wasm"),
-            None => {
-                let blobs = blobs(&mut registry, &parsed).await?;
-                let image = Image { manifest, blobs };
-                // Whether it is an application, and a whole one.
-                image.application().map_err(unusable)?;
-                (image.to_archive().into(), "tar")
+        require_trust_store()?;
+        let (from, json) = (self.from, self.json);
+        if let Some(file) = self.output.as_ref().filter(|_| self.for_service) {
+            let fetched = fetch::one_component(&from, file, os).await;
+            return fetched.map_err(Failure::failed);
+        }
+        let (digest, content, ending) = match download(&from, os).await {
+            Ok(downloaded) => downloaded,
+            Err(PullError::Unusable(error)) => {
+                return Err(Failure::failed(format!("cannot use {from}: {error}")));
+            }
+            Err(PullError::Registry(error)) => {
+                let kept = self
+                    .output
+                    .filter(|_| self.keep_if_down && error.is_outage());
+                let Some(file) = kept.filter(|file| is_intact(file, &from, os)) else {
+                    return Err(error.into());
+                };
+                console::line(&format!("{error}; keeping {}", file.display()));
+                return report(&from, file, json);
             }
         };
+        let last = from.name.rsplit('/').next().unwrap_or_default();
+        let output = self.output;
         let file = output.unwrap_or_else(|| PathBuf::from(format!("{last}.{ending}")));
         let written = os.disk.write_atomic(&file, &content);
         written.map_err(|error| {
@@ -132,13 +157,55 @@ impl Pull {
     }
 }
 
+/// Restarts this process with the bundled roots if the system has no trust store. Call it before anything else happens.
+fn require_trust_store() -> Result<(), Failure> {
+    if trust::is_system_store_usable() {
+        return Ok(());
+    }
+    let error = trust::restart_with_store();
+    Err(Failure::failed(format!(
+        "this system has no trust store, and the bundled one cannot be used: {error}; install ca-certificates or set SSL_CERT_FILE"
+    )))
+}
+
+/// The digest of the artifact's manifest, the content of its file, and the file's extension.
+async fn download(from: &Artifact, os: &Os) -> Result<(String, Bytes, &'static str), PullError> {
+    let mut registry = Registry::for_pull(from, os);
+    let manifest = registry.manifest().await?;
+    let digest = image::digest(&manifest);
+    let parsed = Manifest::parse(&manifest)?;
+    if let Some(layer) = wasm::layer(&parsed)? {
+        return Ok((digest, component(&mut registry, layer).await?, "wasm"));
+    }
+    let blobs = blobs(&mut registry, &parsed).await?;
+    let image = Image { manifest, blobs };
+    // Whether it is an application, and a whole one.
+    image.application()?;
+    Ok((digest, image.to_archive().into(), "tar"))
+}
+
+/// Whether `file` can stand in for `artifact`: a whole application or a component. Only an application records the digest that a pinned reference needs.
+fn is_intact(file: &Path, artifact: &Artifact, os: &Os) -> bool {
+    let bytes = Bytes::from(os.disk.read(file).unwrap_or_default());
+    if bytes.starts_with(b"\0asm") {
+        return !artifact.is_pinned() && wasm::image(file, bytes).is_ok();
+    }
+    Image::from_archive(&bytes).is_ok_and(|image| {
+        image.application().is_ok() && (!artifact.is_pinned() || image.digest() == artifact.version)
+    })
+}
+
 fn print(artifact: &Artifact, digest: String, file: PathBuf, json: bool) -> Result<(), Failure> {
     let pinned = Artifact {
         version: digest,
         ..artifact.clone()
     };
+    report(&pinned, file, json)
+}
+
+fn report(artifact: &Artifact, file: PathBuf, json: bool) -> Result<(), Failure> {
     let moved = Moved {
-        reference: pinned.to_string(),
+        reference: artifact.to_string(),
         file,
     };
     match json {
@@ -152,27 +219,31 @@ fn print(artifact: &Artifact, digest: String, file: PathBuf, json: bool) -> Resu
 async fn component(
     registry: &mut Registry<'_>,
     layer: &image::Descriptor,
-) -> Result<Bytes, RegistryError> {
-    registry.blob(&layer.digest, COMPONENT_BYTES_MAX).await
+) -> Result<Bytes, PullError> {
+    if layer.size > COMPONENT_BYTES_MAX as u64 {
+        return Err(too_large(COMPONENT_BYTES_MAX as u64));
+    }
+    Ok(registry.blob(layer).await?)
+}
+
+fn too_large(bytes_max: u64) -> PullError {
+    Unusable::new(format!("it is larger than {bytes_max} bytes")).into()
 }
 
 /// All that a manifest names.
 async fn blobs(
     registry: &mut Registry<'_>,
     manifest: &Manifest,
-) -> Result<BTreeMap<String, Bytes>, Failure> {
+) -> Result<BTreeMap<String, Bytes>, PullError> {
+    let described = manifest.layers.iter().chain([&manifest.config]);
+    let described: BTreeMap<_, _> = described.map(|it| (&it.digest, it)).collect();
+    let sizes = described.values().map(|it| it.size);
+    if sizes.fold(0, u64::saturating_add) > APPLICATION_BYTES_MAX {
+        return Err(too_large(APPLICATION_BYTES_MAX));
+    }
     let mut blobs = BTreeMap::new();
-    let mut left = APPLICATION_BYTES_MAX;
-    for described in manifest.layers.iter().chain([&manifest.config]) {
-        if blobs.contains_key(&described.digest) {
-            continue;
-        }
-        left = left.checked_sub(described.size).ok_or_else(|| {
-            Failure::failed(format!("it is larger than {APPLICATION_BYTES_MAX} bytes"))
-        })?;
-        let size = usize::try_from(described.size).unwrap_or(usize::MAX);
-        let content = registry.blob(&described.digest, size).await?;
-        blobs.insert(described.digest.clone(), content);
+    for (digest, described) in described {
+        blobs.insert(digest.clone(), registry.blob(described).await?);
     }
     Ok(blobs)
 }

@@ -1,377 +1,387 @@
-//! A registry, as the OCI distribution specification describes it: manifests by tag or digest, and bytes by digest.
+//! One repository of an OCI registry, accessed through `oci-client`. Adds logins, retries, time and size limits, and image indexes.
 //!
-//! What comes from it is compared with the digest that was asked for, wherever the registry sends us to get it.
+//! `oci-client` opens its own connections, with the proxies and trusted roots of the shared HTTP client. Everything that it downloads is checked against its digest.
 
-use super::credentials;
-use super::exchange::{Answer, Ask, send};
-use crate::cli::pack::image::digest;
+use super::error::{Fault, RegistryError};
+use super::login::{Login, log_in};
+use crate::cli::pack::image::{Descriptor, MANIFEST, digest};
 use crate::config::Artifact;
-use crate::os::Os;
+use crate::os::clock::{sleep, timeout};
+use crate::os::http::{Proxies, USER_AGENT, excerpt, is_loopback};
+use crate::os::{Os, trust, usage};
 use bytes::Bytes;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
-use serde::Deserialize;
-use std::net::IpAddr;
+use futures_util::StreamExt;
+use http::HeaderValue;
+use oci_client::client::{Certificate, CertificateEncoding, ClientConfig, ClientProtocol};
+use oci_client::errors::OciDistributionError;
+use oci_client::manifest::{
+    IMAGE_MANIFEST_LIST_MEDIA_TYPE, IMAGE_MANIFEST_MEDIA_TYPE, OCI_IMAGE_INDEX_MEDIA_TYPE,
+};
+use oci_client::secrets::RegistryAuth;
+use oci_client::{Client, Reference};
+use serde_json::Value;
+use std::time::Duration;
 
-/// What a manifest may be; other kinds are answered as what they are.
-const MANIFESTS: &str =
-    "application/vnd.oci.image.manifest.v1+json, application/vnd.oci.image.index.v1+json";
-const DIGEST: HeaderName = HeaderName::from_static("docker-content-digest");
-/// Answers that say something to people.
-const ANSWER_MAX: usize = 1 << 20;
-/// How often a registry sends somebody on.
-const REDIRECTS_MAX: usize = 5;
+/// The names of Docker Hub. The last one serves the API.
+pub const DOCKER_HUB: [&str; 3] = ["docker.io", "index.docker.io", "registry-1.docker.io"];
+/// The manifests and indexes of OCI and of Docker.
+const ACCEPTED: [&str; 4] = [
+    MANIFEST,
+    OCI_IMAGE_INDEX_MEDIA_TYPE,
+    IMAGE_MANIFEST_MEDIA_TYPE,
+    IMAGE_MANIFEST_LIST_MEDIA_TYPE,
+];
+const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+/// The time limit for a login or a manifest.
+const REQUEST_WITHIN: Duration = Duration::from_secs(30);
+/// The time limit for a blob: the largest component over a slow line.
+const BLOB_WITHIN: Duration = Duration::from_secs(600);
+/// The pauses before the retries of a busy registry, in seconds.
+const PAUSES: [u64; 4] = [1, 2, 4, 8];
+/// A registry that asks for a longer pause is not waited for.
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// Memory that one operation may take beyond its blob.
+const MEMORY_BYTES_MAX: u64 = 256 << 20;
+const MEMORY_CHECK_EVERY: Duration = Duration::from_millis(50);
 
-/// Why a registry does not do what it should.
-#[derive(Debug, thiserror::Error)]
-#[error("{registry}: {reason}")]
-pub struct RegistryError {
-    registry: String,
-    reason: String,
-}
-
-/// One name in a registry.
+/// See the module.
 pub struct Registry<'a> {
     artifact: &'a Artifact,
+    reference: Reference,
+    /// The access that a token must grant.
+    actions: &'static str,
+    session: Option<Session>,
     os: &'a Os,
-    /// What it wants to see with each request, once it has said so.
-    authorization: Option<String>,
 }
 
-#[derive(Debug, Deserialize)]
-struct Token {
-    token: Option<String>,
-    access_token: Option<String>,
+struct Session {
+    client: Client,
+    login: Login,
 }
+
+/// The limits of one attempt.
+#[derive(Clone, Copy)]
+struct Limits {
+    time: Duration,
+    blob_bytes: u64,
+}
+
+const SMALL: Limits = Limits {
+    time: REQUEST_WITHIN,
+    blob_bytes: 0,
+};
 
 impl<'a> Registry<'a> {
-    /// That of an artifact. Nothing is asked yet.
-    pub fn of(artifact: &'a Artifact, os: &'a Os) -> Self {
+    /// The repository of `artifact`, for reading. Makes no request yet.
+    pub fn for_pull(artifact: &'a Artifact, os: &'a Os) -> Self {
         Self {
             artifact,
+            reference: reference(artifact, &artifact.version),
+            actions: "pull",
+            session: None,
             os,
-            authorization: None,
         }
     }
 
-    fn error(&self, reason: impl Into<String>) -> RegistryError {
-        RegistryError {
-            registry: self.artifact.registry.clone(),
-            reason: reason.into(),
+    /// The same, for writing.
+    pub fn for_push(artifact: &'a Artifact, os: &'a Os) -> Self {
+        Self {
+            actions: "pull,push",
+            ..Self::for_pull(artifact, os)
         }
     }
 
-    /// The manifest of the artifact.
+    fn error(&self, fault: Fault) -> RegistryError {
+        let registry = self.artifact.registry.clone();
+        RegistryError { registry, fault }
+    }
+
+    /// The manifest of the artifact. An index is followed to its WebAssembly entry.
     ///
     /// # Errors
-    /// The registry does not have it, or it is another one than was asked for.
-    pub async fn manifest(&mut self, bytes_max: usize) -> Result<Bytes, RegistryError> {
-        let version = &self.artifact.version;
-        let mut headers = HeaderMap::new();
-        headers.insert(header::ACCEPT, HeaderValue::from_static(MANIFESTS));
-        let path = format!("manifests/{version}");
-        let answer = self
-            .ask(Method::GET, &path, headers, Bytes::new(), bytes_max)
-            .await?;
-        let answer = self.expect(answer, &[StatusCode::OK])?;
-        if self.artifact.is_pinned() && digest(&answer.body) != *version {
-            return Err(self.error(format!("what it has as {version} is something else")));
-        }
-        Ok(answer.body)
+    /// The registry does not have it, or sends another one than a digest names.
+    pub async fn manifest(&mut self) -> Result<Bytes, RegistryError> {
+        let artifact = self.artifact;
+        let manifest = self.manifest_at(&artifact.version).await?;
+        let parsed = serde_json::from_slice::<Value>(&manifest).unwrap_or_default();
+        let Some(entries) = parsed["manifests"].as_array() else {
+            return Ok(manifest);
+        };
+        let chosen = choose(entries).map_err(|reason| self.error(Fault::Refused(reason)))?;
+        self.manifest_at(chosen).await
     }
 
-    /// The bytes with a digest.
+    async fn manifest_at(&mut self, version: &str) -> Result<Bytes, RegistryError> {
+        let (artifact, reference) = (self.artifact, &reference(self.artifact, version));
+        self.run(SMALL, |client, auth| async move {
+            let pulled = client.pull_manifest_raw(reference, &auth, &ACCEPTED).await;
+            let (manifest, _) = pulled.map_err(|error| Fault::of(error, artifact))?;
+            match version.contains(':') && digest(&manifest) != version {
+                true => Err(Fault::Refused(format!(
+                    "what it has as {version} is damaged"
+                ))),
+                false => Ok(manifest),
+            }
+        })
+        .await
+    }
+
+    /// The blob that `described` names. The caller has checked that its size is acceptable.
     ///
     /// # Errors
-    /// The registry does not have them, or others.
-    pub async fn blob(&mut self, wanted: &str, bytes_max: usize) -> Result<Bytes, RegistryError> {
-        let path = format!("blobs/{wanted}");
-        let answer = self
-            .ask(
-                Method::GET,
-                &path,
-                HeaderMap::new(),
-                Bytes::new(),
-                bytes_max,
-            )
-            .await?;
-        let answer = self.expect(answer, &[StatusCode::OK])?;
-        match digest(&answer.body) == wanted {
-            true => Ok(answer.body),
-            false => Err(self.error(format!("what it has as {wanted} is damaged"))),
+    /// The registry does not have it, or sends other bytes.
+    pub async fn blob(&mut self, described: &Descriptor) -> Result<Bytes, RegistryError> {
+        let reference = &self.reference.clone();
+        let (wanted, size) = (described.digest.as_str(), described.size);
+        if !is_digest(wanted) {
+            let reason = format!("{:?} is not a sha256 digest", excerpt(wanted));
+            return Err(self.error(Fault::Refused(reason)));
         }
+        let limits = Limits {
+            time: BLOB_WITHIN,
+            blob_bytes: size,
+        };
+        let damaged = || Fault::Refused(format!("what it has as {wanted} is damaged"));
+        self.run(limits, |client, _| async move {
+            let stream = client.pull_blob_stream(reference, wanted).await;
+            let mut stream = stream.map_err(|error| Fault::of(error, format!("blob {wanted}")))?;
+            let mut content = Vec::new();
+            // The stream ends with an error if the digest differs.
+            while let Some(chunk) = stream.next().await {
+                let chunk = chunk.map_err(|error| match error.downcast::<reqwest::Error>() {
+                    Ok(error) => Fault::Busy(
+                        format!("the download broke off: {}", error.without_url()),
+                        None,
+                    ),
+                    Err(_) => damaged(),
+                })?;
+                if (content.len() + chunk.len()) as u64 > size {
+                    return Err(damaged());
+                }
+                content.extend_from_slice(&chunk);
+            }
+            Ok(Bytes::from(content))
+        })
+        .await
     }
 
-    /// Puts bytes there, unless they are.
-    ///
-    /// # Errors
-    /// The registry does not take them.
-    pub async fn put_blob(&mut self, content: Bytes) -> Result<(), RegistryError> {
-        let digest = digest(&content);
-        let none = || (HeaderMap::new(), Bytes::new());
-        let (headers, body) = none();
-        let known = self
-            .ask(
-                Method::HEAD,
-                &format!("blobs/{digest}"),
-                headers,
-                body,
-                ANSWER_MAX,
-            )
-            .await?;
-        if known.status == StatusCode::OK {
-            return Ok(());
-        }
-        let (headers, body) = none();
-        let begun = self
-            .ask(Method::POST, "blobs/uploads/", headers, body, ANSWER_MAX)
-            .await?;
-        let begun = self.expect(begun, &[StatusCode::ACCEPTED])?;
-        let to = begun
-            .headers
-            .get(header::LOCATION)
-            .and_then(|to| to.to_str().ok());
-        let to = to.ok_or_else(|| self.error("it does not say where to send files"))?;
-        let separator = if to.contains('?') { '&' } else { '?' };
-        let to = self.resolve(&self.base()?, &format!("{to}{separator}digest={digest}"))?;
-        let mut headers = HeaderMap::new();
-        let media = HeaderValue::from_static("application/octet-stream");
-        headers.insert(header::CONTENT_TYPE, media);
-        let put = self
-            .ask_at(Method::PUT, to, headers, content, ANSWER_MAX)
-            .await?;
-        self.expect(put, &[StatusCode::CREATED, StatusCode::ACCEPTED])
-            .map(drop)
-    }
-
-    /// Puts a manifest there under the version of the artifact. Everything that it names has to be there.
+    /// Uploads a blob, unless the registry has it.
     ///
     /// # Errors
     /// The registry does not take it.
-    pub async fn put_manifest(
-        &mut self,
-        manifest: Bytes,
-        media: &'static str,
-    ) -> Result<(), RegistryError> {
-        let mut headers = HeaderMap::new();
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
-        let path = format!("manifests/{}", self.artifact.version);
-        let wanted = digest(&manifest);
-        let put = self
-            .ask(Method::PUT, &path, headers, manifest, ANSWER_MAX)
-            .await?;
-        let put = self.expect(put, &[StatusCode::CREATED])?;
-        let kept = put.headers.get(DIGEST).and_then(|kept| kept.to_str().ok());
-        match kept.is_none_or(|kept| kept == wanted) {
-            true => Ok(()),
-            false => Err(self.error("it has changed the manifest")),
-        }
-    }
-
-    fn base(&self) -> Result<Uri, RegistryError> {
-        let Artifact { registry, name, .. } = self.artifact;
-        // As other programs do: whoever listens on this machine needs no certificate.
-        let host = registry
-            .rsplit_once(':')
-            .map_or(registry.as_str(), |(host, _)| host);
-        let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
-        let is_here = host == "localhost" || address.is_ok_and(|address| address.is_loopback());
-        let scheme = if is_here { "http" } else { "https" };
-        let uri = format!("{scheme}://{registry}/v2/{name}/").parse();
-        uri.map_err(|error| self.error(format!("it cannot be asked: {error}")))
-    }
-
-    async fn ask(
-        &mut self,
-        method: Method,
-        path: &str,
-        headers: HeaderMap,
-        body: Bytes,
-        answer_max: usize,
-    ) -> Result<Answer, RegistryError> {
-        let base = self.base()?;
-        let uri = self.resolve(&base, &format!("{}{path}", base.path()))?;
-        self.ask_at(method, uri, headers, body, answer_max).await
-    }
-
-    /// Asks, and once more with a token if the registry wants one. Follows it to where it keeps things.
-    async fn ask_at(
-        &mut self,
-        method: Method,
-        mut uri: Uri,
-        headers: HeaderMap,
-        body: Bytes,
-        answer_max: usize,
-    ) -> Result<Answer, RegistryError> {
-        let own = self.base()?.authority().cloned();
-        let mut has_asked = false;
-        for _ in 0..REDIRECTS_MAX {
-            let mut headers = headers.clone();
-            // Nobody else is told who we are here.
-            let is_own = uri.authority() == own.as_ref();
-            if let Some(authorization) = self.authorization.as_deref().filter(|_| is_own) {
-                let value = HeaderValue::from_str(authorization);
-                let value = value.map_err(|_| self.error("its token cannot be sent"))?;
-                headers.insert(header::AUTHORIZATION, value);
+    pub async fn put_blob(&mut self, content: &Bytes) -> Result<(), RegistryError> {
+        let (artifact, reference) = (self.artifact, &self.reference.clone());
+        let (digest, size) = (&digest(content), content.len() as u64);
+        let limits = Limits {
+            time: BLOB_WITHIN,
+            blob_bytes: 0,
+        };
+        self.run(limits, |client, _| async move {
+            // A failure of this check also shows in the upload, with a better message.
+            if let Ok(true) = client.blob_exists(reference, digest).await {
+                return Ok(());
             }
-            let ask = Ask {
-                method: method.clone(),
-                uri: uri.clone(),
-                headers,
-                body: body.clone(),
-                answer_max,
+            // Unlike `push_blob`, this takes empty files.
+            let body = futures_util::stream::iter([Ok(content.clone())]);
+            let pushed = client.push_blob_stream(reference, body, digest, Some(size));
+            match pushed.await {
+                // Some registries omit the blob's location. If the blob is missing, they refuse the manifest.
+                Ok(_) | Err(OciDistributionError::RegistryNoLocationError) => Ok(()),
+                Err(error) => Err(Fault::of(error, artifact)),
+            }
+        })
+        .await
+    }
+
+    /// Uploads the manifest under the artifact's version. Its blobs must be there.
+    ///
+    /// # Errors
+    /// The registry does not take it.
+    pub async fn put_manifest(&mut self, manifest: &Bytes) -> Result<(), RegistryError> {
+        let (artifact, reference) = (self.artifact, &self.reference.clone());
+        self.run(SMALL, |client, _| async move {
+            let media = HeaderValue::from_static(MANIFEST);
+            let pushed = client.push_manifest_raw(reference, manifest.clone(), media);
+            let location = pushed.await.map_err(|error| Fault::of(error, artifact))?;
+            let stored = location.rsplit('/').next().unwrap_or_default();
+            match is_digest(stored) && stored != digest(manifest) {
+                true => Err(Fault::Refused("it has changed the manifest".into())),
+                false => Ok(()),
+            }
+        })
+        .await
+    }
+
+    /// Runs an operation, with retries while the registry is busy and one new login if a token has expired.
+    async fn run<T, F: Future<Output = Result<T, Fault>>>(
+        &mut self,
+        limits: Limits,
+        operation: impl Fn(Client, RegistryAuth) -> F,
+    ) -> Result<T, RegistryError> {
+        let mut pauses = PAUSES.into_iter().map(Duration::from_secs);
+        let mut may_have_expired = self.session.is_some();
+        loop {
+            let fault = match self.attempt(limits, &operation).await {
+                Ok(done) => return Ok(done),
+                Err(fault) => fault,
             };
-            let answer = send(ask, self.os)
-                .await
-                .map_err(|reason| self.error(reason))?;
-            if answer.status == StatusCode::UNAUTHORIZED && is_own && !has_asked {
-                has_asked = true;
-                self.authorize(&answer).await?;
-            } else if answer.status.is_redirection() {
-                let to = answer.headers.get(header::LOCATION);
-                let to = to.and_then(|to| to.to_str().ok()).unwrap_or_default();
-                uri = self.resolve(&uri, to)?;
-            } else {
-                return Ok(answer);
+            match fault {
+                Fault::Unauthorized if std::mem::take(&mut may_have_expired) => self.session = None,
+                Fault::Unauthorized => {
+                    let advice = self.session.as_ref().map_or("", |it| &it.login.advice);
+                    return Err(self.error(Fault::Refused(format!("{fault}: {advice}"))));
+                }
+                Fault::Busy(_, asked) => {
+                    let pause = pauses.next().map(|own| own.max(asked.unwrap_or_default()));
+                    match pause.filter(|pause| *pause <= PAUSE_MAX) {
+                        Some(pause) => sleep(self.os.clock.as_ref(), pause).await,
+                        None => return Err(self.error(fault)),
+                    }
+                }
+                Fault::Unreachable(_) | Fault::Refused(_) => return Err(self.error(fault)),
             }
         }
-        Err(self.error("it sends us from one place to the next"))
     }
 
-    /// Where `to` leads from `from`; nowhere that is less safe.
-    fn resolve(&self, from: &Uri, to: &str) -> Result<Uri, RegistryError> {
-        let wrong = |_| self.error(format!("it sends us to {to:?}, which is no address"));
-        let uri: Uri = match to.starts_with('/') {
-            true => {
-                let authority = from
-                    .authority()
-                    .map(ToString::to_string)
-                    .unwrap_or_default();
-                let scheme = from.scheme_str().unwrap_or("https");
-                format!("{scheme}://{authority}{to}")
-                    .parse()
-                    .map_err(wrong)?
-            }
-            false => to.parse().map_err(wrong)?,
+    async fn attempt<T, F: Future<Output = Result<T, Fault>>>(
+        &mut self,
+        limits: Limits,
+        operation: &impl Fn(Client, RegistryAuth) -> F,
+    ) -> Result<T, Fault> {
+        let session = match self.session.take() {
+            Some(session) => session,
+            None => limited(SMALL, self.open(), self.os).await?,
         };
-        match uri.scheme_str() {
-            Some("https") => Ok(uri),
-            Some("http") if from.scheme_str() == Some("http") => Ok(uri),
-            _ => Err(self.error(format!("it sends us to {to:?}, which is not encrypted"))),
-        }
+        let session = self.session.insert(session);
+        let running = operation(session.client.clone(), session.login.auth.clone());
+        limited(limits, running, self.os).await
     }
 
-    /// Gets what the registry wants to see, as its refusal says.
-    async fn authorize(&mut self, refusal: &Answer) -> Result<(), RegistryError> {
-        let known = credentials::find(&self.artifact.registry, self.os);
-        let basic = known.map(|known| format!("Basic {known}"));
-        let wanted = refusal.headers.get(header::WWW_AUTHENTICATE);
-        let wanted = wanted
-            .and_then(|wanted| wanted.to_str().ok())
-            .unwrap_or_default();
-        let login = || {
-            let registry = &self.artifact.registry;
-            self.error(format!("it wants to know who you are; run `docker login {registry}` or `podman login {registry}`"))
+    async fn open(&self) -> Result<Session, Fault> {
+        let registry = self.reference.resolve_registry();
+        let authority = registry.parse::<http::uri::Authority>();
+        // As in Docker, a registry on this machine needs no certificate.
+        let (scheme, protocol) = match authority.is_ok_and(|it| is_loopback(it.host())) {
+            true => ("http", ClientProtocol::Http),
+            false => ("https", ClientProtocol::Https),
         };
-        let Some(realm) = parameter(wanted, "realm").filter(|_| wanted.starts_with("Bearer "))
-        else {
-            self.authorization = Some(basic.ok_or_else(login)?);
-            return Ok(());
-        };
-        let more = ["service", "scope"].into_iter().filter_map(|name| {
-            let value = parameter(wanted, name)?;
-            Some(format!("{name}={}", value.replace(' ', "%20")))
-        });
-        let query = more.collect::<Vec<_>>().join("&");
-        let separator = if realm.contains('?') { '&' } else { '?' };
-        let uri = self.resolve(&self.base()?, &format!("{realm}{separator}{query}"))?;
-        let mut headers = HeaderMap::new();
-        if let Some(basic) = &basic {
-            let value = HeaderValue::from_str(basic).map_err(|_| login())?;
-            headers.insert(header::AUTHORIZATION, value);
+        let origin = format!("{scheme}://{registry}");
+        let scope = format!(
+            "repository:{}:{}",
+            self.reference.repository(),
+            self.actions
+        );
+        let login = log_in(self.artifact, &origin, &scope, self.os).await?;
+        let client = client(protocol).map_err(|error| Fault::of(error, self.artifact))?;
+        if login.auth != RegistryAuth::Anonymous {
+            client.store_auth_if_needed(registry, &login.auth).await;
         }
-        let ask = Ask {
-            method: Method::GET,
-            uri,
-            headers,
-            body: Bytes::new(),
-            answer_max: ANSWER_MAX,
-        };
-        let answer = send(ask, self.os)
-            .await
-            .map_err(|reason| self.error(reason))?;
-        let token: Option<Token> = serde_json::from_slice(&answer.body).ok();
-        let token = token.and_then(|token| token.token.or(token.access_token));
-        let token = token.ok_or_else(login)?;
-        self.authorization = Some(format!("Bearer {token}"));
-        Ok(())
-    }
-
-    fn expect(&self, answer: Answer, wanted: &[StatusCode]) -> Result<Answer, RegistryError> {
-        if wanted.contains(&answer.status) {
-            return Ok(answer);
-        }
-        let said: Option<serde_json::Value> = serde_json::from_slice(&answer.body).ok();
-        let said =
-            said.and_then(|said| Some(said.pointer("/errors/0/message")?.as_str()?.to_owned()));
-        let reason = match (answer.status, said) {
-            (StatusCode::NOT_FOUND, _) => format!("it has no {}", self.artifact),
-            (status, Some(said)) => format!("{said} ({status})"),
-            (status, None) => format!("it answers {status}"),
-        };
-        Err(self.error(reason))
+        Ok(Session { client, login })
     }
 }
 
-/// A value of `Bearer realm="…",service="…"`.
-fn parameter(header: &str, name: &str) -> Option<String> {
-    let begin = format!("{name}=\"");
-    let at = header.find(&begin)? + begin.len();
-    let value = &header[at..];
-    Some(value[..value.find('"')?].to_owned())
+/// Callers must have checked [`trust::is_system_store_usable`].
+fn client(protocol: ClientProtocol) -> Result<Client, OciDistributionError> {
+    // Fails only if a provider is installed already.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let roots = trust::certificates().iter().map(|root| Certificate {
+        encoding: CertificateEncoding::Der,
+        data: root.to_vec(),
+    });
+    let proxies = Proxies::from_environment();
+    Client::try_from(ClientConfig {
+        protocol,
+        // Several large registries do not implement chunked uploads.
+        use_monolithic_push: true,
+        tls_certs_only: roots.collect(),
+        connect_timeout: Some(CONNECT_WITHIN),
+        user_agent: USER_AGENT,
+        http_proxy: proxies.http,
+        https_proxy: proxies.https,
+        no_proxy: Some(proxies.exempt),
+        ..ClientConfig::default()
+    })
+}
+
+/// Ends an operation that takes too much time or memory. `oci-client` reads manifests and error bodies without a limit, so the process's memory is watched.
+async fn limited<T>(
+    limits: Limits,
+    operation: impl Future<Output = Result<T, Fault>>,
+    os: &Os,
+) -> Result<T, Fault> {
+    let clock = os.clock.as_ref();
+    let memory = || usage::own().map_or(0, |usage| usage.memory_bytes);
+    let overflow = async {
+        // A growing buffer is copied, so a blob briefly takes several times its size.
+        let allowed = memory() + MEMORY_BYTES_MAX + 3 * limits.blob_bytes;
+        while memory() <= allowed {
+            sleep(clock, MEMORY_CHECK_EVERY).await;
+        }
+    };
+    let late = format!("it did not answer within {} s", limits.time.as_secs());
+    tokio::select! {
+        biased;
+        () = overflow => Err(Fault::Refused("its response is too large".into())),
+        done = timeout(clock, limits.time, operation) => done.unwrap_or(Err(Fault::Unreachable(late))),
+    }
+}
+
+/// `version` is a tag or a digest. Both are passed as a tag, because `oci-client` panics on some pushes by digest.
+fn reference(artifact: &Artifact, version: &str) -> Reference {
+    let mut registry = artifact.registry.to_ascii_lowercase();
+    let mut name = artifact.name.clone();
+    if DOCKER_HUB.contains(&registry.as_str()) {
+        DOCKER_HUB[2].clone_into(&mut registry);
+        if !name.contains('/') {
+            name.insert_str(0, "library/");
+        }
+    }
+    Reference::with_tag(registry, name, version.to_owned())
+}
+
+/// Digests from a registry become parts of URLs and of error messages.
+fn is_digest(text: &str) -> bool {
+    let digits = text.strip_prefix("sha256:").unwrap_or_default();
+    digits.len() == 64 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+}
+
+/// The digest of the entry of an index to use: the newest WASI version among those for WebAssembly, else the only entry that has no platform.
+fn choose(entries: &[Value]) -> Result<&str, String> {
+    fn platform<'a>(entry: &'a Value, part: &str) -> &'a str {
+        entry["platform"][part].as_str().unwrap_or_default()
+    }
+    let built_for = |architecture: &'static str| {
+        let entries = entries.iter();
+        entries.filter(move |entry| platform(entry, "architecture") == architecture)
+    };
+    let wasm = built_for("wasm").chain(built_for("wasm32"));
+    let wasm = wasm.max_by_key(|entry| platform(entry, "os"));
+    let only = built_for("").next().filter(|_| built_for("").count() == 1);
+    let chosen = wasm.or(only).and_then(|entry| entry["digest"].as_str());
+    chosen.filter(|chosen| is_digest(chosen)).ok_or_else(|| {
+        let name = |entry: &Value| format!("{}/{}", platform(entry, "os"), platform(entry, "architecture"));
+        let names = entries.iter().map(name).collect::<Vec<_>>().join(", ");
+        format!(
+            "the reference names an index with no entry for WebAssembly (it has: {}); name one entry by its digest",
+            excerpt(&names)
+        )
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn resolved(from: &str, to: &str) -> Option<String> {
-        let (os, artifact) = (Os::real(), "ghcr.io/a/b:1".parse().expect("it is one"));
-        let from = from.parse().expect("an address");
-        let uri = Registry::of(&artifact, &os).resolve(&from, to).ok()?;
-        Some(uri.to_string())
-    }
-
     #[test]
-    fn nobody_is_sent_where_it_is_less_safe() {
-        let from = "https://ghcr.io/v2/a/b/";
-        assert_eq!(
-            resolved(from, "/x?y=1").as_deref(),
-            Some("https://ghcr.io/x?y=1")
-        );
-        assert_eq!(
-            resolved(from, "https://store.io/x").as_deref(),
-            Some("https://store.io/x")
-        );
-        assert_eq!(resolved(from, "http://store.io/x"), None);
-        assert_eq!(resolved(from, "file:///etc/passwd"), None);
-        assert_eq!(resolved(from, ""), None);
-        let from = "http://localhost:5000/v2/a/b/";
-        assert!(resolved(from, "http://localhost:5000/x").is_some());
-    }
-
-    #[test]
-    fn what_a_registry_wants_is_read() {
-        let header =
-            r#"Bearer realm="https://a.io/token",service="a.io",scope="repository:x:pull""#;
-        assert_eq!(
-            parameter(header, "realm").as_deref(),
-            Some("https://a.io/token")
-        );
-        assert_eq!(
-            parameter(header, "scope").as_deref(),
-            Some("repository:x:pull")
-        );
-        assert_eq!(parameter(header, "error"), None);
-        assert_eq!(parameter("Basic realm=\"x", "realm"), None);
+    fn docker_hub_names_lead_to_its_api() {
+        let check = |text: &str, registry: &str, repository: &str| {
+            let reference = reference(&text.parse().unwrap(), "1");
+            let found = (reference.resolve_registry(), reference.repository());
+            assert_eq!(found, (registry, repository), "{text}");
+        };
+        check("docker.io/ann/x", "registry-1.docker.io", "ann/x");
+        check("Docker.io/x", "registry-1.docker.io", "library/x");
+        check("index.docker.io/x", "registry-1.docker.io", "library/x");
+        check("a.test:5000/x", "a.test:5000", "x");
     }
 }

@@ -3,12 +3,22 @@
 use crate::cli::inspect::describe::{Interface, describe};
 use crate::cli::pack::Unusable;
 use crate::cli::pack::image::{Descriptor, Image, Manifest};
+use crate::os::http::excerpt;
 use bytes::Bytes;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The component itself.
 pub const WASM: &str = "application/wasm";
+/// The layer types under which tools store a component. The first is the standard one; wasm-to-oci, Spin and older versions of wash use others.
+const LAYERS: [&str; 5] = [
+    WASM,
+    "application/vnd.wasm.content.layer.v1+wasm",
+    "application/vnd.module.wasm.content.layer.v1+wasm",
+    "application/vnd.bytecodealliance.wasm.component.layer.v0+wasm",
+    "application/vnd.w3c.wasm.module.v1+wasm",
+];
 /// What it needs and offers.
 const CONFIG: &str = "application/vnd.wasm.config.v0+json";
 
@@ -50,20 +60,26 @@ pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
     })
 }
 
-/// What describes the component in a manifest; none if it is a manifest of something else.
+/// The layer that holds the component; none if the manifest is that of an application.
 ///
 /// # Errors
-/// It has several.
+/// It has no component, or several.
 pub fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, Unusable> {
     if manifest.is_application() {
         return Ok(None);
     }
-    let mut layers = manifest
-        .layers
-        .iter()
-        .filter(|layer| layer.media_type == WASM);
-    match (layers.next(), layers.next()) {
-        (found, None) => Ok(found),
+    let layers = manifest.layers.iter();
+    let mut found = layers.filter(|layer| LAYERS.contains(&layer.media_type.as_str()));
+    match (found.next(), found.next()) {
+        (Some(layer), None) => Ok(Some(layer)),
         (_, Some(_)) => Err(Unusable::new("it has several components")),
+        (None, None) => {
+            let types = manifest.layers.iter().map(|it| it.media_type.as_str());
+            let types = Vec::from_iter(types.collect::<BTreeSet<_>>()).join(", ");
+            Err(Unusable::new(format!(
+                "it is neither a component nor an application: its layers are of type [{}], not {WASM}",
+                excerpt(&types)
+            )))
+        }
     }
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpHooks};
 
 mod send;
-pub mod tls;
+pub(crate) use crate::os::trust as tls;
 
 /// The requests a service sends.
 pub struct Outgoing {
@@ -90,20 +90,9 @@ impl WasiHttpHooks for Outgoing {
             refused(&self.service, &what, Some(&format!("http:{host}:{port}")));
             return Box::new(std::future::ready(Err(Error::HttpRequestDenied)));
         }
-        let (service, target) = (Arc::clone(&self.service), format!("{host}:{port}"));
+        let service = Arc::clone(&self.service);
         self.name_trace(request.headers_mut());
-        Box::new(async move {
-            let sent = send::send(&service, request, options.unwrap_or_default()).await;
-            sent.inspect_err(|error| {
-                let remedy = match error {
-                    Error::Tls(_) => tls::REMEDY,
-                    _ => "",
-                };
-                service
-                    .log
-                    .warn(&format!("a request to {target} failed: {error}{remedy}"));
-            })
-        })
+        Box::new(async move { send::send(&service, request, options.unwrap_or_default()).await })
     }
 }
 

@@ -1,119 +1,119 @@
-//! One request, over a connection of its own.
+//! Sends a request that a grant allows, over the connection pool of its service.
 
-use super::{Answered, Io, port, tls};
-use crate::component::connect::{NotConnected, connect};
+use super::{Answered, Io, port};
 use crate::component::imports::sockets::{closed, refused};
 use crate::component::service::Service;
-use crate::os::Clock;
-use crate::os::clock::{Elapsed, Sleep, timeout};
+use crate::os::clock::{Elapsed, Sleep, sleep};
+use crate::os::http::{Client, ConnectError, Options, Proxies, SendError, cause};
+use crate::os::{Clock, clock, trust};
+use crate::values::error_chain::chain;
 use bytes::Bytes;
-use http::uri::Scheme;
-use http::{Request, Response, Uri};
+use http::{Request, Uri};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
-use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
+use hyper_util::client::legacy::connect::capture_connection;
+use std::cell::RefCell;
+use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsConnector;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody};
 
 /// Longest wait for each part of an exchange, unless the component says less. Its call ends sooner.
 const WAIT_MAX: Duration = Duration::from_secs(600);
 
-/// Sends a request that was granted, and returns the answer once its head is there.
-pub async fn send(
-    service: &Service,
-    request: Request<WasiBody>,
-    options: RequestOptions,
-) -> Answered {
-    send_trusting(service, request, options, tls::client).await
+thread_local! {
+    /// One client per service, so that services never share a connection. Per thread, because a connection belongs to the runtime that opened it.
+    static CLIENTS: RefCell<Vec<(Weak<Service>, Arc<Client>)>> = const { RefCell::new(Vec::new()) };
 }
 
-async fn send_trusting(
-    service: &Service,
-    request: Request<WasiBody>,
-    options: RequestOptions,
-    trust: impl FnOnce() -> Arc<ClientConfig>,
-) -> Answered {
-    let uri = request.uri().clone();
-    let host = uri.host().ok_or(Error::HttpRequestUriInvalid)?;
-    // Without the brackets that an address of version 6 has in a URL.
-    let host = host.trim_matches(['[', ']']);
-    let (clock, network) = (&service.os.clock, service.os.network.as_ref());
-    let within = options.connect_timeout.unwrap_or(WAIT_MAX);
-    let connected = timeout(
-        clock.as_ref(),
-        within,
-        connect(network, &service.closed, host, port(&uri)),
-    )
-    .await;
-    let stream = match connected.map_err(|Elapsed| Error::ConnectionTimeout)? {
-        Ok(stream) => stream,
-        Err(NotConnected::Closed(address)) => {
-            refused(service, &closed(address), None);
-            return Err(Error::HttpRequestDenied);
+fn client(service: &Arc<Service>) -> Arc<Client> {
+    CLIENTS.with_borrow_mut(|clients| {
+        let key = Arc::downgrade(service);
+        if let Some((_, client)) = clients.iter().find(|(owner, _)| owner.ptr_eq(&key)) {
+            return Arc::clone(client);
         }
-        Err(NotConnected::Failed(error)) => return Err(Error::Connect(error)),
-    };
-    if uri.scheme() == Some(&Scheme::HTTP) {
-        return exchange(stream, request, options, clock).await;
-    }
-    let name = ServerName::try_from(host.to_owned())?;
-    let secured = TlsConnector::from(trust()).connect(name, stream);
-    let secured = timeout(clock.as_ref(), within, secured).await;
-    let stream = secured.map_err(|Elapsed| Error::ConnectionTimeout)?;
-    exchange(stream.map_err(Error::Tls)?, request, options, clock).await
+        clients.retain(|(owner, _)| owner.strong_count() > 0);
+        let options = Options {
+            proxies: Proxies::from_environment(),
+            closed: Arc::clone(&service.closed),
+            ..Options::default()
+        };
+        let client = Arc::new(Client::new(options, &service.os));
+        clients.push((key, Arc::clone(&client)));
+        client
+    })
 }
 
-async fn exchange<S>(
-    stream: S,
+/// Sends a request whose host and port are granted, and returns the response once its head has arrived. Logs failures.
+pub async fn send(
+    service: &Arc<Service>,
     mut request: Request<WasiBody>,
     options: RequestOptions,
-    clock: &Arc<dyn Clock>,
-) -> Answered
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    // Only proxies are sent the whole address.
-    let path = request.uri().path_and_query().cloned();
-    *request.uri_mut() = path.map_or_else(|| Uri::from_static("/"), Uri::from);
-    let mut connection = Box::pin(connection);
-    let mut is_over = false;
-    let response = {
+) -> Answered {
+    let uri = request.uri();
+    let target = format!("{}:{}", uri.host().unwrap_or_default(), port(uri));
+    // A proxy must see exactly the host and port that were checked, without user names or other spellings.
+    let mut parts = uri.clone().into_parts();
+    parts.authority = Some(target.parse().map_err(|_| Error::HttpRequestUriInvalid)?);
+    *request.uri_mut() = Uri::from_parts(parts).map_err(|_| Error::HttpRequestUriInvalid)?;
+    let mut request = request.map(|body| body.map_err(Into::into).boxed_unsync());
+
+    let (client, clock) = (client(service), &service.os.clock);
+    let mut connection = capture_connection(&mut request);
+    let late = async {
+        let connected = async {
+            connection.wait_for_connection_metadata().await;
+        };
+        let within = options.connect_timeout.unwrap_or(WAIT_MAX);
+        if let Err(Elapsed) = clock::timeout(clock.as_ref(), within, connected).await {
+            return Error::ConnectionTimeout;
+        }
         let within = options.first_byte_timeout.unwrap_or(WAIT_MAX);
-        let answered = timeout(clock.as_ref(), within, sender.send_request(request));
-        tokio::pin!(answered);
-        loop {
-            tokio::select! {
-                biased;
-                answered = &mut answered => {
-                    break answered.map_err(|Elapsed| Error::ConnectionReadTimeout)??;
-                }
-                ended = &mut connection, if !is_over => {
-                    is_over = true;
-                    ended?;
-                }
-            }
-        }
+        sleep(clock.as_ref(), within).await;
+        Error::ConnectionReadTimeout
     };
+    let sent = tokio::select! {
+        biased;
+        sent = client.send(request) => sent.map_err(|error| convert(service, &error)),
+        error = late => Err((error.to_string(), error)),
+    };
+    let response = sent.map_err(|(reason, error)| {
+        let line = format!("a request to {target} failed: {reason}");
+        service.log.warn(&line);
+        error
+    })?;
     let within = options.between_bytes_timeout.unwrap_or(WAIT_MAX);
-    let response: Response<WasiBody> =
-        response.map(|body| Answer::new(body, within, Arc::clone(clock)).boxed_unsync());
-    let io: Io = Box::new(async move {
-        match is_over {
-            true => Ok(()),
-            false => connection.await.map_err(Error::from),
-        }
-    });
+    let response = response.map(|body| Answer::new(body, within, Arc::clone(clock)).boxed_unsync());
+    // The client drives the connection.
+    let io: Io = Box::new(std::future::ready(Ok(())));
     Ok((response, io))
+}
+
+/// The reason for the log, and the error for the component.
+fn convert(service: &Service, error: &SendError) -> (String, Error) {
+    let copy = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
+    let mut reason = chain(error);
+    let converted = match error {
+        SendError::Connect(ConnectError::Closed(address)) => {
+            refused(service, &closed(*address), None);
+            Error::HttpRequestDenied
+        }
+        SendError::Connect(ConnectError::Unreachable(error)) => Error::Connect(copy(error)),
+        SendError::Connect(ConnectError::Tls(error)) => {
+            reason.push_str(trust::REMEDY);
+            Error::Tls(copy(error))
+        }
+        SendError::Connect(ConnectError::Proxy { .. }) => Error::DestinationUnavailable,
+        SendError::NotForProxy => Error::HttpRequestDenied,
+        SendError::Exchange(_) => match cause::<Error>(error) {
+            Some(Error::HttpRequestBodySize(size)) => Error::HttpRequestBodySize(*size),
+            _ => Error::HttpProtocolError,
+        },
+    };
+    (reason, converted)
 }
 
 pin_project_lite::pin_project! {

@@ -1,6 +1,6 @@
-//! Connections that a host makes to a server outside for a component that knows its name.
+//! TCP connections to a server by name, with the check that keeps components away from admin interfaces.
 
-use crate::os::network::{Network, TcpStream};
+use super::network::{Network, TcpStream};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 
@@ -25,15 +25,11 @@ pub async fn connect(
     host: &str,
     port: u16,
 ) -> Result<TcpStream, NotConnected> {
-    let addresses = match host.parse::<IpAddr>() {
-        Ok(address) => vec![address],
-        Err(_) => network.resolve(host).await?,
-    };
     let mut failed = io::Error::from(io::ErrorKind::NotFound);
-    for address in addresses {
+    for address in addresses(network, host).await? {
         let address = SocketAddr::new(address, port);
         // A name may lead there though the configuration does not.
-        if closed.contains(&address) {
+        if is_closed(closed, address) {
             return Err(NotConnected::Closed(address));
         }
         match network.connect(address).await {
@@ -42,4 +38,21 @@ pub async fn connect(
         }
     }
     Err(failed.into())
+}
+
+/// The addresses of `host`, which is a name or an address without brackets.
+pub(super) async fn addresses(network: &dyn Network, host: &str) -> io::Result<Vec<IpAddr>> {
+    match host.parse::<IpAddr>() {
+        Ok(address) => Ok(vec![address]),
+        Err(_) => network.resolve(host).await,
+    }
+}
+
+/// Whether a connection to `address` would reach one of `closed`.
+pub(super) fn is_closed(closed: &[SocketAddr], address: SocketAddr) -> bool {
+    let ip = address.ip().to_canonical();
+    // The kernel connects 0.0.0.0 and :: to loopback.
+    let reaches = |other: IpAddr| other == ip || (ip.is_unspecified() && other.is_loopback());
+    let mut same_port = closed.iter().filter(|other| other.port() == address.port());
+    same_port.any(|other| reaches(other.ip()))
 }

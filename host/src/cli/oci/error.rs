@@ -1,0 +1,111 @@
+//! Why a registry operation failed, and whether trying again can help.
+
+use crate::os::http::excerpt;
+use crate::os::trust;
+use crate::values::error_chain::chain;
+use http::StatusCode;
+use oci_client::errors::{OciDistributionError, OciErrorCode};
+use serde_json::Value;
+use std::error::Error;
+use std::fmt::Display;
+use std::time::Duration;
+
+/// A failed operation on a registry.
+#[derive(Debug, thiserror::Error)]
+#[error("{registry}: {fault}")]
+pub struct RegistryError {
+    pub(super) registry: String,
+    pub(super) fault: Fault,
+}
+
+impl RegistryError {
+    /// Whether the registry is down or overloaded, as opposed to having refused.
+    pub fn is_outage(&self) -> bool {
+        matches!(self.fault, Fault::Unreachable(_) | Fault::Busy(..))
+    }
+}
+
+/// The failure of one attempt.
+#[derive(Debug, thiserror::Error)]
+pub enum Fault {
+    /// There was no response.
+    #[error("{0}")]
+    Unreachable(String),
+    /// A status that is worth a retry, with the delay that the server asked for.
+    #[error("{0}")]
+    Busy(String, Option<Duration>),
+    /// The token or password was not accepted.
+    #[error("access is denied")]
+    Unauthorized,
+    /// Trying again will not help.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl Fault {
+    pub fn is_temporary(status: StatusCode) -> bool {
+        matches!(status.as_u16(), 408 | 429 | 500 | 502 | 503 | 504)
+    }
+
+    /// `who` answered with an error status.
+    pub fn status(who: &str, status: StatusCode, body: &[u8], delay: Option<Duration>) -> Self {
+        let body = serde_json::from_slice::<Value>(body).unwrap_or_default();
+        let mut reason = format!("{who} answers {status}");
+        if let Some(said) = body["errors"][0]["message"].as_str() {
+            reason = format!("{reason}: {}", excerpt(said));
+        }
+        if let Some(delay) = delay {
+            reason = format!("{reason}; try again in {} s", delay.as_secs());
+        }
+        match status {
+            StatusCode::UNAUTHORIZED => Self::Unauthorized,
+            status if Self::is_temporary(status) => Self::Busy(reason, delay),
+            _ => Self::Refused(reason),
+        }
+    }
+
+    /// A connection failed.
+    pub fn network(error: &dyn Error) -> Self {
+        let mut reason = chain(error);
+        if reason.contains("UnknownIssuer") {
+            reason.push_str(trust::REMEDY);
+        }
+        Self::Unreachable(reason)
+    }
+
+    /// Translates an error of `oci-client` about `wanted`. Its own messages contain URLs, which may be signed, and whole response bodies.
+    pub fn of(error: OciDistributionError, wanted: impl Display) -> Self {
+        use OciErrorCode::{BlobUnknown, ManifestUnknown, NameUnknown, NotFound, Toomanyrequests};
+        let missing = || Self::Refused(format!("it has no {wanted}"));
+        match error {
+            OciDistributionError::UnauthorizedError { .. } => Self::Unauthorized,
+            OciDistributionError::ServerError { code: 404, .. } => missing(),
+            OciDistributionError::ServerError { code, message, .. } => {
+                let status = StatusCode::from_u16(code).unwrap_or(StatusCode::BAD_GATEWAY);
+                Self::status("it", status, message.as_bytes(), None)
+            }
+            OciDistributionError::RegistryError { envelope, .. } => {
+                let Some(first) = envelope.errors.first() else {
+                    return Self::Refused("it refuses the request without a reason".into());
+                };
+                let said = excerpt(&first.message);
+                match &first.code {
+                    BlobUnknown | ManifestUnknown | NameUnknown | NotFound => missing(),
+                    Toomanyrequests => Self::Busy(format!("it answers 429: {said}"), None),
+                    code => Self::Refused(excerpt(&format!("{said} ({code:?})"))),
+                }
+            }
+            OciDistributionError::RequestError(error) => match error.status() {
+                Some(status) => Self::status("it", status, &[], None),
+                None if error.is_redirect() => Self::Refused("it redirects too often".into()),
+                None if error.is_builder() => Self::Refused(chain(&error.without_url())),
+                None => Self::network(&error.without_url()),
+            },
+            OciDistributionError::DigestError(error) => Self::Refused(format!(
+                "what it sent is damaged: {}",
+                excerpt(&error.to_string())
+            )),
+            error => Self::Refused(excerpt(&error.to_string())),
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! Opens the connections of a [`Client`](super::Client): TCP through [`Network`](crate::os::Network), then a proxy tunnel and TLS where needed.
+
+use super::{Options, cause};
+use crate::os::connect::{NotConnected, addresses, connect, is_closed};
+use crate::os::network::end_if_silent;
+use crate::os::{Network, Os, trust};
+use http::uri::Scheme;
+use http::{Extensions, Uri};
+use hyper_util::client::legacy::connect::proxy::Tunnel;
+use hyper_util::client::legacy::connect::{Connected, Connection};
+use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+use hyper_util::rt::TokioIo;
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio_rustls::TlsConnector;
+use tower_service::Service;
+
+/// Closes a connection whose server has stopped reading, also after the request's sender has gone.
+const SILENT_MAX: Duration = Duration::from_secs(600);
+
+/// Why there is no connection.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum ConnectError {
+    /// The name leads to one of [`Options::closed`].
+    #[error("{0} is the admin interface of a host")]
+    Closed(SocketAddr),
+    /// The name has no address, or no address accepts the connection.
+    #[error("cannot connect: {0}")]
+    Unreachable(Arc<io::Error>),
+    /// The TLS handshake failed.
+    #[error("TLS failed: {0}")]
+    Tls(Arc<io::Error>),
+    /// The proxy is unreachable or refuses the tunnel.
+    #[error(
+        "the proxy {proxy} failed: {reason}; check HTTP_PROXY, HTTPS_PROXY, ALL_PROXY and NO_PROXY"
+    )]
+    Proxy {
+        /// Its URL, without a password.
+        proxy: String,
+        /// What failed.
+        reason: String,
+    },
+}
+
+/// The two addresses of a TCP connection.
+#[derive(Debug, Clone, Copy)]
+pub struct Ends {
+    /// The server, or the proxy.
+    pub remote: SocketAddr,
+    /// This process.
+    pub local: SocketAddr,
+}
+
+/// Records that a connection has delivered a response.
+#[derive(Clone, Default)]
+pub(super) struct Usage(Arc<AtomicBool>);
+
+impl Usage {
+    pub(super) fn mark(extensions: &Extensions) {
+        if let Some(Self(used)) = extensions.get() {
+            used.store(true, Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn was_marked(extensions: &Extensions) -> bool {
+        let usage = extensions.get::<Self>();
+        usage.is_some_and(|usage| usage.0.load(Ordering::Relaxed))
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Connector(Arc<Settings>);
+
+struct Settings {
+    options: Options,
+    proxies: Matcher,
+    network: Arc<dyn Network>,
+}
+
+impl Connector {
+    pub(super) fn new(options: Options, os: &Os) -> Self {
+        Self(Arc::new(Settings {
+            proxies: options.proxies.matcher(),
+            options,
+            network: Arc::clone(&os.network),
+        }))
+    }
+
+    /// The proxy that receives requests for `url` as plain HTTP/1.1. All other proxied traffic uses a tunnel.
+    pub(super) fn forwarding_proxy(&self, url: &Uri) -> Option<Intercept> {
+        let is_forwarded = !is_secure(url) && !self.0.options.is_http2;
+        self.0.proxies.intercept(url).filter(|_| is_forwarded)
+    }
+
+    async fn open(self, url: Uri) -> Result<Stream, ConnectError> {
+        let options = &self.0.options;
+        let stream = match self.0.proxies.intercept(&url) {
+            Some(proxy) => {
+                self.check_proxied(&url).await?;
+                let opened = self.open_proxied(&proxy, &url).await;
+                opened.map_err(|reason| ConnectError::Proxy {
+                    proxy: proxy.uri().to_string(),
+                    reason,
+                })?
+            }
+            None => self.open_tcp(&url, &options.closed).await?,
+        };
+        if !is_secure(&url) {
+            return Ok(stream);
+        }
+        let mut config = options.tls.clone().unwrap_or_else(trust::client);
+        if options.is_http2 {
+            Arc::make_mut(&mut config).alpn_protocols = vec![b"h2".to_vec()];
+        }
+        stream
+            .secure(config, options.server_name.clone(), &url)
+            .await
+    }
+
+    async fn open_tcp(&self, url: &Uri, closed: &[SocketAddr]) -> Result<Stream, ConnectError> {
+        let unreachable = |error| ConnectError::Unreachable(Arc::new(error));
+        let stream = match connect(self.0.network.as_ref(), closed, host(url), port(url)).await {
+            Ok(stream) => stream,
+            Err(NotConnected::Closed(address)) => return Err(ConnectError::Closed(address)),
+            Err(NotConnected::Failed(error)) => return Err(unreachable(error)),
+        };
+        end_if_silent(&stream, SILENT_MAX).map_err(unreachable)?;
+        Ok(Stream {
+            ends: Ends {
+                remote: stream.peer_addr().map_err(unreachable)?,
+                local: stream.local_addr().map_err(unreachable)?,
+            },
+            io: Box::new(stream),
+            is_forwarded: false,
+        })
+    }
+
+    /// The proxy resolves the name, so the check for closed addresses needs a lookup of its own.
+    async fn check_proxied(&self, url: &Uri) -> Result<(), ConnectError> {
+        let (closed, port) = (&self.0.options.closed, port(url));
+        let Some(same_port) = closed.iter().find(|closed| closed.port() == port) else {
+            return Ok(());
+        };
+        // A name that only the proxy can resolve might lead anywhere.
+        let found = addresses(self.0.network.as_ref(), host(url)).await;
+        let found = found.map_err(|_| ConnectError::Closed(*same_port))?;
+        let mut found = found.into_iter().map(|ip| SocketAddr::new(ip, port));
+        match found.find(|address| is_closed(closed, *address)) {
+            Some(address) => Err(ConnectError::Closed(address)),
+            None => Ok(()),
+        }
+    }
+
+    async fn open_proxied(&self, proxy: &Intercept, url: &Uri) -> Result<Stream, String> {
+        if !matches!(proxy.uri().scheme_str(), Some("http" | "https")) {
+            return Err("only http and https proxies are supported".into());
+        }
+        if self.forwarding_proxy(url).is_some() {
+            let opened = ToProxy(self.clone()).call(proxy.uri().clone()).await;
+            let mut stream = opened.map_err(|error| error.to_string())?.into_inner();
+            stream.is_forwarded = true;
+            return Ok(stream);
+        }
+        let mut tunnel = Tunnel::new(proxy.uri().clone(), ToProxy(self.clone()));
+        if let Some(password) = proxy.basic_auth() {
+            tunnel = tunnel.with_auth(password.clone());
+        }
+        let opened = tunnel.call(url.clone()).await;
+        let stream = opened.map_err(|error| match cause::<ConnectError>(&error) {
+            Some(cause) => cause.to_string(),
+            None => error.to_string(),
+        })?;
+        Ok(stream.into_inner())
+    }
+}
+
+fn is_secure(url: &Uri) -> bool {
+    url.scheme() != Some(&Scheme::HTTP)
+}
+
+fn host(url: &Uri) -> &str {
+    url.host().unwrap_or_default().trim_matches(['[', ']'])
+}
+
+fn port(url: &Uri) -> u16 {
+    url.port_u16()
+        .unwrap_or(if is_secure(url) { 443 } else { 80 })
+}
+
+type Opening = Pin<Box<dyn Future<Output = Result<TokioIo<Stream>, ConnectError>> + Send>>;
+
+impl Service<Uri> for Connector {
+    type Response = TokioIo<Stream>;
+    type Error = ConnectError;
+    type Future = Opening;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectError>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, url: Uri) -> Opening {
+        let connector = self.clone();
+        Box::pin(async move { connector.open(url).await.map(TokioIo::new) })
+    }
+}
+
+/// Connects to a proxy itself.
+struct ToProxy(Connector);
+
+impl Service<Uri> for ToProxy {
+    type Response = TokioIo<Stream>;
+    type Error = ConnectError;
+    type Future = Opening;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectError>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, proxy: Uri) -> Opening {
+        let connector = self.0.clone();
+        Box::pin(async move {
+            let mut stream = connector.open_tcp(&proxy, &[]).await?;
+            if is_secure(&proxy) {
+                stream = stream.secure(trust::client(), None, &proxy).await?;
+            }
+            Ok(TokioIo::new(stream))
+        })
+    }
+}
+
+trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
+
+/// An open connection, with any layers of TLS.
+pub(super) struct Stream {
+    io: Box<dyn Io>,
+    ends: Ends,
+    /// Whether requests go to a proxy, which needs absolute URLs.
+    is_forwarded: bool,
+}
+
+impl Stream {
+    async fn secure(
+        mut self,
+        config: Arc<ClientConfig>,
+        name: Option<ServerName<'static>>,
+        url: &Uri,
+    ) -> Result<Self, ConnectError> {
+        let failed = |error| ConnectError::Tls(Arc::new(error));
+        let name = name.map_or_else(|| ServerName::try_from(host(url).to_owned()), Ok);
+        let name = name.map_err(|error| failed(io::Error::other(error)))?;
+        let secured = TlsConnector::from(config).connect(name, self.io).await;
+        self.io = Box::new(secured.map_err(failed)?);
+        Ok(self)
+    }
+}
+
+impl Connection for Stream {
+    fn connected(&self) -> Connected {
+        let connected = Connected::new().proxy(self.is_forwarded);
+        connected.extra(self.ends).extra(Usage::default())
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.io).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_shutdown(context)
+    }
+}
