@@ -1,41 +1,48 @@
-//! Sends recorded traces to a collector by OTLP, if the file names one.
+//! Exports recorded traces to an OpenTelemetry collector over OTLP, if the cluster file or the environment names one.
 //!
-//! Nobody waits for it: calls are recorded with or without a collector. What it has not taken waits in a queue that has a bound; more is dropped, and counted.
+//! Calls never wait for the exporter. Spans wait in a bounded queue; those that do not fit are dropped and counted.
 
-use crate::config::{Collector, Config, HostName};
-use crate::os::Os;
+use crate::config::{Config, HostName};
 use crate::os::clock::{Elapsed, sleep, timeout};
+use crate::os::http::{Client, Options, Proxies};
+use crate::os::{Os, process};
 use crate::telemetry::Log;
 use crate::telemetry::traces::Traces;
-use crate::values::error_chain::chain;
+use bytes::Bytes;
 use prost::Message;
-use send::SendError;
+use send::{Accepted, Failure};
+use settings::Settings;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 mod message;
 mod send;
+mod settings;
 
-/// How often what was recorded leaves.
-const EVERY: Duration = Duration::from_secs(1);
-/// Spans that leave together: about a quarter of a megabyte.
-const BATCH_MAX: usize = 1_024;
-/// How long a collector may take for them.
-const WITHIN: Duration = Duration::from_secs(10);
-/// The pause after the first failure; it doubles up to the second one.
+/// The pause after the first failure; it doubles up to the second value.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+/// A batch is dropped after failing for this long, so that no single batch blocks the queue for good.
+const RETRY_FOR: Duration = Duration::from_secs(300);
+/// The same warning is logged at most this often.
+const WARN_EVERY: Duration = Duration::from_secs(300);
 
 /// See the module.
 pub struct Exporter {
-    collector: Collector,
+    settings: Settings,
     resource: message::Resource,
+    client: Client,
     traces: Arc<Traces>,
+    /// Becomes true when the host stops. Dropping it tells the host that the flush is done.
+    stopping: watch::Receiver<bool>,
+    /// The kind of the last warning and its time, until a batch is accepted whole.
+    warned: Option<(&'static str, Duration)>,
     log: Log,
     os: Os,
 }
 
 impl Exporter {
-    /// None if the file names no collector.
+    /// None if no collector is named, or if the environment turns export off.
     #[must_use]
     pub fn new(
         config: &Config,
@@ -44,64 +51,141 @@ impl Exporter {
         log: &Log,
         os: &Os,
     ) -> Option<Self> {
-        Some(Self {
-            collector: config.telemetry.otlp.clone()?,
-            resource: message::Resource {
-                cluster: config.cluster.name.to_string(),
-                host: host.to_string(),
-            },
-            traces: Arc::clone(traces),
-            log: log.clone(),
-            os: os.clone(),
-        })
+        let collector = config.telemetry.otlp.as_ref();
+        let warn = |line: String| log.warn(None, &line);
+        let settings = Settings::read(collector, &process::variable, &warn, os);
+        traces.unsent().set_wanted(settings.is_some());
+        let resource = message::Resource {
+            cluster: config.cluster.name.to_string(),
+            host: host.to_string(),
+        };
+        Some(Self::with(settings?, resource, traces, log, os))
     }
 
-    /// Sends for as long as the host runs.
-    pub async fn run(self) {
-        let mut is_failing = false;
-        loop {
-            let batch = self.traces.unsent().take(BATCH_MAX);
-            if batch.is_empty() {
-                sleep(self.os.clock.as_ref(), EVERY).await;
-                continue;
-            }
-            let message = message::request(&self.resource, &batch).encode_to_vec();
-            let delivered = self.deliver(&message, &mut is_failing).await;
-            self.traces.unsent().took(batch.len(), delivered.is_ok());
+    fn with(
+        settings: Settings,
+        resource: message::Resource,
+        traces: &Arc<Traces>,
+        log: &Log,
+        os: &Os,
+    ) -> Self {
+        let options = Options {
+            proxies: Proxies::from_environment(),
+            tls: settings.tls.clone(),
+            is_http2: settings.is_grpc,
+            ..Options::default()
+        };
+        Self {
+            settings,
+            resource,
+            client: Client::new(options, os),
+            traces: Arc::clone(traces),
+            stopping: traces.stopping(),
+            warned: None,
+            log: log.clone(),
+            os: os.clone(),
         }
     }
 
-    /// Sends a message until the collector takes it, or will never do so.
-    async fn deliver(&self, message: &[u8], is_failing: &mut bool) -> Result<(), SendError> {
-        let clock = self.os.clock.as_ref();
+    /// Exports until the host stops, then flushes the queue.
+    pub async fn run(mut self) {
+        loop {
+            self.traces.gather();
+            let batch = self.traces.unsent().take(self.settings.batch_max);
+            if !batch.is_empty() {
+                let message = message::request(&self.resource, &self.settings, &batch);
+                let rejected = self.deliver(message.encode_to_vec().into()).await;
+                let dropped = rejected.unwrap_or(batch.len()).min(batch.len());
+                let mut unsent = self.traces.unsent();
+                unsent.took(batch.len() - dropped, true);
+                unsent.took(dropped, false);
+                if rejected.is_none() && self.is_stopping() {
+                    return;
+                }
+            } else if self.is_stopping() {
+                return;
+            }
+            if batch.len() < self.settings.batch_max {
+                self.pause(self.settings.interval).await;
+            }
+        }
+    }
+
+    fn is_stopping(&self) -> bool {
+        *self.stopping.borrow()
+    }
+
+    /// Waits for `duration`, or until the host stops.
+    async fn pause(&mut self, duration: Duration) {
+        let stopping = self.stopping.wait_for(|is_stopping| *is_stopping);
+        let _ = timeout(self.os.clock.as_ref(), duration, stopping).await;
+    }
+
+    /// Sends a batch, with retries. Returns how many of its spans the collector rejected, or none if the collector never decided.
+    async fn deliver(&mut self, message: Bytes) -> Option<usize> {
+        let clock = Arc::clone(&self.os.clock);
+        let give_up = clock.monotonic().saturating_add(RETRY_FOR);
         let mut pause = PAUSE.0;
         loop {
-            let sent = send::send(&self.collector, message, &self.os);
-            let sent = timeout(clock, WITHIN, sent).await;
-            let error = match sent.unwrap_or_else(|Elapsed| Err(SendError::Late(WITHIN))) {
-                Ok(()) => {
-                    if std::mem::take(is_failing) {
-                        let dropped = self.traces.unsent().dropped();
-                        let line = format!(
-                            "{} takes traces again; {dropped} spans were dropped since this host started",
-                            self.collector
-                        );
-                        self.log.info(None, &line);
-                    }
-                    return Ok(());
-                }
-                Err(error) => error,
+            let within = self.settings.timeout;
+            let sent = send::send(&self.client, &self.settings, &message, clock.as_ref());
+            let sent = timeout(clock.as_ref(), within, sent).await;
+            let late = |Elapsed| {
+                let reason = format!("it did not answer within {} ms", within.as_millis());
+                Err(Failure::Retryable(reason, None))
             };
-            // Once, however long it goes on.
-            if !std::mem::replace(is_failing, true) {
-                let line = format!("{} takes no traces: {}", self.collector, chain(&error));
-                self.log.warn(None, &line);
+            let (reason, asked) = match sent.unwrap_or_else(late) {
+                Ok(accepted) => return Some(self.accepted(&accepted)),
+                Err(Failure::Permanent(reason)) => {
+                    self.warn("refused a batch of spans, which is dropped", &reason);
+                    return Some(usize::MAX);
+                }
+                Err(Failure::Retryable(reason, asked)) => (reason, asked),
+            };
+            self.warn("takes no traces", &reason);
+            if self.is_stopping() {
+                return None;
             }
-            if !error.is_passing() {
-                return Err(error);
+            // Up to a quarter more, so that hosts do not retry in step.
+            let jitter = pause / 1024 * u32::from(self.os.entropy.next().to_le_bytes()[0]);
+            match asked.filter(|asked| !asked.is_zero()) {
+                // Also holds for a host that stops, and for the next batch.
+                Some(asked) => sleep(clock.as_ref(), asked.min(RETRY_FOR) + jitter).await,
+                None => self.pause(pause + jitter).await,
             }
-            sleep(clock, pause).await;
+            if clock.monotonic() >= give_up {
+                return None;
+            }
             pause = (pause * 2).min(PAUSE.1);
+        }
+    }
+
+    fn accepted(&mut self, accepted: &Accepted) -> usize {
+        let Accepted { rejected, message } = accepted;
+        if *rejected > 0 {
+            self.warn(
+                "rejected spans",
+                &format!("{rejected} of a batch: {message}"),
+            );
+        } else if !message.is_empty() {
+            self.warn("accepted spans with a warning", message);
+        } else if self.warned.take().is_some() {
+            let (name, dropped) = (&self.settings.name, self.traces.unsent().dropped());
+            let line = format!(
+                "{name} takes traces again; {dropped} spans were dropped since this host started"
+            );
+            self.log.info(None, &line);
+        }
+        *rejected
+    }
+
+    fn warn(&mut self, kind: &'static str, reason: &str) {
+        let now = self.os.clock.monotonic();
+        let is_repeat = |(last, at): (&str, Duration)| last == kind && now < at + WARN_EVERY;
+        if !self.warned.is_some_and(is_repeat) {
+            self.warned = Some((kind, now));
+            let line = format!("{} {kind}: {reason}", self.settings.name);
+            self.log.warn(None, &line);
         }
     }
 }

@@ -37,6 +37,7 @@ pub(super) struct Recorded {
     /// None if it is recorded only if it fails.
     notes: Option<Arc<Notes>>,
     error: Option<Cow<'static, str>>,
+    status: Option<u16>,
 }
 
 impl Router {
@@ -87,6 +88,7 @@ impl Router {
             target,
             notes: envelope.notes.clone(),
             error: Some(CANCELLED.into()),
+            status: None,
         })
     }
 
@@ -120,6 +122,9 @@ impl Router {
         invocation: Invocation,
     ) -> Result<Payload, CallError> {
         let called = self.counted(invocation).await;
+        if let Ok(Payload::Response(response)) = &called {
+            recorded.status = Some(response.status().as_u16());
+        }
         recorded.error = match &called {
             Ok(Payload::Response(response)) if response.status().is_server_error() => {
                 Some(response.status().as_str().to_owned().into())
@@ -181,6 +186,7 @@ impl Recorded {
             attempts: 0,
             to: None,
             error: None,
+            status: None,
             enters: Entry::Within,
             about: Identities::default(),
         }
@@ -222,6 +228,7 @@ impl Drop for Recorded {
             attempts: of(Notes::attempts),
             to: asked.and_then(|place| recorder.host_at(place)),
             error,
+            status: self.status,
             enters: self.enters,
             about: self.about,
         });

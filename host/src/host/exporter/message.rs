@@ -1,5 +1,6 @@
 //! Spans as OTLP has them: those of each service below a resource of its own.
 
+use super::settings::Settings;
 use crate::telemetry::traces::{Entry, Name, Span};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
@@ -9,6 +10,11 @@ use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use opentelemetry_proto::tonic::trace::v1::{self, ResourceSpans, ScopeSpans, Status};
 use std::collections::BTreeMap;
+
+/// The methods that the HTTP conventions know. Others are reported as `_OTHER`.
+const METHODS: [&str; 10] = [
+    "CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE",
+];
 
 /// What all spans of this host have in common.
 pub struct Resource {
@@ -20,18 +26,17 @@ pub struct Resource {
 
 /// The message that hands spans over.
 #[must_use]
-pub fn request(of: &Resource, spans: &[Span]) -> ExportTraceServiceRequest {
+pub fn request(of: &Resource, settings: &Settings, spans: &[Span]) -> ExportTraceServiceRequest {
     let mut services = BTreeMap::<&str, Vec<v1::Span>>::new();
     for span in spans {
-        services.entry(&span.service).or_default().push(shown(span));
+        services
+            .entry(&span.service)
+            .or_default()
+            .push(shown(span, settings));
     }
     let of_service = |(service, spans): (&str, Vec<v1::Span>)| ResourceSpans {
         resource: Some(resource::v1::Resource {
-            attributes: vec![
-                text("service.name", service),
-                text("service.namespace", &of.cluster),
-                text("service.instance.id", &of.host),
-            ],
+            attributes: resource_attributes(of, settings, service),
             ..Default::default()
         }),
         scope_spans: vec![ScopeSpans {
@@ -50,17 +55,54 @@ pub fn request(of: &Resource, spans: &[Span]) -> ExportTraceServiceRequest {
     }
 }
 
-fn shown(span: &Span) -> v1::Span {
+/// `OTEL_RESOURCE_ATTRIBUTES` overrides all of them but the name of the service.
+fn resource_attributes(of: &Resource, settings: &Settings, service: &str) -> Vec<KeyValue> {
+    let mut attributes = BTreeMap::from([
+        ("service.namespace", of.cluster.as_str()),
+        ("service.instance.id", of.host.as_str()),
+        ("telemetry.sdk.name", env!("CARGO_PKG_NAME")),
+        ("telemetry.sdk.language", "rust"),
+        ("telemetry.sdk.version", env!("CARGO_PKG_VERSION")),
+    ]);
+    let given = settings.attributes.iter();
+    attributes.extend(given.map(|(key, value)| (key.as_str(), value.as_str())));
+    attributes.remove("service.name");
+    let all = [("service.name", service)].into_iter().chain(attributes);
+    all.map(|(key, value)| text(key, value)).collect()
+}
+
+fn shown(span: &Span, settings: &Settings) -> v1::Span {
     let start = span.began_us.saturating_mul(1_000);
+    let mut name = span.name.to_string();
     let mut attributes = vec![text("bookshop.caller", &span.caller)];
     match &span.name {
-        Name::Function(name) => attributes.extend([
-            text("rpc.service", &name.interface),
-            text("rpc.method", &name.function),
-        ]),
-        Name::Request(name) => {
-            let method = name.split(' ').next().unwrap_or_default();
-            attributes.push(text("http.request.method", method));
+        Name::Function(called) => {
+            if settings.is_method_qualified && !called.interface.is_empty() {
+                name = format!("{}/{}", called.interface, called.function);
+            }
+            attributes.extend([
+                text("rpc.system.name", "bookshop"),
+                text("rpc.method", &name),
+            ]);
+            if settings.has_rpc_service {
+                attributes.push(text("rpc.service", &called.interface));
+            }
+        }
+        Name::Request(request) => {
+            // The path is cut after its first segment, because the rest may identify a person.
+            let (mut method, path) = request.split_once(' ').unwrap_or_default();
+            if !METHODS.contains(&method) {
+                attributes.push(text("http.request.method_original", method));
+                (method, name) = ("_OTHER", format!("HTTP {path}"));
+            }
+            attributes.extend([
+                text("http.request.method", method),
+                text("http.route", path),
+                text("url.path", path),
+                text("url.scheme", "http"),
+            ]);
+            let status = span.status.map(u32::from);
+            attributes.extend(status.map(|status| number("http.response.status_code", status)));
         }
         Name::Part(_) => {}
     }
@@ -92,7 +134,7 @@ fn shown(span: &Span) -> v1::Span {
             .unwrap_or_default(),
         // Those of W3C Trace Context: it is recorded.
         flags: 1,
-        name: span.name.to_string(),
+        name,
         kind: kind.into(),
         start_time_unix_nano: start,
         end_time_unix_nano: start.saturating_add(u64::from(span.took_us) * 1_000),

@@ -1,188 +1,175 @@
-//! One message to a collector, over a connection of its own: there is one a second at most while all is well.
+//! One export request over OTLP/HTTP or OTLP/gRPC, and what its response means according to the OTLP specification.
 
-use crate::component::imports::http::tls;
-use crate::config::{Collector, Protocol};
-use crate::os::Os;
-use crate::os::executor::Tasks;
-use crate::os::network::TcpStream;
-use crate::os::task;
-use bytes::{BufMut, Bytes, BytesMut};
-use http::{HeaderMap, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Incoming;
-use hyper::client::conn::{http1, http2};
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
-use std::io;
-use std::net::SocketAddr;
+use super::settings::Settings;
+use crate::os::http::{Client, ConnectError, SendError, excerpt, retry_after};
+use crate::os::{Clock, trust};
+use crate::values::error_chain::chain;
+use bytes::Bytes;
+use http::{HeaderMap, HeaderValue, Method, Request, Response, header};
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceResponse;
+use percent_encoding::percent_decode_str;
+use prost::Message;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsConnector;
 
-/// The call by which traces are handed over in gRPC.
-pub const EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
-/// What an answer may take. Nothing in it is needed but how the call ended.
-const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// Codes of gRPC after which the same call may succeed later (OTLP, section "Failures").
-const PASSING: [&str; 7] = ["1", "4", "8", "10", "11", "14", "15"];
+/// The largest response that is read.
+const RESPONSE_BYTES_MAX: usize = 4 << 20;
+/// The HTTP statuses after which a request is retried. gRPC treats the same ones, from a proxy, as UNAVAILABLE.
+const RETRYABLE_STATUSES: [u16; 4] = [429, 502, 503, 504];
+/// CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE and DATA_LOSS.
+const RETRYABLE_CODES: [&str; 6] = ["1", "4", "10", "11", "14", "15"];
+/// Retryable only with a `RetryInfo`. Without one it usually means that the message is too large.
+const RESOURCE_EXHAUSTED: &str = "8";
+/// A gRPC message starts with a compression flag and its length.
+const PREFIX_BYTES: usize = 5;
 
-/// Why a message did not arrive.
-#[derive(Debug, thiserror::Error)]
-pub enum SendError {
-    /// Nobody is there.
-    #[error("it cannot be reached")]
-    Connect(#[source] io::Error),
-    /// It was not there in time.
-    #[error("it did not answer within {} s", .0.as_secs())]
-    Late(Duration),
-    /// What is there speaks something else, or went away.
-    #[error("it does not speak this protocol")]
-    Protocol(#[source] hyper::Error),
-    /// It has too much to do.
-    #[error("it asks to try later: {0}")]
-    Busy(String),
-    /// It does not want this.
-    #[error("it refuses them: {0}")]
-    Refused(String),
+/// The collector took the batch, perhaps only in part.
+#[derive(Debug, Default)]
+pub struct Accepted {
+    /// Spans that it rejected. They must not be sent again.
+    pub rejected: usize,
+    /// Its explanation or warning; may be empty.
+    pub message: String,
 }
 
-impl SendError {
-    /// Whether the same message may arrive later.
-    #[must_use]
-    pub fn is_passing(&self) -> bool {
-        !matches!(self, Self::Refused(_))
-    }
+/// The collector did not take the batch, for the reason given.
+#[derive(Debug)]
+pub enum Failure {
+    /// The batch may be sent again, after the delay if the collector named one.
+    Retryable(String, Option<Duration>),
+    /// The batch must not be sent again.
+    Permanent(String),
 }
 
-/// Sends a message, and waits until the collector has it.
+/// `google.rpc.Status`, the body of an error.
+#[derive(Clone, PartialEq, Message)]
+struct Status {
+    #[prost(string, tag = "2")]
+    message: String,
+    #[prost(message, repeated, tag = "3")]
+    details: Vec<Detail>,
+}
+
+/// `google.protobuf.Any`.
+#[derive(Clone, PartialEq, Message)]
+struct Detail {
+    #[prost(string, tag = "1")]
+    type_url: String,
+    #[prost(bytes = "vec", tag = "2")]
+    value: Vec<u8>,
+}
+
+/// `google.rpc.RetryInfo`.
+#[derive(Clone, PartialEq, Message)]
+struct RetryInfo {
+    #[prost(message, optional, tag = "1")]
+    delay: Option<Delay>,
+}
+
+/// `google.protobuf.Duration`. Negative values read as very long ones.
+#[derive(Clone, PartialEq, Message)]
+struct Delay {
+    #[prost(uint64, tag = "1")]
+    seconds: u64,
+    #[prost(uint32, tag = "2")]
+    nanos: u32,
+}
+
+/// Sends an encoded `ExportTraceServiceRequest` once.
 ///
 /// # Errors
-/// See [`SendError`].
-pub async fn send(collector: &Collector, message: &[u8], os: &Os) -> Result<(), SendError> {
-    let stream = connect(collector, os).await.map_err(SendError::Connect)?;
-    if !collector.is_secure {
-        return exchange(collector, message, stream).await;
+/// See [`Failure`].
+pub async fn send(
+    client: &Client,
+    settings: &Settings,
+    message: &Bytes,
+    clock: &dyn Clock,
+) -> Result<Accepted, Failure> {
+    let response = client.fetch(request(settings, message), RESPONSE_BYTES_MAX);
+    let response = response.await.map_err(|error| {
+        let remedy = match error {
+            SendError::Connect(ConnectError::Tls(_)) => trust::REMEDY,
+            _ => "",
+        };
+        Failure::Retryable(format!("{}{remedy}", chain(&error)), None)
+    })?;
+    let (status, headers, body) = (response.status(), response.headers(), response.body());
+    if settings.is_grpc && headers.contains_key("grpc-status") {
+        return grpc_outcome(&response);
     }
-    let connected = async {
-        let name = ServerName::try_from(collector.host.clone()).map_err(io::Error::other)?;
-        let mut config = (*tls::client()).clone();
-        if collector.protocol == Protocol::Grpc {
-            // Without it many servers speak HTTP/1.1.
-            config.alpn_protocols = vec![b"h2".to_vec()];
-        }
-        TlsConnector::from(std::sync::Arc::new(config))
-            .connect(name, stream)
-            .await
-    };
-    let stream = connected.await.map_err(SendError::Connect)?;
-    exchange(collector, message, stream).await
-}
-
-async fn connect(collector: &Collector, os: &Os) -> io::Result<TcpStream> {
-    let mut failed = io::Error::from(io::ErrorKind::NotFound);
-    for address in os.network.resolve(&collector.host).await? {
-        let address = SocketAddr::new(address, collector.port);
-        match os.network.connect(address).await {
-            Ok(stream) => return Ok(stream),
-            Err(error) => failed = error,
-        }
+    if status.is_success() {
+        return match settings.is_grpc {
+            true => Err(Failure::Permanent(
+                "it answers without a gRPC status".into(),
+            )),
+            false => Ok(accepted(body)),
+        };
     }
-    Err(failed)
-}
-
-async fn exchange<S>(collector: &Collector, message: &[u8], stream: S) -> Result<(), SendError>
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
-    match collector.protocol {
-        Protocol::Http => over_http(collector, message, stream).await,
-        Protocol::Grpc => over_grpc(collector, message, stream).await,
+    let said = Status::decode(&body[..]).map(|status| status.message);
+    let said = said.unwrap_or_else(|_| String::from_utf8_lossy(body).into_owned());
+    let reason = excerpt(&format!("{status} {said}"));
+    match RETRYABLE_STATUSES.contains(&status.as_u16()) {
+        true => Err(Failure::Retryable(reason, retry_after(headers, clock))),
+        false => Err(Failure::Permanent(reason)),
     }
 }
 
-/// The host as a URL has it.
-fn authority(collector: &Collector) -> String {
-    match collector.host.contains(':') {
-        true => format!("[{}]:{}", collector.host, collector.port),
-        false => format!("{}:{}", collector.host, collector.port),
+fn request(settings: &Settings, message: &Bytes) -> Request<Bytes> {
+    let mut request = Request::new(message.clone());
+    let mut headers = settings.headers.clone();
+    let mut media = "application/x-protobuf";
+    if settings.is_grpc {
+        let length = u32::try_from(message.len()).unwrap_or(u32::MAX);
+        let framed = [&[0][..], &length.to_be_bytes()[..], &message[..]].concat();
+        *request.body_mut() = framed.into();
+        headers.insert(header::TE, HeaderValue::from_static("trailers"));
+        media = "application/grpc";
+    }
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
+    *request.method_mut() = Method::POST;
+    *request.uri_mut() = settings.url.clone();
+    *request.headers_mut() = headers;
+    request
+}
+
+/// A success whose body cannot be decoded counts as complete.
+fn accepted(body: &[u8]) -> Accepted {
+    let response = ExportTraceServiceResponse::decode(body).unwrap_or_default();
+    let partial = response.partial_success.unwrap_or_default();
+    Accepted {
+        rejected: usize::try_from(partial.rejected_spans).unwrap_or_default(),
+        message: excerpt(&partial.error_message),
     }
 }
 
-async fn over_http<S>(collector: &Collector, message: &[u8], stream: S) -> Result<(), SendError>
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream))
-        .await
-        .map_err(SendError::Protocol)?;
-    let _connection = task::spawn(async move { drop(connection.await) });
-    let request = Request::post(&collector.path)
-        .header(header::HOST, authority(collector))
-        .header(header::CONTENT_TYPE, "application/x-protobuf")
-        .body(Full::new(Bytes::copy_from_slice(message)))
-        .map_err(|error| SendError::Refused(error.to_string()))?;
-    let response = sender.send_request(request).await;
-    let status = response.map_err(SendError::Protocol)?.status();
-    match status {
-        status if status.is_success() => Ok(()),
-        StatusCode::TOO_MANY_REQUESTS
-        | StatusCode::BAD_GATEWAY
-        | StatusCode::SERVICE_UNAVAILABLE
-        | StatusCode::GATEWAY_TIMEOUT => Err(SendError::Busy(status.to_string())),
-        status => Err(SendError::Refused(status.to_string())),
-    }
-}
-
-async fn over_grpc<S>(collector: &Collector, message: &[u8], stream: S) -> Result<(), SendError>
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-{
-    let tasks = Tasks::default();
-    let (mut sender, connection) = http2::handshake(tasks.executor(), TokioIo::new(stream))
-        .await
-        .map_err(SendError::Protocol)?;
-    let _connection = task::spawn(async move { drop(connection.await) });
-    let scheme = if collector.is_secure { "https" } else { "http" };
-    // Not compressed, and its length.
-    let mut framed = BytesMut::with_capacity(5 + message.len());
-    framed.put_u8(0);
-    framed.put_u32(u32::try_from(message.len()).unwrap_or(u32::MAX));
-    framed.put_slice(message);
-    let request = Request::post(format!("{scheme}://{}{EXPORT}", authority(collector)))
-        .header(header::CONTENT_TYPE, "application/grpc")
-        .header(header::TE, "trailers")
-        .body(Full::new(framed.freeze()))
-        .map_err(|error| SendError::Refused(error.to_string()))?;
-    let response = sender.send_request(request).await;
-    ended(response.map_err(SendError::Protocol)?).await
-}
-
-/// How a call of gRPC ended: its code is in the trailers, or in the head if there is no message.
-async fn ended(response: Response<Incoming>) -> Result<(), SendError> {
-    let (head, body) = response.into_parts();
-    if head.status != StatusCode::OK {
-        return Err(SendError::Refused(head.status.to_string()));
-    }
-    let read = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-    let read = read.map_err(|error| SendError::Busy(error.to_string()))?;
-    let of = |headers: &HeaderMap, name| {
-        let value = headers.get(name).and_then(|value| value.to_str().ok());
-        value.map(ToOwned::to_owned)
-    };
-    let trailers = read.trailers().cloned().unwrap_or_default();
-    let either = |name| of(&trailers, name).or_else(|| of(&head.headers, name));
-    let Some(code) = either("grpc-status") else {
-        return Err(SendError::Refused("it answers without a status".into()));
-    };
+fn grpc_outcome(response: &Response<Bytes>) -> Result<Accepted, Failure> {
+    let headers = response.headers();
+    let code = text(headers, "grpc-status");
     if code == "0" {
-        return Ok(());
+        return Ok(accepted(
+            response.body().get(PREFIX_BYTES..).unwrap_or_default(),
+        ));
     }
-    let message = either("grpc-message").unwrap_or_default();
-    let said = format!("gRPC status {code} {message}")
-        .trim_end()
-        .to_owned();
-    match PASSING.contains(&code.as_str()) {
-        true => Err(SendError::Busy(said)),
-        false => Err(SendError::Refused(said)),
+    let said = percent_decode_str(text(headers, "grpc-message")).decode_utf8_lossy();
+    let reason = excerpt(&format!("gRPC status {code} {said}"));
+    let delay = retry_info(text(headers, "grpc-status-details-bin"));
+    match RETRYABLE_CODES.contains(&code) || (code == RESOURCE_EXHAUSTED && delay.is_some()) {
+        true => Err(Failure::Retryable(reason, delay)),
+        false => Err(Failure::Permanent(reason)),
     }
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
+    let value = headers.get(name).and_then(|value| value.to_str().ok());
+    value.unwrap_or_default()
+}
+
+/// The delay of the `RetryInfo` in a base64-encoded `Status`.
+fn retry_info(details: &str) -> Option<Duration> {
+    let details = details.trim_end_matches('=').as_bytes();
+    let status = data_encoding::BASE64_NOPAD.decode(details).ok()?;
+    let mut details = Status::decode(&status[..]).ok()?.details.into_iter();
+    let info = details.find(|detail| detail.type_url.ends_with("/google.rpc.RetryInfo"))?;
+    let delay = RetryInfo::decode(&info.value[..]).ok()?.delay;
+    let Delay { seconds, nanos } = delay.unwrap_or_default();
+    Some(Duration::from_secs(seconds).saturating_add(Duration::from_nanos(nanos.into())))
 }

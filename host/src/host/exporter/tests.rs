@@ -1,241 +1,380 @@
-//! An exporter and a collector of the test's own, on loopback.
+//! An exporter and a scripted collector on loopback. Time passes only when a test advances it.
 
 use super::*;
+use crate::os::Clock;
+use crate::os::clock::{ManualClock, Sleep};
 use crate::os::executor::Tasks;
-use crate::os::network::TcpListener;
 use crate::os::task::{self, Task};
-use crate::telemetry::traces::{Entry, Name, Options, Recorder, Span, SpanId, TraceId};
-use bytes::Bytes;
-use http::{HeaderMap, Request, Response, StatusCode};
+use crate::telemetry::traces::{self, Entry, Name, Recorder, Span, SpanId, TraceId};
+use crate::values::interface::FunctionName;
+use http::{HeaderMap, Request, Response};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use hyper_util::server::conn::auto;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
-use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
+use opentelemetry_proto::tonic::common::v1::KeyValue;
+use opentelemetry_proto::tonic::common::v1::any_value::Value;
+use opentelemetry_proto::tonic::trace::v1;
+use std::cell::RefCell;
 use std::convert::Infallible;
+use std::sync::Mutex;
 use tokio::sync::mpsc;
 
-/// What a collector got: the path, and what the message says.
-type Got = (String, ExportTraceServiceRequest);
+/// An HTTP status, headers and a body. Headers of gRPC are sent as trailers.
+type Answer = (u16, &'static [(&'static str, &'static str)], &'static [u8]);
 
-/// Answers each message with the next of these: a status of HTTP, or a code of gRPC.
-struct TestCollector {
-    address: std::net::SocketAddr,
-    got: mpsc::UnboundedReceiver<Got>,
-    _serving: Task<()>,
-}
+const TAKEN: Answer = (200, &[("grpc-status", "0")], b"");
+/// The time limit of a request, which tells its timer from the pauses.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(100_000);
 
-fn listen(os: &Os) -> TcpListener {
-    let any = "127.0.0.1:0".parse().expect("an address");
-    os.network.listen(any).expect("a free port")
-}
+/// Reports each pause of the exporter.
+struct Watched(ManualClock, mpsc::UnboundedSender<Duration>);
 
-impl TestCollector {
-    fn start(os: &Os, is_grpc: bool, answers: &[u16]) -> Self {
-        let listener = listen(os);
-        let address = listener.local_addr().expect("it listens");
-        let (sender, got) = mpsc::unbounded_channel();
-        let mut answers = Vec::from(answers).into_iter();
-        let serving = task::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                // Each message comes over a connection of its own.
-                let answer = answers.next().unwrap_or_default();
-                let sender = sender.clone();
-                let service = service_fn(move |request: Request<Incoming>| {
-                    let sender = sender.clone();
-                    async move { Ok::<_, Infallible>(take(request, is_grpc, answer, &sender).await) }
-                });
-                let io = TokioIo::new(stream);
-                match is_grpc {
-                    true => {
-                        let tasks = Tasks::default();
-                        let builder = http2::Builder::new(tasks.executor());
-                        drop(builder.serve_connection(io, service).await);
-                    }
-                    false => drop(http1::Builder::new().serve_connection(io, service).await),
-                }
-            }
-        });
-        Self {
-            address,
-            got,
-            _serving: serving,
-        }
+impl Clock for Watched {
+    fn monotonic(&self) -> Duration {
+        self.0.monotonic()
     }
-}
 
-async fn take(
-    request: Request<Incoming>,
-    is_grpc: bool,
-    answer: u16,
-    sender: &mpsc::UnboundedSender<Got>,
-) -> Response<impl http_body::Body<Data = Bytes, Error = Infallible> + use<>> {
-    let path = request.uri().path().to_owned();
-    let body = request.into_body().collect().await.expect("it comes whole");
-    let body = body.to_bytes();
-    let message = match is_grpc {
-        true => {
-            let length = u32::from_be_bytes(body[1..5].try_into().expect("four bytes"));
-            assert_eq!((body[0], length as usize), (0, body.len() - 5));
-            body.slice(5..)
-        }
-        false => body,
-    };
-    let message = ExportTraceServiceRequest::decode(message).expect("a message of OTLP");
-    let _ = sender.send((path, message));
-    let mut trailers = HeaderMap::new();
-    let mut status = StatusCode::OK;
-    match is_grpc {
-        true => drop(trailers.insert("grpc-status", answer.into())),
-        false => status = StatusCode::from_u16(answer).expect("a status"),
+    fn wall(&self) -> Duration {
+        self.0.wall()
     }
-    let trailers = std::future::ready(is_grpc.then_some(Ok(trailers)));
-    let mut response = Response::new(Full::<Bytes>::default().with_trailers(trailers));
-    *response.status_mut() = status;
-    response
+
+    fn sleep_until(&self, moment: Duration) -> Sleep {
+        let pause = moment - self.monotonic();
+        if pause != REQUEST_TIMEOUT {
+            let _ = self.1.send(pause);
+        }
+        self.0.sleep_until(moment)
+    }
 }
 
 struct Scene {
     recorder: Recorder,
     traces: Arc<Traces>,
-    exporting: Task<()>,
+    clock: Arc<Watched>,
+    pauses: mpsc::UnboundedReceiver<Duration>,
+    /// The path and the message of each request.
+    got: Arc<Mutex<Vec<(String, ExportTraceServiceRequest)>>>,
+    answer: Arc<Mutex<Answer>>,
+    _tasks: [Task<()>; 2],
 }
 
-fn export(collector: String, os: &Os) -> Scene {
-    let options = Options {
-        hosts: vec!["alpha".into()],
-        services: 1,
-        traces_per_second: 1,
-        memory_bytes: 1 << 20,
-        is_exported: true,
-        ..Options::default()
+/// The settings, and the warnings about them.
+fn read(collector: Option<&str>, variables: &[(&str, &str)]) -> (Option<Settings>, Vec<String>) {
+    let collector = collector.map(|text| text.parse().unwrap());
+    let variable = |name: &str| {
+        let found = variables.iter().find(|(key, _)| *key == name);
+        found.map(|(_, value)| (*value).to_owned())
     };
-    let traces = Arc::new(Traces::new(&options, Arc::clone(&os.clock)));
-    let exporter = Exporter {
-        collector: collector.parse().expect("a collector"),
-        resource: message::Resource {
-            cluster: "shop".into(),
-            host: "alpha".into(),
-        },
-        traces: Arc::clone(&traces),
-        log: Log::silent("alpha", Arc::clone(&os.clock)),
-        os: os.clone(),
-    };
-    Scene {
-        recorder: traces.recorder(),
-        exporting: task::spawn(exporter.run()),
-        traces,
+    let warnings = RefCell::new(Vec::new());
+    let warn = |line: String| warnings.borrow_mut().push(line);
+    let settings = Settings::read(collector.as_ref(), &variable, &warn, &Os::real());
+    (settings, warnings.into_inner())
+}
+
+fn resource() -> message::Resource {
+    message::Resource {
+        cluster: "shop".into(),
+        host: "alpha".into(),
     }
 }
 
-fn span(number: u64, name: &str) -> Span {
+impl Scene {
+    /// Returns when the exporter is idle.
+    async fn start(scheme: &str) -> Self {
+        let (sender, mut pauses) = mpsc::unbounded_channel();
+        let clock = Arc::new(Watched(ManualClock::default(), sender));
+        let mut os = Os::real();
+        os.clock = Arc::clone(&clock) as Arc<dyn Clock>;
+        let listener = os.network.listen("127.0.0.1:0".parse().unwrap()).unwrap();
+        let collector = format!("{scheme}://{}", listener.local_addr().unwrap());
+        let (got, answer) = (
+            Arc::new(Mutex::new(Vec::new())),
+            Arc::new(Mutex::new(TAKEN)),
+        );
+        let (kept, script) = (Arc::clone(&got), Arc::clone(&answer));
+        let service = service_fn(move |request: Request<Incoming>| {
+            let (kept, (status, fields, body)) = (Arc::clone(&kept), *script.lock().unwrap());
+            async move {
+                let received = receive(request).await;
+                kept.lock().unwrap().push(received);
+                let mut head = Response::builder().status(status);
+                let mut trailers = HeaderMap::new();
+                for (name, value) in fields {
+                    match name.starts_with("grpc") {
+                        true => drop(trailers.insert(*name, value.parse().unwrap())),
+                        false => head = head.header(*name, *value),
+                    }
+                }
+                let trailers = std::future::ready(Some(Ok::<_, Infallible>(trailers)));
+                head.body(Full::new(Bytes::from_static(body)).with_trailers(trailers))
+            }
+        });
+        let serving = task::spawn(async move {
+            let tasks = Tasks::default();
+            while let Ok((stream, _)) = listener.accept().await {
+                let builder = auto::Builder::new(tasks.executor());
+                let served = builder.serve_connection(TokioIo::new(stream), service.clone());
+                drop(served.await);
+            }
+        });
+        let options = traces::Options {
+            hosts: vec!["alpha".into()],
+            memory_bytes: 1 << 20,
+            ..traces::Options::default()
+        };
+        let traces = Arc::new(Traces::new(&options, Arc::clone(&os.clock)));
+        traces.unsent().set_wanted(true);
+        let mut settings = read(Some(&collector), &[]).0.unwrap();
+        settings.timeout = REQUEST_TIMEOUT;
+        let log = Log::silent("alpha", Arc::clone(&os.clock));
+        let exporter = Exporter::with(settings, resource(), &traces, &log, &os);
+        let exporting = task::spawn(exporter.run());
+        pauses.recv().await;
+        Self {
+            recorder: traces.recorder(),
+            traces,
+            clock,
+            pauses,
+            got,
+            answer,
+            _tasks: [serving, exporting],
+        }
+    }
+
+    /// Lets `time` pass while the collector gives this answer. Returns the exporter's next pause.
+    async fn step(&mut self, time: Duration, answer: Answer) -> Duration {
+        *self.answer.lock().unwrap() = answer;
+        self.clock.0.advance(time);
+        self.pauses.recv().await.unwrap()
+    }
+
+    /// The requests so far, and the spans that were sent and dropped.
+    fn counts(&self) -> (usize, u64, u64) {
+        let (got, unsent) = (self.got.lock().unwrap(), self.traces.unsent());
+        (got.len(), unsent.sent(), unsent.dropped())
+    }
+}
+
+async fn receive(request: Request<Incoming>) -> (String, ExportTraceServiceRequest) {
+    let path = request.uri().path().to_owned();
+    let mut body = request.into_body().collect().await.unwrap().to_bytes();
+    if path == settings::EXPORT {
+        let length = u32::from_be_bytes(body[1..5].try_into().unwrap());
+        assert_eq!((body[0], length as usize), (0, body.len() - 5));
+        body = body.slice(5..);
+    }
+    (path, ExportTraceServiceRequest::decode(body).unwrap())
+}
+
+fn span(number: u64) -> Span {
     Span {
         trace: TraceId(7),
         span: SpanId(number),
         parent: Some(SpanId(1)),
         host: "alpha".into(),
         service: "orders".into(),
-        name: Name::Request(name.into()),
+        name: Name::Request("GET /orders/…".into()),
         caller: "http".into(),
         began_us: 1_000_000,
         took_us: 5,
         waited_us: 1,
-        version: 2,
+        version: 0,
         attempts: 0,
         to: None,
-        error: Some("trapped".into()),
+        error: None,
+        status: Some(404),
         enters: Entry::Cluster,
         about: Default::default(),
     }
 }
 
-impl Scene {
-    fn record(&self, number: u64, name: &str) {
-        self.recorder.record(span(number, name));
-        self.gather();
-    }
+const SECOND: Duration = Duration::from_secs(1);
 
-    /// As a host does once a second.
-    fn gather(&self) {
-        drop(self.traces.lists(0));
+/// A batch of two spans gets `answer`. `retry` is the pause in seconds before it is sent again, if it is.
+async fn check(scheme: &str, answer: Answer, retry: Option<u64>, dropped: u64) {
+    let mut scene = Scene::start(scheme).await;
+    scene.recorder.record(span(2));
+    scene.recorder.record(span(3));
+    let pause = scene.step(SECOND, answer).await;
+    let mut requests = 1;
+    if let Some(seconds) = retry {
+        assert_eq!((pause.as_secs(), scene.counts()), (seconds, (1, 0, 0)));
+        scene.step(pause, TAKEN).await;
+        let got = scene.got.lock().unwrap();
+        assert_eq!(got[0], got[1]);
+        requests += 1;
+    }
+    assert_eq!(
+        scene.counts(),
+        (requests, 2 - dropped, dropped),
+        "{answer:?}"
+    );
+    // Later spans go on.
+    scene.recorder.record(span(4));
+    scene.step(SECOND, TAKEN).await;
+    assert_eq!(scene.counts(), (requests + 1, 3 - dropped, dropped));
+}
+
+#[tokio::test]
+async fn http_responses_mean_what_the_specification_says() {
+    check("http", (200, &[], b""), None, 0).await;
+    check("http", (503, &[], b""), Some(1), 0).await;
+    check("http", (429, &[("retry-after", "45")], b""), Some(45), 0).await;
+    check("http", (400, &[], b""), None, 2).await;
+    check("http", (500, &[], b""), None, 2).await;
+    // A partial success with one rejected span.
+    check("http", (200, &[], b"\x0a\x02\x08\x01"), None, 1).await;
+}
+
+#[tokio::test]
+async fn grpc_responses_mean_what_the_specification_says() {
+    /// RESOURCE_EXHAUSTED with a `RetryInfo` of 9 s.
+    const THROTTLED: &[(&str, &str)] = &[
+        ("grpc-status", "8"),
+        (
+            "grpc-status-details-bin",
+            "CAgaMAoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLlJldHJ5SW5mbxIECgIICQ",
+        ),
+    ];
+    check("grpc", TAKEN, None, 0).await;
+    check("grpc", (200, &[("grpc-status", "14")], b""), Some(1), 0).await;
+    check("grpc", (503, &[], b""), Some(1), 0).await;
+    check("grpc", (200, THROTTLED, b""), Some(9), 0).await;
+    check("grpc", (200, &[("grpc-status", "8")], b""), None, 2).await;
+    check("grpc", (200, &[("grpc-status", "3")], b""), None, 2).await;
+    let partial = b"\0\0\0\0\x04\x0a\x02\x08\x01";
+    check("grpc", (200, TAKEN.1, partial), None, 1).await;
+}
+
+#[tokio::test]
+async fn a_batch_that_keeps_failing_is_given_up() {
+    let mut scene = Scene::start("http").await;
+    scene.recorder.record(span(2));
+    let mut pause = SECOND;
+    while scene.counts().2 == 0 {
+        pause = scene.step(pause, (503, &[], b"")).await;
+        assert!(scene.clock.monotonic() < 2 * RETRY_FOR);
+    }
+    assert!(scene.clock.monotonic() >= RETRY_FOR);
+}
+
+#[tokio::test]
+async fn a_flush_sends_the_last_spans_and_does_not_wait_for_a_failing_collector() {
+    for (answer, expected) in [(TAKEN, (1, 1, 0)), ((503, &[][..], &b""[..]), (1, 0, 1))] {
+        let scene = Scene::start("grpc").await;
+        *scene.answer.lock().unwrap() = answer;
+        scene.traces.recorder().record(span(2));
+        scene.traces.flush().await;
+        assert_eq!(scene.counts(), expected);
     }
 }
 
-async fn next(collector: &mut TestCollector) -> Got {
-    let patience = Duration::from_secs(60);
-    let os = Os::real();
-    let got = crate::os::clock::timeout(os.clock.as_ref(), patience, collector.got.recv()).await;
-    got.expect("it comes").expect("the collector is there")
+#[test]
+fn the_endpoint_comes_from_the_file_or_else_from_the_environment() {
+    const ALL: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
+    const TRACES: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
+    const GRPC: (&str, &str) = ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc");
+    let check = |file: Option<&str>, variables: &[(&str, &str)], expected: &str| {
+        let url = read(file, variables).0.map(|it| it.url.to_string());
+        let url = url.unwrap_or_default().replace(settings::EXPORT, " gRPC");
+        assert_eq!(url, expected, "{variables:?}");
+    };
+    check(None, &[], "");
+    check(None, &[(ALL, "https://a/in/")], "https://a/in/v1/traces");
+    check(
+        None,
+        &[(ALL, "http://a"), (TRACES, "http://b/x")],
+        "http://b/x",
+    );
+    check(None, &[(ALL, "http://a:4317"), GRPC], "http://a:4317 gRPC");
+    check(None, &[(ALL, "a:4317"), GRPC], "https://a:4317 gRPC");
+    check(None, &[(ALL, "a:4318")], "");
+    let file = Some("http://[::1]");
+    check(
+        file,
+        &[(ALL, "http://a"), GRPC],
+        "http://[::1]:4318/v1/traces",
+    );
+    check(file, &[("OTEL_SDK_DISABLED", "TRUE")], "");
+    check(file, &[("OTEL_TRACES_EXPORTER", "none")], "");
+}
+
+#[test]
+fn invalid_variables_are_named_without_their_secrets() {
+    let headers = "Authorization=Basic%20YQ==, secret ,b=secret%0Ac,";
+    let variables = [
+        ("OTEL_EXPORTER_OTLP_HEADERS", headers),
+        ("OTEL_EXPORTER_OTLP_TIMEOUT", "5s"),
+    ];
+    let (settings, warnings) = read(Some("http://a"), &variables);
+    let settings = settings.unwrap();
+    assert_eq!(settings.headers.len(), 1);
+    assert_eq!(settings.headers["authorization"], "Basic YQ==");
+    assert_eq!(settings.timeout, 10 * SECOND);
+    assert_eq!(warnings.len(), 3, "{warnings:?}");
+    assert!(!warnings.concat().contains("secret"), "{warnings:?}");
 }
 
 #[track_caller]
-fn names(got: &Got) -> Vec<&str> {
-    let services = got.1.resource_spans.iter();
-    let spans = services
-        .flat_map(|it| &it.scope_spans)
-        .flat_map(|it| &it.spans);
-    spans.map(|span| span.name.as_str()).collect()
-}
-
-async fn check(is_grpc: bool, answers: &[u16], path: &str) {
-    let os = Os::real();
-    let mut collector = TestCollector::start(&os, is_grpc, answers);
-    let scheme = if is_grpc { "grpc" } else { "http" };
-    let scene = export(format!("{scheme}://{}", collector.address), &os);
-    scene.record(2, "GET /");
-    // The second one: the first answer asks to try later.
-    let first = next(&mut collector).await;
-    let again = next(&mut collector).await;
-    assert_eq!(first, again);
-    assert_eq!(again.0, path);
-    let service = &again.1.resource_spans[0];
-    let resource = service.resource.as_ref().expect("a resource");
-    assert_eq!(resource.attributes[0].key, "service.name");
-    let span = &service.scope_spans[0].spans[0];
-    assert_eq!(span.trace_id, 7_u128.to_be_bytes());
-    assert_eq!((span.span_id[7], span.parent_span_id[7]), (2, 1));
-    assert_eq!(span.kind(), SpanKind::Server);
-    assert_eq!(span.end_time_unix_nano - span.start_time_unix_nano, 5_000);
-    // The third answer refuses for good, and the next message arrives all the same.
-    scene.record(3, "GET /refused");
-    assert_eq!(names(&next(&mut collector).await), ["GET /refused"]);
-    scene.record(4, "GET /taken");
-    assert_eq!(names(&next(&mut collector).await), ["GET /taken"]);
-    while scene.traces.unsent().sent() < 2 {
-        assert!(!scene.exporting.is_finished());
-        task::yield_now().await;
+fn assert_has(attributes: &[KeyValue], expected: &[(&str, &str)]) {
+    for (key, expected) in expected {
+        let found = attributes.iter().find(|attribute| attribute.key == *key);
+        let found = match found.and_then(|it| it.value.clone()?.value) {
+            Some(Value::StringValue(text)) => text,
+            Some(Value::IntValue(number)) => number.to_string(),
+            _ => String::new(),
+        };
+        assert_eq!(found, *expected, "{key}");
     }
-    assert_eq!(scene.traces.unsent().dropped(), 1);
 }
 
-#[tokio::test]
-async fn traces_arrive_over_http() {
-    check(false, &[503, 200, 400, 200], "/v1/traces").await;
-}
-
-#[tokio::test]
-async fn traces_arrive_over_grpc() {
-    check(true, &[14, 0, 3, 0], send::EXPORT).await;
-}
-
-#[tokio::test]
-async fn recording_goes_on_without_a_collector() {
-    let os = Os::real();
-    let listener = listen(&os);
-    let nobody = listener.local_addr().expect("it listens");
-    drop(listener);
-    let scene = export(format!("grpc://{nobody}"), &os);
-    for number in 0..40_000 {
-        scene.recorder.record(span(number, "GET /"));
-        if number % 100 == 0 {
-            scene.gather();
-        }
-    }
-    assert!(
-        scene.traces.unsent().dropped() > 20_000,
-        "the bound is reached"
+#[test]
+fn spans_follow_the_semantic_conventions() {
+    let export = |name: Name, opt_in: &str| -> v1::Span {
+        let variables = [
+            ("OTEL_RESOURCE_ATTRIBUTES", "team=a%2Cb,service.name=x"),
+            ("OTEL_SEMCONV_STABILITY_OPT_IN", opt_in),
+        ];
+        let settings = read(Some("http://a"), &variables).0.unwrap();
+        let message = message::request(&resource(), &settings, &[Span { name, ..span(2) }]);
+        let service = &message.resource_spans[0];
+        let expected = [("service.name", "orders"), ("team", "a,b")];
+        assert_has(&service.resource.as_ref().unwrap().attributes, &expected);
+        service.scope_spans[0].spans[0].clone()
+    };
+    let request = export(span(2).name, "");
+    assert_eq!(request.trace_id, 7_u128.to_be_bytes());
+    assert_eq!((request.span_id[7], request.parent_span_id[7]), (2, 1));
+    assert_eq!(request.kind(), v1::span::SpanKind::Server);
+    assert_eq!(
+        request.end_time_unix_nano - request.start_time_unix_nano,
+        5_000
     );
-    assert!(!scene.exporting.is_finished());
+    let expected = [
+        ("http.request.method", "GET"),
+        ("http.route", "/orders/…"),
+        ("http.response.status_code", "404"),
+    ];
+    assert_has(&request.attributes, &expected);
+    let unknown = export(Name::Request("BREW /".into()), "");
+    assert_has(&unknown.attributes, &[("http.request.method", "_OTHER")]);
+    let function = Name::Function(Arc::new(FunctionName {
+        interface: "shop:a/b".into(),
+        function: "place".into(),
+    }));
+    for (opt_in, method, service) in [
+        ("", "place", "shop:a/b"),
+        ("http,rpc", "shop:a/b/place", ""),
+        ("rpc/dup", "shop:a/b/place", "shop:a/b"),
+    ] {
+        let expected = [
+            ("rpc.system.name", "bookshop"),
+            ("rpc.method", method),
+            ("rpc.service", service),
+        ];
+        assert_has(&export(function.clone(), opt_in).attributes, &expected);
+    }
 }

@@ -10,6 +10,7 @@
 use crate::os::Clock;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
+use tokio::sync::watch;
 
 mod budget;
 mod identity;
@@ -63,6 +64,7 @@ pub struct Traces {
     buffers: Mutex<Vec<Weak<Buffer>>>,
     store: Mutex<Store>,
     unsent: Mutex<Unsent>,
+    stopping: watch::Sender<bool>,
     clock: Arc<dyn Clock>,
 }
 
@@ -93,6 +95,7 @@ impl Traces {
             buffers: Mutex::default(),
             store: Mutex::new(Store::new(options.memory_bytes)),
             unsent: Mutex::new(Unsent::new(options.is_exported)),
+            stopping: watch::Sender::new(false),
             clock,
         }
     }
@@ -129,6 +132,23 @@ impl Traces {
     /// What a collector is still to get. It is filled once a second at least.
     pub fn unsent(&self) -> MutexGuard<'_, Unsent> {
         lock(&self.unsent)
+    }
+
+    /// Moves the spans that threads still buffer into [`unsent`](Self::unsent).
+    pub fn gather(&self) {
+        drop(self.gathered());
+    }
+
+    /// Tells the exporter when the host stops. The exporter drops the receiver when it has sent the last spans.
+    #[must_use]
+    pub fn stopping(&self) -> watch::Receiver<bool> {
+        self.stopping.subscribe()
+    }
+
+    /// Asks the exporter to send the last spans, and waits until it has. Returns at once without an exporter.
+    pub async fn flush(&self) {
+        self.stopping.send_replace(true);
+        self.stopping.closed().await;
     }
 
     /// Keeps what failed or was slow longer than the rest. To be called about once a second. Returns traces that other hosts may know more of.
@@ -210,6 +230,14 @@ impl Recorder {
         if let Some(spans) = full {
             drop(self.traces.add(spans));
         }
+    }
+}
+
+/// A thread that ends hands over its last spans.
+impl Drop for Recorder {
+    fn drop(&mut self) {
+        let spans = std::mem::take(&mut *lock(&self.buffer));
+        drop(self.traces.add(spans));
     }
 }
 

@@ -163,6 +163,9 @@ pub struct Span {
     pub to: Option<Arc<str>>,
     /// The code of its error.
     pub error: Option<Cow<'static, str>>,
+    /// The status of its HTTP response. Only the exporter of its own host reads it.
+    #[serde(skip)]
+    pub status: Option<u16>,
     /// Where it came into this host: from another one, or from outside.
     pub enters: Entry,
     /// Hashes of what it is about.

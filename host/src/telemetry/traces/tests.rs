@@ -21,6 +21,7 @@ pub(super) fn span(trace: u128, service: &str, began_us: u64, took_us: u32) -> S
         attempts: 0,
         to: None,
         error: None,
+        status: None,
         enters: Entry::Cluster,
         about: Identities::default(),
     }

@@ -26,6 +26,11 @@ impl Unsent {
         }
     }
 
+    /// Turns the queue on or off. The environment can name a collector, or turn export off, whatever the cluster file says.
+    pub fn set_wanted(&mut self, is_wanted: bool) {
+        self.is_wanted = is_wanted;
+    }
+
     /// Takes spans, as far as there is room.
     pub(super) fn add(&mut self, spans: &[Span]) {
         if !self.is_wanted {

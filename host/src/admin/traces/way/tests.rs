@@ -27,6 +27,7 @@ fn span(text: &str) -> Span {
         attempts: u32::from(!to.is_empty()),
         to: Some(to.into()).filter(|it: &Arc<str>| !it.is_empty()),
         error: Some(error.to_owned().into()).filter(|it: &Cow<'_, str>| !it.is_empty()),
+        status: None,
         enters: match host.starts_with('@') {
             true => Entry::Host,
             false => Entry::Within,
