@@ -478,7 +478,7 @@ const KEYS: &[KeyDoc] = &[
     KeyDoc::optional(
         "telemetry.otlp",
         Kind::Collector,
-        "A collector of OpenTelemetry that gets each recorded trace too. One that is slow or gone costs traces, and never a call.",
+        "An OpenTelemetry collector that receives every recorded trace. Takes precedence over OTEL_EXPORTER_OTLP_ENDPOINT. A slow or missing collector costs traces, never a call.",
     ),
     KeyDoc::optional("chaos", Kind::Table, "Faults that are injected while the cluster runs, to see what it does then."),
     KeyDoc::default(
