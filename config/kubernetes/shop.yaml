@@ -1,6 +1,6 @@
 # What the chart beside this gives: helm template shop config/kubernetes/chart. Its values.yaml says what has to be prepared.
 ---
-# Customers reach http; only hosts of this application reach the others.
+# Customers reach http; only hosts of this application reach peer and api. The probes of the node are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -25,6 +25,10 @@ spec:
       ports:
         - port: peer
         - port: api
+    - from:
+        - podSelector: {}
+      ports:
+        - port: metrics
 
 ---
 # A replicated service works while more than half of its hosts are there: maintenance takes one at a time.
@@ -41,6 +45,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: bookshop-host
       app.kubernetes.io/instance: shop
+
 ---
 # By these names the hosts find one another, also before they are ready.
 apiVersion: v1
@@ -61,6 +66,9 @@ spec:
       port: 7101
     - name: api
       port: 7201
+    - name: metrics
+      port: 9100
+
 ---
 # For customers: an Ingress or a Gateway comes before it.
 apiVersion: v1
@@ -124,22 +132,12 @@ spec:
                   matchLabels:
                     app.kubernetes.io/name: bookshop-host
                     app.kubernetes.io/instance: shop
-      initContainers:
-        - name: application
-          image: registry.example.org/bookshop-host:0.1.0
-          args: [pull, "registry.example.org/bookshop:1.0", --output, /data/application.tar]
-          securityContext: &restricted
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          volumeMounts:
-            - name: data
-              mountPath: /data
       containers:
         - name: host
           image: registry.example.org/bookshop-host:0.1.0
-          args: [run, /data/application.tar, --data, /data, --host, $(HOST)]
+          imagePullPolicy: IfNotPresent
+          # The volume keeps a copy of the application, with which the pod starts while the registry is down.
+          args: [run, "oci://registry.example.org/bookshop:1.0", --data, /data, --host, $(HOST)]
           env:
             - name: HOST
               valueFrom:
@@ -147,7 +145,9 @@ spec:
                   fieldPath: metadata.name
             # Whom its commands ask, here and by kubectl exec.
             - name: BOOKSHOP_ADMIN
-              value: $(HOST)@/data/application.tar
+              value: $(HOST)@/data/cluster.toml
+            - name: BOOKSHOP_METRICS_ADDRESS
+              value: 0.0.0.0:9100
           ports:
             - name: http
               containerPort: 8080
@@ -155,6 +155,8 @@ spec:
               containerPort: 7101
             - name: api
               containerPort: 7201
+            - name: metrics
+              containerPort: 9100
           # Until every node knows that the pod ends, customers are still sent to it.
           lifecycle:
             preStop:
@@ -162,8 +164,9 @@ spec:
                 seconds: 5
           # The first start compiles the components.
           startupProbe:
-            tcpSocket:
-              port: http
+            httpGet:
+              path: /livez
+              port: metrics
             periodSeconds: 2
             failureThreshold: 300
           # A host that the others do not know yet has to wait for them.
@@ -172,10 +175,13 @@ spec:
               command: [/bookshop-host, status, --ready]
             periodSeconds: 3
             timeoutSeconds: 5
+          # A request, because the kernel accepts connections for a frozen process too.
           livenessProbe:
-            tcpSocket:
-              port: peer
+            httpGet:
+              path: /livez
+              port: metrics
             periodSeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
             limits:
@@ -183,7 +189,11 @@ spec:
             requests:
               cpu: 500m
               memory: 512Mi
-          securityContext: *restricted
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data

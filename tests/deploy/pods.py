@@ -18,9 +18,13 @@ class Pod:
         self.volumes = {"data": self.container, **folders}
 
     def pull(self):
-        [init] = self.spec["initContainers"]
-        # The test's registry listens on loopback only.
-        run("podman", "run", "--rm", "--network=host", f"--add-host={REGISTRY_HOST}:127.0.0.1", *self._arguments(init))
+        """Leaves the application on the volume: a `run` fetches and unpacks it, and then ends because it has no such host.
+
+        The test's registry listens on loopback only, so for the pod itself the registry is always down.
+        """
+        network = ["--network=host", f"--add-host={REGISTRY_HOST}:127.0.0.1"]
+        said = attempt("podman", "run", "--rm", *network, *self._arguments(self.host)[:-1], "nobody").stderr
+        assert "no host nobody" in said, said
 
     def start(self):
         self.pull()

@@ -28,6 +28,18 @@ class Manifests(unittest.TestCase):
         self.assertEqual(rendered(), list(yaml.safe_load_all(MANIFESTS.read_text())))
         run(Path(sys.executable).with_name("kubernetes-validate"), "--strict", MANIFESTS)
 
+    def test_pull_secrets_variables_and_the_metrics_port_reach_the_pod(self) -> None:
+        values = ["imagePullSecrets[0].name=private", "env[0].name=REGION", "env[0].value=north", "ports.metrics=9200"]
+        [stateful_set] = [it for it in rendered(*values) if it["kind"] == "StatefulSet"]
+        pod = stateful_set["spec"]["template"]["spec"]
+        [host] = pod["containers"]
+        env = {it["name"]: it.get("value") for it in host["env"]}
+        self.assertEqual(pod["imagePullSecrets"], [{"name": "private"}])
+        self.assertIn("private", [it.get("secret", {}).get("secretName") for it in pod["volumes"]])
+        self.assertEqual(env["REGISTRY_AUTH_FILE"], "/registry/.dockerconfigjson")
+        self.assertEqual((env["REGION"], env["BOOKSHOP_METRICS_ADDRESS"]), ("north", "0.0.0.0:9200"))
+        self.assertEqual(host["livenessProbe"]["httpGet"], {"path": "/livez", "port": "metrics"})
+
 
 class Pods(unittest.TestCase):
     def setUp(self):
@@ -116,4 +128,4 @@ class Pods(unittest.TestCase):
 
     def apply(self):
         self.pods[0].pull()
-        self.pods[0].command("apply", "/data/application.tar", "--yes")
+        self.pods[0].command("apply", "/data/cluster.toml", "--yes")

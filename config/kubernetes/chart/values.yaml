@@ -1,7 +1,14 @@
 # The program, as `cargo xtask package image` makes it, in your registry.
 image: registry.example.org/bookshop-host:0.1.0
+imagePullPolicy: IfNotPresent
 
-# The application, which every pod pulls when it starts. Its hosts have the names of the pods:
+# Secrets of the type kubernetes.io/dockerconfigjson for a private registry, for example [{ name: registry }].
+imagePullSecrets: []
+# The one with which the application is pulled; the first of imagePullSecrets unless set.
+applicationPullSecret: ""
+
+# The application, which every pod pulls when it starts. While the registry is down, a pod uses the copy on its volume.
+# Its hosts have the names of the pods:
 #   bookshop-host pack config/cluster.toml --machines shop-0.shop,shop-1.shop,shop-2.shop --output bookshop.tar
 #   bookshop-host push bookshop.tar registry.example.org/bookshop:1.0
 application: registry.example.org/bookshop:1.0
@@ -18,8 +25,19 @@ replicas: 3
 # The key of the authority is not for it: move made/certs/authority-key.pem away first.
 certificates: shop-certificates
 
-# The ports of the application's first host.
-ports: { http: 8080, peer: 7101, api: 7201 }
+# The ports of the application's first host, and one for /metrics, /livez and /readyz, which needs no token.
+ports: { http: 8080, peer: 7101, api: 7201, metrics: 9100 }
+
+# Who may reach the metrics port, as the peers of a NetworkPolicy: the pods of this namespace. With [], nobody.
+metricsFrom:
+  - podSelector: {}
+
+# Variables of the hosts, as in a container: for { env = "NAME" } in the cluster file, OTEL_* and proxies.
+#   env:
+#     - name: DATABASE_URL
+#       valueFrom: { secretKeyRef: { name: shop-database, key: url } }
+env: []
+envFrom: []
 
 resources:
   requests: { cpu: 500m, memory: 512Mi }

@@ -1,3 +1,4 @@
+{{- $pullSecret := .Values.applicationPullSecret | default (get (first (.Values.imagePullSecrets | default list) | default dict) "name") -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -21,6 +22,10 @@ spec:
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -38,32 +43,12 @@ spec:
                 labelSelector:
                   matchLabels:
                     {{- include "labels" . | nindent 20 }}
-      initContainers:
-        - name: application
-          image: {{ .Values.image }}
-          args: [pull, {{ .Values.application | quote }}, --output, /data/application.tar]
-          securityContext: &restricted
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          {{- if .Values.authority }}
-          env:
-            - name: SSL_CERT_FILE
-              value: /authority/ca.crt
-          {{- end }}
-          volumeMounts:
-            - name: data
-              mountPath: /data
-            {{- if .Values.authority }}
-            - name: authority
-              mountPath: /authority
-              readOnly: true
-            {{- end }}
       containers:
         - name: host
           image: {{ .Values.image }}
-          args: [run, /data/application.tar, --data, /data, --host, $(HOST)]
+          imagePullPolicy: {{ .Values.imagePullPolicy | default "IfNotPresent" }}
+          # The volume keeps a copy of the application, with which the pod starts while the registry is down.
+          args: [run, {{ print "oci://" (trimPrefix "oci://" .Values.application) | quote }}, --data, /data, --host, $(HOST)]
           env:
             - name: HOST
               valueFrom:
@@ -71,7 +56,25 @@ spec:
                   fieldPath: metadata.name
             # Whom its commands ask, here and by kubectl exec.
             - name: BOOKSHOP_ADMIN
-              value: $(HOST)@/data/application.tar
+              value: $(HOST)@/data/cluster.toml
+            - name: BOOKSHOP_METRICS_ADDRESS
+              value: 0.0.0.0:{{ include "metricsPort" . }}
+            {{- if .Values.authority }}
+            - name: SSL_CERT_FILE
+              value: /authority/ca.crt
+            {{- end }}
+            {{- if $pullSecret }}
+            - name: REGISTRY_AUTH_FILE
+              value: /registry/.dockerconfigjson
+            {{- end }}
+            {{- with .Values.env }}
+            {{- if not (kindIs "slice" .) }}{{ fail "env is a list, as in a container: [{name: REGION, value: north}]" }}{{ end }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: http
               containerPort: {{ .Values.ports.http }}
@@ -79,6 +82,8 @@ spec:
               containerPort: {{ .Values.ports.peer }}
             - name: api
               containerPort: {{ .Values.ports.api }}
+            - name: metrics
+              containerPort: {{ include "metricsPort" . }}
           # Until every node knows that the pod ends, customers are still sent to it.
           lifecycle:
             preStop:
@@ -86,8 +91,9 @@ spec:
                 seconds: 5
           # The first start compiles the components.
           startupProbe:
-            tcpSocket:
-              port: http
+            httpGet:
+              path: /livez
+              port: metrics
             periodSeconds: 2
             failureThreshold: 300
           # A host that the others do not know yet has to wait for them.
@@ -96,21 +102,44 @@ spec:
               command: [/bookshop-host, status, --ready]
             periodSeconds: 3
             timeoutSeconds: 5
+          # A request, because the kernel accepts connections for a frozen process too.
           livenessProbe:
-            tcpSocket:
-              port: peer
+            httpGet:
+              path: /livez
+              port: metrics
             periodSeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext: *restricted
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data
             - name: certificates
               mountPath: /data/certs
               readOnly: true
+            {{- if .Values.authority }}
+            - name: authority
+              mountPath: /authority
+              readOnly: true
+            {{- end }}
+            {{- if $pullSecret }}
+            - name: registry
+              mountPath: /registry
+              readOnly: true
+            {{- end }}
       volumes:
+        {{- with $pullSecret }}
+        - name: registry
+          secret:
+            secretName: {{ . }}
+            defaultMode: 0440
+        {{- end }}
         {{- with .Values.authority }}
         - name: authority
           configMap:

@@ -11,7 +11,7 @@ spec:
     matchLabels:
       {{- include "labels" . | nindent 6 }}
 ---
-# Customers reach http; only hosts of this application reach the others.
+# Customers reach http; only hosts of this application reach peer and api. The probes of the node are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -33,3 +33,9 @@ spec:
       ports:
         - port: peer
         - port: api
+    {{- with .Values.metricsFrom }}
+    - from:
+        {{- toYaml . | nindent 8 }}
+      ports:
+        - port: metrics
+    {{- end }}

@@ -15,6 +15,8 @@ spec:
       port: {{ .Values.ports.peer }}
     - name: api
       port: {{ .Values.ports.api }}
+    - name: metrics
+      port: {{ include "metricsPort" . }}
 ---
 # For customers: an Ingress or a Gateway comes before it.
 apiVersion: v1
