@@ -186,7 +186,7 @@ const KEYS: &[KeyDoc] = &[
     KeyDoc::optional(
         "service.NAME.build.command",
         Kind::Text,
-        "Command of any toolchain, as typed in a shell. It runs when its output is missing, or older than something in watch.",
+        "Command of any toolchain, as typed in a shell. It runs when its output is missing, or the contents of watch have changed.",
     ),
     KeyDoc::optional(
         "service.NAME.build.output",
