@@ -1,7 +1,7 @@
 //! `bookshop-host wit bindings`: the code by which a service in Go or C exchanges values of any type, written from its world.
 //!
-//! The generators are those of [wit-bindgen](https://github.com/bytecodealliance/wit-bindgen). What its code for Go needs at run time is written beside it, so that
-//! a build fetches nothing.
+//! The generators are those of [wit-bindgen](https://github.com/bytecodealliance/wit-bindgen). The generated Go imports two support packages. This command
+//! writes our own implementation of them (`templates/go/support`) beside it, so that a build fetches nothing.
 
 use super::packages;
 use crate::cli::failure::Failure;
@@ -42,15 +42,28 @@ const GO_RUNTIME: &str = "go.bytecodealliance.org/pkg/wit/";
 /// The generated C does not link without this function of an object file with the types.
 const C_TYPES: &str = "\n// `bookshop-host wit component` adds the types.\nvoid __component_type_object_force_link_bindings(void) {}\n";
 
-macro_rules! runtime {
-    ($($file:literal)*) => {
-        &[$(($file, include_str!(concat!("../../../templates/go/", $file)))),*]
-    };
-}
-
-const GO_RUNTIME_FILES: &[(&str, &str)] = runtime![
-    "wit/types/option.go" "wit/types/result.go" "wit/types/tuple.go" "wit/types/unit.go" "wit/runtime/runtime.go"
+/// The support packages, but for [`go_tuples`]. The paths are fixed: a renamed file would stay in existing applications and redeclare its types.
+const GO_SUPPORT: [(&str, &str); 4] = [
+    (
+        "wit/types/option.go",
+        include_str!("../../../templates/go/support/option.go"),
+    ),
+    (
+        "wit/types/result.go",
+        include_str!("../../../templates/go/support/result.go"),
+    ),
+    (
+        "wit/types/unit.go",
+        include_str!("../../../templates/go/support/unit.go"),
+    ),
+    (
+        "wit/runtime/runtime.go",
+        include_str!("../../../templates/go/support/runtime.go"),
+    ),
 ];
+
+/// The longest tuple that the generator for Go accepts.
+const GO_TUPLE_FIELDS_MAX: usize = 16;
 
 /// Carries out the command.
 ///
@@ -145,10 +158,27 @@ fn go(
             files.insert(own.join("service.go"), stubs(&text));
         }
     }
-    for (name, text) in GO_RUNTIME_FILES {
-        files.insert(out.join(name), (*text).to_owned());
+    for (name, text) in GO_SUPPORT {
+        files.insert(out.join(name), text.to_owned());
     }
+    files.insert(out.join("wit/types/tuple.go"), go_tuples());
     Ok(files)
+}
+
+/// The types `Tuple1`, `Tuple2` and so on, with the fields `F0`, `F1` and so on.
+fn go_tuples() -> String {
+    let tuple = |count: usize| {
+        let types: Vec<String> = (0..count).map(|index| format!("T{index}")).collect();
+        let fields: Vec<String> = (0..count)
+            .map(|index| format!("\tF{index} T{index}\n"))
+            .collect();
+        let (types, fields) = (types.join(", "), fields.concat());
+        format!("\ntype Tuple{count}[{types} any] struct {{\n{fields}}}\n")
+    };
+    let tuples: String = (1..=GO_TUPLE_FIELDS_MAX).map(tuple).collect();
+    format!(
+        "// Written by `bookshop-host wit bindings go`. Do not edit.\n\npackage wit_types\n{tuples}"
+    )
 }
 
 /// Has Go free memory while a function of the service runs, and not while one of another service does: `wit/runtime/runtime.go` explains it.
