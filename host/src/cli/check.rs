@@ -11,6 +11,7 @@ use crate::cli::table::{Cell, Table};
 use crate::component::compile::Compiler;
 use crate::component::engine;
 use crate::component::files::{Given, protected::Protected};
+use crate::component::imports::postgres;
 use crate::component::linker::{Exporter, Exporters, ServiceLinker};
 use crate::component::short_digest;
 use crate::component::{self, Loaded};
@@ -164,7 +165,8 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
             Ok(loaded) => linker
                 .link(service, loaded, &exporters)
                 .map_err(|error| chain(&error))
-                .and_then(|_| files(config, service, os)),
+                .and_then(|_| files(config, service, os))
+                .and_then(|()| postgres::check_addresses(service, os)),
             Err(reason) => Err(reason.clone()),
         };
         let result = result.and_then(|()| match misfits.get(service.name.as_str()) {

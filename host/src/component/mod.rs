@@ -14,7 +14,6 @@ use wasmtime::component::types::{ComponentFunc, ComponentItem};
 
 pub mod compat;
 pub mod compile;
-pub(crate) use crate::os::connect;
 pub mod depot;
 pub mod engine;
 pub mod files;

@@ -96,7 +96,11 @@ impl Secrets {
     }
 }
 
-fn read(key: &str, secret: &Secret, os: &Os) -> Result<String, SecretError> {
+/// Reads one value. `key` names it in errors.
+///
+/// # Errors
+/// See [`SecretError`].
+pub fn read(key: &str, secret: &Secret, os: &Os) -> Result<String, SecretError> {
     let key = key.to_owned();
     match secret {
         Secret::Env(name) => process::variable(name).ok_or_else(|| SecretError::Env {

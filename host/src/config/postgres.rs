@@ -6,6 +6,15 @@ use std::path::Path;
 use super::secret::{Secret, Settings};
 use super::section::Section;
 
+mod address;
+mod options;
+#[cfg(test)]
+mod tests;
+
+use address::Parts;
+pub use address::{Address, Server};
+pub use options::{Binding, Options, SslMode, Target};
+
 /// The databases of a service, under the names that its component knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Databases {
@@ -26,7 +35,6 @@ impl Databases {
 }
 
 const KEY: &str = "postgres";
-const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 
 /// Reads them. An address is never said, since it may have a password though it must not.
 pub(super) fn read(section: &Section<'_>) -> Settings {
@@ -41,54 +49,16 @@ pub(super) fn read(section: &Section<'_>) -> Settings {
     settings
 }
 
-/// What an address has before and after its question mark, without the scheme; none if it is no address of a database.
-#[must_use]
-pub fn parts(address: &str) -> Option<(&str, &str)> {
-    let mut schemes = SCHEMES.iter();
-    let rest = schemes.find_map(|scheme| address.strip_prefix(scheme))?;
-    Some(rest.split_once('?').unwrap_or((rest, "")))
-}
-
 /// What keeps an address from standing in the file.
+///
+/// `check` reports its other faults. They fail one database and not the file, so a stored revision that has one still loads.
 fn problem(address: &str) -> Option<&'static str> {
-    let Some((place, parameters)) = parts(address) else {
+    let Some(parts) = Parts::of(address) else {
         return Some(
             "write the address of a database, for example \"postgres://shop@127.0.0.1:5432/shop\"",
         );
     };
-    let user = place.rsplit_once('@').map_or("", |(user, _)| user);
-    let has_password = user.contains(':')
-        || parameters
-            .split('&')
-            .any(|parameter| parameter.starts_with("password="));
-    has_password.then_some(
+    parts.has_password().then_some(
         "a password does not belong into this file, which is shown to operators and kept in histories and backups; write where each host finds the whole address: { env = \"DATABASE_URL\" } or { file = \"secrets/database\" }",
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_address_with_a_password_stays_out_of_the_file() {
-        for good in [
-            "postgres://shop@127.0.0.1:5432/shop",
-            "postgresql://db.internal/shop?sslmode=require",
-            "postgres://[::1]:5432/shop",
-        ] {
-            assert_eq!(problem(good), None, "{good}");
-        }
-        for bad in [
-            "postgres://shop:secret@127.0.0.1/shop",
-            "postgres://127.0.0.1/shop?user=shop&password=secret",
-        ] {
-            let said = problem(bad).expect("it has a password");
-            assert!(said.starts_with("a password"), "{said}");
-        }
-        for other in ["", "127.0.0.1:5432", "mysql://127.0.0.1/shop"] {
-            let said = problem(other).expect("it is no address of a database");
-            assert!(said.starts_with("write the address"), "{said}");
-        }
-    }
 }

@@ -165,6 +165,12 @@ pub fn user() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
+/// The name of the user that this process runs as, if it has one.
+#[must_use]
+pub fn user_name() -> Option<String> {
+    whoami::username().ok()
+}
+
 /// The number of this process.
 #[must_use]
 pub fn id() -> u32 {

@@ -1,7 +1,8 @@
-//! Files that somebody hands in: the cluster file and the components it names.
+//! Files that somebody hands in: the cluster file, and the components and database addresses it names.
 
 use bookshop_host::component::check_header;
 use bookshop_host::config::Config;
+use bookshop_host::config::postgres::Address;
 use std::path::Path;
 
 /// Reads a cluster file.
@@ -22,4 +23,23 @@ pub fn config(input: &[u8]) {
 pub fn component_header(input: &[u8]) {
     let checked = check_header(Path::new("a.wasm"), input);
     assert!(checked.is_err() || input.starts_with(b"\0asm"));
+}
+
+/// Parses the address of a database.
+///
+/// # Panics
+/// An address is accepted without a usable server, or refused without a reason.
+pub fn postgres_address(input: &[u8]) {
+    match Address::parse(&String::from_utf8_lossy(input)) {
+        Ok(address) => {
+            let mut servers = address.servers.iter();
+            assert!(servers.len() > 0);
+            assert!(servers.all(|server| !server.host.is_empty() && server.port != 0));
+            assert_ne!(
+                address.options.silence_max(),
+                Some(std::time::Duration::ZERO)
+            );
+        }
+        Err(reason) => assert!(!reason.is_empty()),
+    }
 }

@@ -1,12 +1,10 @@
-//! A PostgreSQL server of a test's own, with Debian's programs.
+//! A PostgreSQL server of a test's own with PgBouncer in front of it, both from Debian's packages.
 
 use crate::cluster::{free_ports, kill, until};
 use crate::paths;
-use std::net::SocketAddr;
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 
 /// Who has the database, and the password.
@@ -21,11 +19,19 @@ pub struct Certificate {
     pub key: String,
 }
 
-/// A running server. It ends when this is dropped.
+/// How a service reaches the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Route {
+    Direct,
+    /// Through PgBouncer in transaction mode.
+    Pooled,
+}
+
+/// A running server and its pooler. They end when this is dropped.
 pub struct Postgres {
-    pub port: u16,
+    ports: [u16; 2],
     folder: PathBuf,
-    process: Child,
+    processes: [Child; 2],
 }
 
 impl Postgres {
@@ -57,12 +63,15 @@ impl Postgres {
             .stdout(Stdio::null())
             .status();
         assert!(made.await.expect("initdb starts").success());
-        let port = free_ports(1)[0];
-        let process = serve(&folder, port, certificate.is_some());
+        let ports: [u16; 2] = free_ports(2).try_into().expect("two ports");
+        let processes = [
+            serve(&folder, ports[0], certificate.is_some()),
+            pool(&folder, ports),
+        ];
         let server = Self {
-            port,
+            ports,
             folder,
-            process,
+            processes,
         };
         server.until_ready().await;
         server
@@ -75,32 +84,79 @@ impl Postgres {
         self.folder.join(name)
     }
 
+    pub fn port(&self, route: Route) -> u16 {
+        self.ports[route as usize]
+    }
+
     /// Where a component finds it, with the password.
-    pub fn address(&self) -> String {
-        format!(
-            "postgres://{USER}:{PASSWORD}@127.0.0.1:{}/postgres",
-            self.port
-        )
+    pub fn address(&self, route: Route) -> String {
+        let port = self.port(route);
+        format!("postgres://{USER}:{PASSWORD}@127.0.0.1:{port}/postgres")
     }
 
-    /// Ends it at once, with all sessions.
+    /// Runs SQL in a direct session of its own, and returns what `psql` prints.
+    pub async fn psql(&self, statements: &str) -> String {
+        let printed = self.try_psql(Route::Direct, statements).await;
+        printed.unwrap_or_else(|error| panic!("{statements}: {error}"))
+    }
+
+    async fn try_psql(&self, route: Route, statements: &str) -> Result<String, String> {
+        let mut psql = command("psql", &self.folder);
+        psql.args(["-XAtq", &self.address(route), "-c", statements]);
+        let output = psql
+            .env("HOME", &self.folder)
+            .output()
+            .await
+            .expect("psql starts");
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
+        match output.status.success() {
+            true => Ok(text(&output.stdout)),
+            false => Err(text(&output.stderr)),
+        }
+    }
+
+    /// Replaces `pg_hba.conf`.
+    pub async fn authenticate_by(&self, rules: &str) {
+        write(&self.folder, "data/pg_hba.conf", rules);
+        self.reload().await;
+    }
+
+    /// Has the server read its configuration files, and waits until new sessions get the result.
+    pub async fn reload(&self) {
+        const LOADED: &str = "SELECT pg_conf_load_time()";
+        let before = self.psql(LOADED).await;
+        kill(self.processes[0].id().expect("it runs"), "HUP").await;
+        until("the configuration is loaded", async || {
+            let loaded = self.try_psql(Route::Direct, LOADED).await;
+            loaded.ok().filter(|loaded| *loaded != before)
+        })
+        .await;
+    }
+
+    /// Ends the server and its pooler at once, with all sessions.
     pub async fn stop(&mut self) {
-        kill(self.process.id().expect("it runs"), "INT").await;
-        self.process.wait().await.expect("it ends");
+        self.processes[1].kill().await.expect("the pooler ends");
+        kill(self.processes[0].id().expect("it runs"), "INT").await;
+        self.processes[0].wait().await.expect("it ends");
     }
 
-    /// Starts it again, with what it has stored.
+    /// Starts both again, with what the server has stored.
     pub async fn start_again(&mut self) {
-        self.process = serve(&self.folder, self.port, false);
+        let folder = &self.folder;
+        self.processes = [
+            serve(folder, self.ports[0], false),
+            pool(folder, self.ports),
+        ];
         self.until_ready().await;
     }
 
     async fn until_ready(&self) {
-        let address = SocketAddr::from(([127, 0, 0, 1], self.port));
-        until("the database listens", async || {
-            TcpStream::connect(address).await.ok()
-        })
-        .await;
+        for route in [Route::Direct, Route::Pooled] {
+            until("the database answers", async || {
+                self.try_psql(route, "SELECT 1").await.ok()
+            })
+            .await;
+        }
     }
 }
 
@@ -129,6 +185,21 @@ fn serve(folder: &Path, port: u16, is_secured: bool) -> Child {
         .expect("the server starts")
 }
 
+fn pool(folder: &Path, [server, port]: [u16; 2]) -> Child {
+    write(folder, "users", &format!("\"{USER}\" \"{PASSWORD}\"\n"));
+    let settings = format!(
+        "[databases]\n* = host=127.0.0.1 port={server}\n\
+         [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
+         auth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n"
+    );
+    write(folder, "pgbouncer.ini", &settings);
+    command("pgbouncer", folder)
+        .args(["--quiet", "pgbouncer.ini"])
+        .kill_on_drop(true)
+        .spawn()
+        .expect("the pooler starts")
+}
+
 /// One of the programs of the server, which Debian keeps apart from others.
 fn command(name: &str, folder: &Path) -> Command {
     let versions = std::fs::read_dir("/usr/lib/postgresql").into_iter();
@@ -138,10 +209,11 @@ fn command(name: &str, folder: &Path) -> Command {
         .map(|version| version.path().join("bin").join(name))
         .find(|program| program.is_file());
     let on_path = std::env::var_os("PATH").unwrap_or_default();
-    let on_path = std::env::split_paths(&on_path).map(|folder| folder.join(name));
+    let on_path = std::env::split_paths(&on_path).chain([PathBuf::from("/usr/sbin")]);
+    let on_path = on_path.map(|folder| folder.join(name));
     let program = installed.or_else(|| on_path.into_iter().find(|program| program.is_file()));
     let program = program.unwrap_or_else(|| {
-        panic!("{name} is missing: install PostgreSQL, on Debian by apt-get install postgresql")
+        panic!("{name} is missing: on Debian, apt-get install postgresql pgbouncer")
     });
     let mut command = Command::new(program);
     command.current_dir(folder).stdin(Stdio::null());

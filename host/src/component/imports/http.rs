@@ -11,7 +11,6 @@ use std::sync::Arc;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpHooks};
 
 mod send;
-pub(crate) use crate::os::trust as tls;
 
 /// The requests a service sends.
 pub struct Outgoing {

@@ -167,6 +167,18 @@ fn whatever_a_cluster_file_says_it_is_refused_with_a_reason_or_read() {
 }
 
 #[test]
+fn whatever_a_database_address_says_it_is_refused_with_a_reason_or_read() {
+    const ADDRESS: &str = "postgres://u:p%40ü@a:1,[::1]/db?sslmode=require&keepalives_idle=5&port=2,3&hostaddr=::1,::2";
+    run("postgres address", 100_000, |random| {
+        let mut text = ADDRESS.as_bytes().to_vec();
+        for _ in 0..=random.below(4) {
+            random.mutate(&mut text);
+        }
+        fuzz::postgres_address(&text);
+    });
+}
+
+#[test]
 fn whatever_a_file_begins_with_it_is_no_component_unless_it_says_so() {
     run("component header", 200_000, |random| {
         let mut bytes = b"\0asm\x0d\0\x01\0".to_vec();

@@ -1,274 +1,339 @@
-//! A session with a server: statements, one after the other.
+//! Runs statements and transactions on one connection.
+//!
+//! Behind a pooler, a connection keeps its server session only while a transaction is open or a reply is outstanding. Three rules follow:
+//! - Every statement runs in a transaction, unnamed, and is parsed anew each time.
+//! - `COMMIT` is only sent once the result has been read, so an abandoned statement cannot commit.
+//! - The session reset goes out in the same write as the end of the transaction, so it reaches the same server session.
 
-use super::address::Address;
-use super::tls::Secure;
-use super::value::{self, Parameter};
-use super::{Error, Outage, Outcome, Refusal, Value};
-use crate::component::connect::connect;
-use crate::os::Os;
-use crate::os::clock::{Elapsed, timeout};
-use crate::os::network::{TcpStream, end_if_silent};
-use crate::os::task::{self, Lane, Task};
-use crate::values::error_chain::chain;
-use futures_util::TryStreamExt;
-use rustls::pki_types::ServerName;
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use super::database::{self, Database, Session};
+use super::value::{self, Description};
+use super::wire::{Fault, ROWS_BYTES_MAX, Status, Wire};
+use super::{Error, Outage, Outcome, Refusal, Value, login};
+use crate::config::postgres::Target;
+use crate::os::task::Lane;
+use postgres_protocol::escape::escape_literal;
+use postgres_protocol::message::backend::Message;
+use postgres_protocol::message::frontend;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio_postgres::{CancelToken, Client, NoTls, Statement};
 
-/// How long a server may take to let a session begin: less than a call has, so that its component hears of it.
-const CONNECT_MAX: Duration = Duration::from_secs(3);
-/// How long a server may be silent on the wire before its sessions count as lost.
-const SILENT_MAX: Duration = Duration::from_secs(30);
-/// Statements that a session keeps prepared. Programs have some dozens; one that writes values into its statements has no end of them.
-const STATEMENTS_MAX: usize = 256;
-/// What the rows of one statement may take, as the interface says.
-const ROWS_BYTES_MAX: usize = 16 << 20;
+/// SQLSTATE of a statement that cannot run in a transaction block, such as `VACUUM`.
+const NEEDS_NO_BLOCK: &str = "25001";
+/// SQLSTATE of a procedure that tried to commit inside a transaction block.
+const COMMITS_ITSELF: &str = "2D000";
+/// SQLSTATE of a write in a read-only transaction.
+const READ_ONLY: &str = "25006";
+/// SQLSTATE of a statement in a transaction that has failed.
+const IN_FAILED_TRANSACTION: &str = "25P02";
 
-/// SQLSTATEs of a statement that was prepared for a table that has changed since, or that a proxy has forgotten. It was not executed.
-const STALE: [&str; 2] = ["0A000", "26000"];
-/// Classes of SQLSTATEs with which a server ends a session.
-const ENDED: [&str; 2] = ["08", "57P"];
+/// How long an abandoned commit or rollback may go on. Cancelling at once would often hit the session reset behind it.
+const ENDING_GRACE: Duration = Duration::from_millis(100);
 
-/// A database, and the way there.
-pub struct Database {
-    /// Where it is, and who logs in.
-    pub address: Address,
-    /// Addresses that a name must not lead to.
-    pub closed: Arc<[SocketAddr]>,
-    /// The outside.
-    pub os: Os,
-}
-
-impl Database {
-    /// Begins a session.
-    ///
-    /// # Errors
-    /// What is in the way, for people.
-    pub async fn connect(self: &Arc<Self>) -> Result<Connection, String> {
-        let connected = timeout(self.os.clock.as_ref(), CONNECT_MAX, self.log_in());
-        let connected = connected.await.map_err(|Elapsed| {
-            let (server, seconds) = (self.address.server(), CONNECT_MAX.as_secs());
-            format!("{server} did not answer within {seconds} s")
-        })?;
-        let (client, io) = connected?;
-        Ok(Connection {
-            client,
-            _io: io,
-            lane: Lane::current(),
-            database: Arc::clone(self),
-            statements: BTreeMap::new(),
-            is_running: false,
-            is_in_transaction: false,
-        })
-    }
-
-    async fn log_in(&self) -> Result<(Client, Task<()>), String> {
-        let stream = self.reach().await?;
-        // Its own error would be that of the next statement.
-        let refused = |error: tokio_postgres::Error| {
-            let server = self.address.server();
-            let remedy = match self.address.is_secured {
-                true if error.as_db_error().is_none() => REMEDY,
-                _ => "",
-            };
-            format!(
-                "{server} does not let a session begin: {}{remedy}",
-                chain(&error)
-            )
-        };
-        let session = &self.address.session;
-        match self.secure()? {
-            Some(secure) => {
-                let (client, connection) =
-                    session.connect_raw(stream, secure).await.map_err(refused)?;
-                Ok((client, task::spawn(async move { drop(connection.await) })))
-            }
-            None => {
-                let (client, connection) =
-                    session.connect_raw(stream, NoTls).await.map_err(refused)?;
-                Ok((client, task::spawn(async move { drop(connection.await) })))
-            }
-        }
-    }
-
-    async fn reach(&self) -> Result<TcpStream, String> {
-        let Address { host, port, .. } = &self.address;
-        let connected = connect(self.os.network.as_ref(), &self.closed, host, *port).await;
-        let stream = connected
-            .map_err(|error| format!("{} cannot be reached: {error}", self.address.server()))?;
-        // One that it cannot be set for is as good for now.
-        let _ = end_if_silent(&stream, SILENT_MAX);
-        Ok(stream)
-    }
-
-    fn secure(&self) -> Result<Option<Secure>, String> {
-        if !self.address.is_secured {
-            return Ok(None);
-        }
-        let name = ServerName::try_from(self.address.host.clone());
-        let name = name.map_err(|error| format!("{}: {error}", self.address.server()))?;
-        Ok(Some(Secure(name)))
-    }
-
-    /// Has the server end what a session of its runs. Nobody waits for it, and a server that does not answer is left to itself.
-    async fn cancel(self: Arc<Self>, token: CancelToken) {
-        let cancel = async {
-            let stream = self.reach().await?;
-            let sent = match self.secure()? {
-                Some(secure) => token.cancel_query_raw(stream, secure).await,
-                None => token.cancel_query_raw(stream, NoTls).await,
-            };
-            sent.map_err(|error| error.to_string())
-        };
-        let _ = timeout(self.os.clock.as_ref(), CONNECT_MAX, cancel).await;
-    }
-}
-
-/// What to do about a server whose TLS is not to be trusted.
-const REMEDY: &str = "; the certificate of a private authority is trusted if the file that SSL_CERT_FILE names in the environment of this host has it, and ?sslmode=disable in the address does without TLS";
-
-/// A session. Dropped while a statement runs, it has the server end that too.
+/// A connection. Dropping it rolls back its transaction and cancels its running statement.
 pub struct Connection {
-    client: Client,
-    /// Carries its bytes.
-    _io: Task<()>,
-    /// Where that runs, and what comes after it.
-    lane: Lane,
+    /// `None` only during the drop.
+    session: Option<Session>,
     database: Arc<Database>,
-    statements: BTreeMap<String, Statement>,
-    is_running: bool,
-    is_in_transaction: bool,
+    /// The thread that cancels after a drop.
+    lane: Lane,
+    /// [`begin`](Self::begin) has already sent the next statement to be described.
+    is_describing: bool,
+    /// The session has been reset since its last statement.
+    is_clean: bool,
+    is_ending: bool,
+    is_demoted: bool,
 }
 
 impl Connection {
-    /// Whether another call may have it.
-    pub fn is_free(&self) -> bool {
-        !self.is_running && !self.is_in_transaction && !self.client.is_closed()
+    /// Opens a connection.
+    ///
+    /// # Errors
+    /// What is in the way, for people.
+    pub async fn open(database: &Arc<Database>) -> Result<Self, String> {
+        Ok(Self {
+            session: Some(database.connect().await?),
+            database: Arc::clone(database),
+            lane: Lane::current(),
+            is_describing: false,
+            is_clean: true,
+            is_ending: false,
+            is_demoted: false,
+        })
     }
 
-    /// Runs a statement, in the transaction if there is one.
-    pub async fn run(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
-        let was_prepared = self.statements.contains_key(text);
-        let ran = self.try_run(text, parameters).await;
-        if !was_prepared || ran.is_ok() {
-            return ran;
+    /// Whether another call may have it.
+    pub fn is_free(&self) -> bool {
+        self.is_clean && !self.is_demoted && self.status() == Some(Status::Idle)
+    }
+
+    /// Whether its server refused a write as read-only. After a failover, new connections may reach the new primary.
+    pub fn is_demoted(&self) -> bool {
+        self.is_demoted
+    }
+
+    /// Begins a transaction. To save a round trip, `first` may give the statement that the caller runs next.
+    ///
+    /// # Errors
+    /// Why the connection cannot be used. Nothing was executed.
+    pub async fn begin(&mut self, first: Option<&str>) -> Result<(), Fault> {
+        let target = self.database.address.options.target;
+        // A server can become read-only while its sessions stay open. `SHOW` takes no snapshot, so `SET TRANSACTION` may still follow.
+        let (command, wanted) = match target {
+            Target::ReadWrite => ("BEGIN; SHOW transaction_read_only", "off"),
+            Target::ReadOnly => ("BEGIN; SHOW transaction_read_only", "on"),
+            _ => ("BEGIN", ""),
+        };
+        (self.is_clean, self.is_describing) = (false, first.is_some());
+        let wire = self.wire();
+        wire.query(command)?;
+        if let Some(text) = first {
+            queue_describe(wire, text)?;
         }
-        self.statements.remove(text);
-        let is_stale = |refusal: &Refusal| STALE.contains(&refusal.code.as_str());
-        match &ran {
-            Err(Error::Refused(refusal)) if is_stale(refusal) && !self.is_in_transaction => {
-                self.try_run(text, parameters).await
+        wire.flush().await?;
+        if wire.finish().await? == wanted.as_bytes() {
+            return Ok(());
+        }
+        wire.drain().await;
+        let misfit = database::misfit(target);
+        Err(Fault::Lost(format!("the server {misfit}")))
+    }
+
+    /// Runs a statement in the open transaction.
+    pub async fn run(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
+        let description = self.describe(text, parameters).await?;
+        self.execute(&description, parameters).await
+    }
+
+    /// Runs the only statement of the open transaction, and ends the transaction.
+    pub async fn run_alone(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
+        let description = match self.describe(text, parameters).await {
+            Ok(description) => description,
+            Err(error) => {
+                self.rollback().await;
+                return Err(error);
             }
+        };
+        let error = match self.execute(&description, parameters).await {
+            Ok(outcome) => return self.commit().await.map(|()| outcome),
+            Err(error) => error,
+        };
+        self.rollback().await;
+        let commits_itself = has_code(&error, COMMITS_ITSELF);
+        if !commits_itself && !has_code(&error, NEEDS_NO_BLOCK) {
+            return Err(error);
+        }
+        if !self.is_free() {
+            return Err(lost("the connection was lost", false));
+        }
+        match self.run_bare(text, &description, parameters).await {
+            // `refused` promises that the statement had no effect.
+            Err(Fault::Refused(Refusal { code, message, .. })) if commits_itself => Err(lost(
+                &format!(
+                    "the procedure failed and may have committed part of its work: {message} (SQLSTATE {code})"
+                ),
+                true,
+            )),
+            ran => ran.map_err(|fault| fault.into_error(true)),
+        }
+    }
+
+    /// Commits the open transaction. It is over afterwards, whatever this returns.
+    pub async fn commit(&mut self) -> Result<(), Error> {
+        if self.open_status()? == Status::Failed {
+            // The server would roll back and report success.
+            self.rollback().await;
+            return Err(Error::Refused(Refusal {
+                code: IN_FAILED_TRANSACTION.into(),
+                message: "a statement of the transaction failed, so it was rolled back".into(),
+                constraint: None,
+            }));
+        }
+        let ended = self.end("COMMIT").await;
+        ended.map_err(|fault| fault.into_error(true))
+    }
+
+    /// Rolls back the open transaction. If that fails the connection is not free, and closing it rolls back too.
+    pub async fn rollback(&mut self) {
+        // Closing a demoted connection inside its transaction makes a pooler give up the server session as well.
+        if self.open_status().is_ok() && !self.is_demoted {
+            let _ = self.end("ROLLBACK").await;
+        }
+    }
+
+    /// Parses a statement, and checks that the parameters fit it.
+    async fn describe(&mut self, text: &str, parameters: &[Value]) -> Result<Description, Error> {
+        let is_sent = std::mem::take(&mut self.is_describing);
+        if !is_sent {
+            self.open_status()?;
+        }
+        let wire = self.wire();
+        let described = async {
+            if !is_sent {
+                queue_describe(wire, text)?;
+                wire.flush().await?;
+            }
+            let mut description = Description::default();
+            while let Some(message) = wire.next().await? {
+                description.read(&message)?;
+            }
+            description.check(parameters).map_err(Fault::Invalid)?;
+            Ok(description)
+        };
+        let described: Result<Description, Fault> = described.await;
+        described.map_err(|fault| fault.into_error(false))
+    }
+
+    /// Executes the statement that was described last.
+    async fn execute(
+        &mut self,
+        description: &Description,
+        parameters: &[Value],
+    ) -> Result<Outcome, Error> {
+        let wire = self.wire();
+        let ran = async {
+            queue_execute(wire, description, parameters)?;
+            wire.flush().await?;
+            read_outcome(wire).await
+        };
+        let ran = ran.await.map_err(|fault| fault.into_error(true));
+        self.is_demoted |= ran.as_ref().is_err_and(|error| has_code(error, READ_ONLY));
+        match self.status() {
+            Some(Status::Idle) => Err(lost("the statement ended its transaction", true)),
             _ => ran,
         }
     }
 
-    async fn try_run(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
-        let statement = match self.statements.get(text) {
-            Some(statement) => statement.clone(),
-            None => self.prepare(text).await?,
-        };
-        value::check(&statement, parameters)?;
-        self.is_running = true;
-        let ran = self.execute(&statement, parameters).await;
-        // The server sends the rest of rows that are too many, or of which one cannot be returned. They would hold up whoever has the connection next.
-        self.is_running = matches!(ran, Err(Error::TooLarge(_) | Error::Invalid(_)));
-        ran
-    }
-
-    async fn prepare(&mut self, text: &str) -> Result<Statement, Error> {
-        self.is_running = true;
-        let prepared = self.client.prepare(text).await;
-        self.is_running = false;
-        let prepared = prepared.map_err(|error| failed(&error, false))?;
-        if self.statements.len() >= STATEMENTS_MAX {
-            self.statements.clear();
+    /// Runs a statement outside any transaction block, so it commits by itself.
+    async fn run_bare(
+        &mut self,
+        text: &str,
+        description: &Description,
+        parameters: &[Value],
+    ) -> Result<Outcome, Fault> {
+        self.is_clean = false;
+        frontend::parse("", text, [], &mut self.wire().output)?;
+        queue_execute(self.wire(), description, parameters)?;
+        self.send_with_reset().await?;
+        let outcome = read_outcome(self.wire()).await;
+        if matches!(outcome, Ok(_) | Err(Fault::Refused(_))) {
+            self.finish_reset().await;
         }
-        self.statements.insert(text.to_owned(), prepared.clone());
-        Ok(prepared)
+        outcome
     }
 
-    async fn execute(&self, statement: &Statement, parameters: &[Value]) -> Result<Outcome, Error> {
-        let parameters = parameters.iter().map(Parameter);
-        let rows = self.client.query_raw(statement, parameters).await;
-        let mut stream = std::pin::pin!(rows.map_err(|error| failed(&error, true))?);
-        let (mut rows, mut bytes) = (Vec::new(), 0);
-        while let Some(row) = stream
-            .try_next()
-            .await
-            .map_err(|error| failed(&error, true))?
-        {
-            bytes += row.raw_size_bytes() + row.len() * size_of::<Value>();
-            if bytes > ROWS_BYTES_MAX {
-                let most = ROWS_BYTES_MAX >> 20;
-                return Err(Error::TooLarge(format!(
-                    "the rows take more than {most} MiB; ask for fewer, with LIMIT"
-                )));
-            }
-            rows.push(value::row(&row)?);
-        }
-        let columns = statement.columns().iter();
-        Ok(Outcome {
-            columns: columns.map(|column| column.name().to_owned()).collect(),
-            rows,
-            affected: stream.rows_affected().unwrap_or(0),
-        })
+    async fn end(&mut self, command: &str) -> Result<(), Fault> {
+        self.is_ending = true;
+        self.wire().query(command)?;
+        self.send_with_reset().await?;
+        let ended = self.wire().finish().await;
+        self.finish_reset().await;
+        self.is_ending = false;
+        ended.map(drop)
     }
 
-    /// Begins a transaction.
-    pub async fn begin(&mut self) -> Result<(), Error> {
-        self.is_in_transaction = true;
-        self.control("BEGIN").await
+    /// Sends the queued request, followed by the two requests that reset the session.
+    async fn send_with_reset(&mut self) -> std::io::Result<()> {
+        // Behind a pooler, `DISCARD ALL` restores the pooler's startup settings and not ours.
+        let settings = login::settings(&self.database.address.options);
+        let restore =
+            settings.map(|(name, value)| format!("SET {name} = {}", escape_literal(value)));
+        let wire = self.wire();
+        wire.query("DISCARD ALL")?;
+        wire.query(&restore.join(";"))?;
+        wire.flush().await
     }
 
-    /// Ends the transaction with `COMMIT` or `ROLLBACK`.
-    pub async fn end(&mut self, command: &str) -> Result<(), Error> {
-        let ended = self.control(command).await;
-        // A commit that the server refuses ends it as well.
-        self.is_in_transaction = matches!(ended, Err(Error::Unavailable(_)));
-        ended
+    async fn finish_reset(&mut self) {
+        let wire = self.wire();
+        let is_discarded = wire.finish().await.is_ok();
+        self.is_clean = wire.finish().await.is_ok() && is_discarded;
     }
 
-    async fn control(&mut self, command: &str) -> Result<(), Error> {
-        self.is_running = true;
-        let done = self.client.batch_execute(command).await;
-        self.is_running = false;
-        done.map_err(|error| failed(&error, command == "COMMIT"))
+    /// The status of the open transaction, or the error for a transaction that was lost with its connection.
+    fn open_status(&self) -> Result<Status, Error> {
+        let status = self.status().filter(|status| *status != Status::Idle);
+        status.ok_or_else(|| lost("the transaction was lost with its connection", false))
+    }
+
+    fn status(&self) -> Option<Status> {
+        self.session.as_ref()?.wire.status()
+    }
+
+    fn wire(&mut self) -> &mut Wire {
+        let session = self.session.as_mut();
+        &mut session.expect("it is there until it is dropped").wire
     }
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        if self.is_running && !self.client.is_closed() {
-            let cancel = Arc::clone(&self.database).cancel(self.client.cancel_token());
+        if let Some(session) = self.session.take_if(|session| session.wire.is_busy()) {
+            let grace = match self.is_ending {
+                true => ENDING_GRACE,
+                false => Duration::ZERO,
+            };
+            let cancel = Arc::clone(&self.database).cancel(session, grace);
             self.lane.spawn(cancel).release();
         }
     }
 }
 
-/// What a component is told of an error.
-fn failed(error: &tokio_postgres::Error, maybe_executed: bool) -> Error {
-    let Some(refusal) = error.as_db_error() else {
-        return Error::Unavailable(Outage {
-            message: chain(error),
-            maybe_executed,
-        });
-    };
-    let code = refusal.code().code();
-    let message = [Some(refusal.message()), refusal.detail(), refusal.hint()];
-    let message = message.into_iter().flatten().collect::<Vec<_>>().join("; ");
-    if ENDED.iter().any(|class| code.starts_with(class)) {
-        return Error::Unavailable(Outage {
-            message,
-            maybe_executed,
-        });
+fn queue_describe(wire: &mut Wire, text: &str) -> std::io::Result<()> {
+    frontend::parse("", text, [], &mut wire.output)?;
+    frontend::describe(b'S', "", &mut wire.output)?;
+    wire.sync();
+    Ok(())
+}
+
+fn queue_execute(
+    wire: &mut Wire,
+    description: &Description,
+    parameters: &[Value],
+) -> std::io::Result<()> {
+    value::bind(description, parameters, &mut wire.output)?;
+    frontend::describe(b'P', "", &mut wire.output)?;
+    frontend::execute("", 0, &mut wire.output)?;
+    wire.sync();
+    Ok(())
+}
+
+async fn read_outcome(wire: &mut Wire) -> Result<Outcome, Fault> {
+    let mut description = Description::default();
+    let (mut rows, mut bytes, mut affected) = (Vec::new(), 0, 0);
+    while let Some(message) = wire.next().await? {
+        match message {
+            Message::DataRow(row) => {
+                let values = description.row(&row)?;
+                bytes += row.buffer().len() + size_of::<Value>() * values.len().max(1);
+                if bytes > ROWS_BYTES_MAX {
+                    return Err(Fault::TooLarge);
+                }
+                rows.push(values);
+            }
+            Message::CommandComplete(done) => {
+                let count = done.tag()?.rsplit(' ').next();
+                affected = count.and_then(|count| count.parse().ok()).unwrap_or(0);
+            }
+            Message::CopyInResponse(_) | Message::CopyOutResponse(_) => {
+                return Err(Fault::Lost("COPY is not supported".into()));
+            }
+            other => description.read(&other)?,
+        }
     }
-    Error::Refused(Refusal {
-        code: code.to_owned(),
-        message,
-        constraint: refusal.constraint().map(ToOwned::to_owned),
+    Ok(Outcome {
+        columns: description.into_names(),
+        rows,
+        affected,
+    })
+}
+
+fn has_code(error: &Error, code: &str) -> bool {
+    matches!(error, Error::Refused(refusal) if refusal.code == code)
+}
+
+fn lost(message: &str, maybe_executed: bool) -> Error {
+    Error::Unavailable(Outage {
+        message: message.to_owned(),
+        maybe_executed,
     })
 }

@@ -1,19 +1,27 @@
 //! `bookshop:platform/postgres`: SQL on servers outside the cluster.
 //!
 //! The host has the connections and the passwords, and components the names that the configuration gives their databases. [`pool`] lends a connection to
-//! each call that wants one, [`connection`] runs statements on it, and [`value`] converts what goes there and comes back.
+//! each call that wants one, [`connection`] runs statements on it, and [`value`] converts what goes there and comes back. [`database`] opens the
+//! connections, and [`wire`] exchanges their messages.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
+use crate::component::secrets;
 use crate::component::service::Service;
+use crate::config::postgres::{Address, Server};
+use crate::config::{Grant, ServiceConfig};
+use crate::os::{Disk, Os};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
-mod address;
+mod certificate;
 mod connection;
+mod database;
+mod login;
 mod pool;
 mod statement;
 mod tls;
 mod transaction;
 mod value;
+mod wire;
 
 pub use pool::Pools;
 pub use transaction::Transaction;
@@ -56,8 +64,44 @@ async fn query(
     parameters: &[Value],
 ) -> Result<Outcome, Error> {
     statement::check(statement, statement::Place::Alone)?;
-    let mut connection = pool::lend(service, database).await?;
-    connection.run(statement, parameters).await
+    let mut connection = pool::begin(service, database, Some(statement)).await?;
+    connection.run_alone(statement, parameters).await
+}
+
+/// The first server of an address that the service has no grant for.
+fn not_granted<'a>(address: &'a Address, service: &ServiceConfig) -> Option<&'a Server> {
+    address.servers.iter().find(|server| {
+        let (host, port) = (server.host.clone(), server.port);
+        !service.grants.contains(&Grant::Tcp { host, port })
+    })
+}
+
+/// Checks the syntax, grants and TLS files of a service's addresses, without connecting. Skips secrets that are missing here, since they may exist on the
+/// hosts only.
+///
+/// # Errors
+/// The first problem, for people. It contains no part of a password.
+pub fn check_addresses(service: &ServiceConfig, os: &Os) -> Result<(), String> {
+    let mut addresses = service.databases.addresses.clone();
+    for (name, secret) in &service.databases.secrets {
+        addresses.extend(secrets::read(name, secret, os).map(|text| (name.clone(), text)));
+    }
+    addresses.iter().try_for_each(|(name, text)| {
+        let checked = check_address(text, service, os.disk.as_ref());
+        checked.map_err(|problem| format!("the address of the database {name} {problem}"))
+    })
+}
+
+fn check_address(text: &str, service: &ServiceConfig, disk: &dyn Disk) -> Result<(), String> {
+    let address = Address::parse(text)?;
+    if let Some(server) = not_granted(&address, service) {
+        let name = &service.name;
+        return Err(address.ambiguity().unwrap_or_else(|| {
+            format!("is not granted; add \"tcp:{server}\" to grants in [service.{name}]")
+        }));
+    }
+    let mut secured = address.servers.iter().filter(|it| address.requires_tls(it));
+    secured.try_for_each(|server| tls::Tls::verified(server, &address.options, disk).map(drop))
 }
 
 impl postgres::HostTransaction for CallState {
@@ -83,13 +127,12 @@ impl postgres::HostTransaction for CallState {
     }
 
     async fn rollback(&mut self, transaction: Resource<Transaction>) -> Returned<()> {
-        Ok(self.table.get_mut(&transaction)?.rollback().await)
+        self.table.get_mut(&transaction)?.rollback().await;
+        Ok(Ok(()))
     }
 
     async fn drop(&mut self, transaction: Resource<Transaction>) -> wasmtime::Result<()> {
-        let mut transaction = self.table.delete(transaction)?;
-        // Whoever drops it asks for no result; a connection on which this fails is not used again.
-        let _ = transaction.rollback().await;
+        self.table.delete(transaction)?.rollback().await;
         Ok(())
     }
 }

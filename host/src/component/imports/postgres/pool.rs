@@ -1,11 +1,11 @@
 //! Connections that the calls of a service share, on one host.
 
-use super::address::Address;
-use super::connection::{Connection, Database};
-use super::{Error, Outage};
+use super::connection::Connection;
+use super::database::Database;
+use super::{Error, Outage, not_granted};
 use crate::component::imports::sockets::refused;
 use crate::component::service::Service;
-use crate::config::Grant;
+use crate::config::postgres::Address;
 use crate::os::clock::{Elapsed, timeout};
 use deadpool::managed::{Manager, Metrics, Object, Pool, PoolError, RecycleError, RecycleResult};
 use std::collections::BTreeMap;
@@ -15,6 +15,8 @@ use std::time::Duration;
 
 /// How long a call waits for a connection: less than most have, so that its component hears of it.
 const WAIT_MAX: Duration = Duration::from_secs(4);
+/// Added to the time for connecting, so that a connection attempt ends with its own error first.
+const CONNECT_MARGIN: Duration = Duration::from_secs(1);
 
 /// The connections of one service, by the names of its databases.
 #[derive(Default)]
@@ -36,7 +38,7 @@ impl Manager for Connector {
     type Error = String;
 
     async fn create(&self) -> Result<Connection, String> {
-        self.0.connect().await
+        Connection::open(&self.0).await
     }
 
     async fn recycle(&self, connection: &mut Connection, _: &Metrics) -> RecycleResult<String> {
@@ -47,7 +49,7 @@ impl Manager for Connector {
     }
 }
 
-/// A connection on loan. It goes back when this is dropped, or is closed if something still runs on it.
+/// A connection on loan. It goes back when this is dropped, or is closed unless it is idle and reset.
 pub struct Lent(Option<Object<Connector>>);
 
 impl Deref for Lent {
@@ -67,39 +69,42 @@ impl DerefMut for Lent {
 impl Drop for Lent {
     fn drop(&mut self) {
         if let Some(connection) = self.0.take_if(|connection| !connection.is_free()) {
+            // The idle connections probably lead to the same server.
+            if let Some(pool) = Object::pool(&connection).filter(|_| connection.is_demoted()) {
+                drop(pool.retain(|_, _| false));
+            }
             drop(Object::take(connection));
         }
     }
 }
 
-/// Lends a connection to the database that the configuration of a service calls `name`.
+/// Lends a connection to the database that the service's configuration calls `name`, with a transaction begun. For `first`, see [`Connection::begin`].
 ///
 /// # Errors
-/// There is none, its server is not granted or does not answer, or all connections are in use.
-pub async fn lend(service: &Service, name: &str) -> Result<Lent, Error> {
+/// There is no such database, its server is not granted or does not answer, or all connections are in use.
+pub async fn begin(service: &Service, name: &str, first: Option<&str>) -> Result<Lent, Error> {
     let Known { database, pool, .. } = known(service, name)?;
-    let Address { host, port, .. } = &database.address;
-    let is_it = |grant: &Grant| matches!(grant, Grant::Tcp { host: granted, port: at } if granted == host && at == port);
-    if !service.config.grants.iter().any(is_it) {
-        let server = database.address.server();
-        refused(
-            service,
-            &format!("a connection to the database {name} at {server}"),
-            Some(&format!("tcp:{server}")),
-        );
-        return Err(Error::NotConfigured(format!(
-            "the address of the database {name} is not granted"
-        )));
-    }
-    let message = match timeout(service.os.clock.as_ref(), WAIT_MAX, pool.get()).await {
-        Ok(Ok(connection)) => return Ok(Lent(Some(connection))),
-        Ok(Err(PoolError::Backend(message))) => message,
-        Ok(Err(error)) => error.to_string(),
-        Err(Elapsed) => {
-            let (most, seconds) = (pool.status().max_size, WAIT_MAX.as_secs());
-            format!(
-                "all {most} connections (limits.postgres-connections) were in use for {seconds} s"
-            )
+    check_grants(service, name, &database.address)?;
+    let wait = WAIT_MAX.max(database.connect_max().saturating_add(CONNECT_MARGIN));
+    let message = loop {
+        let connection = match timeout(service.os.clock.as_ref(), wait, pool.get()).await {
+            Ok(Ok(connection)) => connection,
+            Ok(Err(PoolError::Backend(message))) => break message,
+            Ok(Err(error)) => break error.to_string(),
+            Err(Elapsed) => {
+                let (most, seconds) = (pool.status().max_size, wait.as_secs());
+                break format!(
+                    "all {most} connections (limits.postgres-connections) were in use for {seconds} s"
+                );
+            }
+        };
+        let is_new = Object::metrics(&connection).recycle_count == 0;
+        let mut connection = Lent(Some(connection));
+        match connection.begin(first).await {
+            Ok(()) => return Ok(connection),
+            Err(fault) if is_new => break fault.to_string(),
+            // It broke while it was idle. Dropping it makes room for a new one.
+            Err(_) => {}
         }
     };
     let line = format!("the database {name} cannot be used: {message}");
@@ -108,6 +113,30 @@ pub async fn lend(service: &Service, name: &str) -> Result<Lent, Error> {
         message: line,
         maybe_executed: false,
     }))
+}
+
+fn check_grants(service: &Service, name: &str, address: &Address) -> Result<(), Error> {
+    let Some(server) = not_granted(address, &service.config) else {
+        return Ok(());
+    };
+    if let Some(ambiguity) = address.ambiguity() {
+        return Err(unusable(service, name, &ambiguity));
+    }
+    refused(
+        service,
+        &format!("a connection to the database {name} at {server}"),
+        Some(&format!("tcp:{server}")),
+    );
+    Err(Error::NotConfigured(format!(
+        "the address of the database {name} is not granted"
+    )))
+}
+
+/// Logs what is wrong with an address, and returns it as an error.
+fn unusable(service: &Service, name: &str, problem: &str) -> Error {
+    let line = format!("the address of the database {name} {problem}");
+    service.log.warn(&line);
+    Error::NotConfigured(line)
 }
 
 fn known(service: &Service, name: &str) -> Result<Known, Error> {
@@ -125,16 +154,9 @@ fn known(service: &Service, name: &str) -> Result<Known, Error> {
     if let Some(known) = pools.get(name).filter(|known| known.address == *address) {
         return Ok(known.clone());
     }
-    let read = Address::read(address).map_err(|error| {
-        let line = format!("the address of the database {name} {error}");
-        service.log.warn(&line);
-        Error::NotConfigured(line)
-    })?;
-    let database = Arc::new(Database {
-        address: read,
-        closed: Arc::clone(&service.closed),
-        os: service.os.clone(),
-    });
+    let parsed = Address::parse(address).map_err(|error| unusable(service, name, &error))?;
+    let closed = Arc::clone(&service.closed);
+    let database = Arc::new(Database::new(parsed, closed, service.os.clone()));
     let most = service.config.limits.postgres_connections as usize;
     let pool = Pool::builder(Connector(Arc::clone(&database))).max_size(most);
     let known = Known {

@@ -1,4 +1,6 @@
-//! Statements that the host does not pass on: they would change what the connection is to the calls that use it next.
+//! Statements that the host refuses with advice: they would control the transaction behind the host's back, or the session reset would undo them at once.
+//!
+//! Isolation between calls does not depend on this list. It comes from the reset and from the server's transaction status.
 
 use super::Error;
 
@@ -24,8 +26,9 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
     let mut words = Words(text);
     let (first, second) = (words.next().unwrap_or(""), words.next().unwrap_or(""));
     let is = |word: &str, others: &[&str]| others.iter().any(|it| word.eq_ignore_ascii_case(it));
-    let instead = if is(first, &["rollback"]) && is(second, &["to"]) && place == Place::Transaction
-    {
+    let third = words.next().unwrap_or("");
+    let is_to = is(second, &["to"]) || (is(second, &["work", "transaction"]) && is(third, &["to"]));
+    let instead = if is(first, &["rollback"]) && is_to && place == Place::Transaction {
         return Ok(());
     } else if is(
         first,
@@ -35,12 +38,14 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
     } else if is(first, &["set", "reset"])
         && !(place == Place::Transaction && is(second, &["local", "transaction", "constraints"]))
     {
-        "other calls use the same connection later; begin a transaction and use SET LOCAL in it"
+        "the session is reset after each transaction; begin a transaction and use SET LOCAL in it"
     } else if is(
         first,
         &["prepare", "deallocate", "discard", "listen", "unlisten"],
     ) {
-        "other calls use the same connection later, and the host prepares statements itself"
+        "the session is reset after each transaction, and the host prepares statements itself"
+    } else if place == Place::Alone && is(first, &["savepoint", "release", "lock", "declare"]) {
+        "its effect ends with its transaction, so begin one first"
     } else if is(first, &["copy"]) {
         "use INSERT with several rows, or SELECT"
     } else {
@@ -52,7 +57,7 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
     )))
 }
 
-/// The words of SQL, without comments, as far as only letters matter.
+/// The words of SQL, without comments and empty statements, as far as only letters matter.
 struct Words<'a>(&'a str);
 
 impl<'a> Iterator for Words<'a> {
@@ -60,9 +65,13 @@ impl<'a> Iterator for Words<'a> {
 
     fn next(&mut self) -> Option<&'a str> {
         loop {
-            self.0 = self.0.trim_start();
+            self.0 = self
+                .0
+                .trim_start_matches(|c: char| c.is_whitespace() || c == ';');
             if let Some(comment) = self.0.strip_prefix("--") {
-                self.0 = comment.split_once('\n').map_or("", |(_, rest)| rest);
+                self.0 = comment
+                    .split_once(['\n', '\r'])
+                    .map_or("", |(_, rest)| rest);
             } else if let Some(comment) = self.0.strip_prefix("/*") {
                 self.0 = after_comment(comment);
             } else {
@@ -110,6 +119,9 @@ mod tests {
     fn what_the_next_call_would_find_is_refused() {
         for text in [
             "BEGIN",
+            ";BEGIN",
+            "; /* a note */ ;commit",
+            "-- a note\rCOMMIT",
             " start transaction",
             "-- a note\ncommit",
             "/* a /* nested */ note */ END;",
@@ -127,6 +139,9 @@ mod tests {
             "SET LOCAL lock_timeout = '1s'",
             "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE",
             "rollback to before",
+            "ROLLBACK WORK TO SAVEPOINT before",
+            "SAVEPOINT before",
+            "LOCK TABLE orders",
         ] {
             check_both(text, false, true);
         }
@@ -137,7 +152,6 @@ mod tests {
             "(SELECT 1)",
             "WITH a AS (SELECT 1) SELECT * FROM a",
             "update settings set a = 1",
-            "SAVEPOINT before",
             "settle()",
         ] {
             check_both(text, true, true);

@@ -1,47 +1,148 @@
-//! TLS to a database, with the authorities that requests of components trust.
+//! TLS to a database: the client configuration that an address asks for, and the handshake.
 
-use crate::component::imports::http::tls;
-use rustls::pki_types::ServerName;
+use super::certificate::{Verification, Verifier};
+use super::wire::Stream;
+use crate::config::postgres::{Options, Server, SslMode};
+use crate::os::network::TcpStream;
+use crate::os::{Disk, trust};
+use bytes::BytesMut;
+use postgres_protocol::message::frontend;
+use rustls::ClientConfig;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use sha2::{Digest, Sha256, Sha384, Sha512};
 use std::io;
-use std::pin::Pin;
-use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
+use std::path::Path;
+use std::sync::Arc;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
-use tokio_rustls::client;
 use x509_parser::oid_registry::{
     OID_PKCS1_SHA384WITHRSA, OID_PKCS1_SHA512WITHRSA, OID_SIG_ECDSA_WITH_SHA384,
     OID_SIG_ECDSA_WITH_SHA512, OID_SIG_ED25519,
 };
 use x509_parser::parse_x509_certificate;
 
-/// Secures a connection to a server that has to show a certificate for this name.
-pub struct Secure(pub ServerName<'static>);
+/// What to do about a failed handshake.
+pub const REMEDY: &str = "to trust a private authority or a self-signed certificate, name its file with ?sslrootcert= in the address or with SSL_CERT_FILE in the environment of this host; ?sslmode=disable connects without TLS";
 
-/// A connection that is secured.
-pub struct Secured<S>(client::TlsStream<S>);
+/// How to secure connections to one server.
+#[derive(Clone)]
+pub struct Tls {
+    config: Arc<ClientConfig>,
+    name: ServerName<'static>,
+    is_direct: bool,
+}
 
-impl<S: AsyncRead + AsyncWrite + Unpin + Send + 'static> TlsConnect<S> for Secure {
-    type Stream = Secured<S>;
-    type Error = io::Error;
-    type Future = Pin<Box<dyn Future<Output = io::Result<Secured<S>>> + Send>>;
+impl Tls {
+    /// Verifies the server as `options` say. Reads their files anew, so renewed certificates apply to the next connection.
+    ///
+    /// # Errors
+    /// What is wrong with a file, as the rest of a sentence about the server.
+    pub fn verified(server: &Server, options: &Options, disk: &dyn Disk) -> Result<Self, String> {
+        let verification = match &options.root_file {
+            None => Verification::Full(trust::certificates().to_vec()),
+            Some(file) => {
+                let roots = certificates("sslrootcert", file, disk)?;
+                match options.ssl_mode {
+                    SslMode::Require => Verification::Issuer(roots),
+                    _ => Verification::Full(roots),
+                }
+            }
+        };
+        let identity = match (&options.certificate_file, &options.key_file) {
+            (Some(chain), Some(key)) => Some((
+                certificates("sslcert", chain, disk)?,
+                PrivateKeyDer::from_pem_slice(&read("sslkey", key, disk)?)
+                    .map_err(|_| unusable("sslkey", key, "it has no unencrypted key in PEM"))?,
+            )),
+            _ => None,
+        };
+        Self::new(server, options, verification, identity)
+    }
 
-    fn connect(self, stream: S) -> Self::Future {
-        let connector = TlsConnector::from(tls::client());
-        Box::pin(async move { Ok(Secured(connector.connect(self.0, stream).await?)) })
+    /// Accepts any certificate. Only for a server on this machine, which could also be used without TLS.
+    pub fn unverified(server: &Server, options: &Options) -> Result<Self, String> {
+        Self::new(server, options, Verification::None, None)
+    }
+
+    fn new(
+        server: &Server,
+        options: &Options,
+        verification: Verification,
+        identity: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
+    ) -> Result<Self, String> {
+        let builder = ClientConfig::builder();
+        let provider = Arc::clone(builder.crypto_provider());
+        let verifier = Verifier {
+            verification,
+            algorithms: provider.signature_verification_algorithms,
+        };
+        let builder = builder
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match identity {
+            None => builder.with_no_client_auth(),
+            Some((chain, key)) => {
+                // `with_client_auth_cert` would refuse a version 1 certificate, which PostgreSQL accepts.
+                let key = provider.key_provider.load_private_key(key);
+                let key = key.map_err(|error| format!("cannot be used with sslkey: {error}"))?;
+                let identity = CertifiedKey::new(chain, key);
+                builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity)))
+            }
+        };
+        config.alpn_protocols = vec![b"postgresql".to_vec()];
+        let name = ServerName::try_from(server.name.clone());
+        Ok(Self {
+            config: Arc::new(config),
+            name: name.map_err(|error| format!("cannot be verified: {error}"))?,
+            is_direct: options.is_direct_tls,
+        })
+    }
+
+    /// Secures a new connection. Also returns the data that binds a login to the server's certificate (RFC 5929).
+    pub async fn connect(
+        &self,
+        mut stream: TcpStream,
+    ) -> io::Result<(Box<dyn Stream>, Option<Vec<u8>>)> {
+        if !self.is_direct {
+            let mut request = BytesMut::new();
+            frontend::ssl_request(&mut request);
+            stream.write_all(&request).await?;
+            // Exactly one byte: anything else that arrives before the handshake is unauthenticated.
+            if stream.read_u8().await? != b'S' {
+                return Err(io::Error::other("the server does not offer TLS"));
+            }
+        }
+        let connector = TlsConnector::from(Arc::clone(&self.config));
+        let stream = connector.connect(self.name.clone(), stream).await?;
+        let chain = stream.get_ref().1.peer_certificates();
+        let digest = chain.and_then(|chain| digest(chain.first()?));
+        Ok((Box::new(stream), digest))
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream for Secured<S> {
-    /// Binds the log-in to the certificate (RFC 5929), so that nobody in between can pass it on.
-    fn channel_binding(&self) -> ChannelBinding {
-        let certificates = self.0.get_ref().1.peer_certificates();
-        let digest = certificates
-            .and_then(|chain| chain.first())
-            .and_then(|certificate| digest(certificate));
-        digest.map_or_else(ChannelBinding::none, ChannelBinding::tls_server_end_point)
+fn certificates(
+    option: &str,
+    file: &Path,
+    disk: &dyn Disk,
+) -> Result<Vec<CertificateDer<'static>>, String> {
+    let found = trust::parse(&read(option, file, disk)?);
+    match found.is_empty() {
+        true => Err(unusable(option, file, "it has no certificate in PEM")),
+        false => Ok(found),
     }
+}
+
+fn read(option: &str, file: &Path, disk: &dyn Disk) -> Result<Vec<u8>, String> {
+    let bytes = disk.read(file);
+    let bytes = bytes.map_err(|error| unusable(option, file, &error.to_string()))?;
+    let text = bytes.strip_prefix("\u{feff}".as_bytes());
+    Ok(text.unwrap_or(&bytes).to_vec())
+}
+
+fn unusable(option: &str, file: &Path, reason: &str) -> String {
+    format!("cannot be used with {option}={}: {reason}", file.display())
 }
 
 /// The digest of a certificate by the function with which it is signed, and at least SHA-256; none where that is not defined.
@@ -61,32 +162,4 @@ fn digest(certificate: &[u8]) -> Option<Vec<u8>> {
             Sha256::digest(certificate).to_vec()
         },
     )
-}
-
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Secured<S> {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(context, buffer)
-    }
-}
-
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Secured<S> {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(context, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(context)
-    }
 }

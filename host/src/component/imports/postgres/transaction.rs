@@ -8,18 +8,13 @@ use crate::component::service::Service;
 pub struct Transaction {
     /// Its connection; none once it is over.
     connection: Option<Lent>,
-    /// Whether the server refused a statement, which makes it undo all of them unless they went back to a savepoint.
-    has_failed: bool,
 }
 
 impl Transaction {
     /// Begins one.
     pub async fn begin(service: &Service, database: &str) -> Result<Self, Error> {
-        let mut connection = pool::lend(service, database).await?;
-        connection.begin().await?;
         Ok(Self {
-            connection: Some(connection),
-            has_failed: false,
+            connection: Some(pool::begin(service, database, None).await?),
         })
     }
 
@@ -28,7 +23,6 @@ impl Transaction {
         statement::check(text, statement::Place::Transaction)?;
         let connection = self.connection.as_mut().ok_or_else(over)?;
         let ran = connection.run(text, parameters).await;
-        self.has_failed |= matches!(ran, Err(Error::Refused(_)));
         if matches!(ran, Err(Error::TooLarge(_))) {
             // The rest of the rows is still on its way.
             self.connection = None;
@@ -38,22 +32,13 @@ impl Transaction {
 
     /// Makes its statements take effect. It is over then, whatever this returns.
     pub async fn commit(&mut self) -> Result<(), Error> {
-        let mut connection = self.connection.take().ok_or_else(over)?;
-        if self.has_failed
-            && let Err(error) = connection.run("SELECT", &[]).await
-        {
-            // The server would answer `COMMIT` as if all were well, and undo everything.
-            let _ = connection.end("ROLLBACK").await;
-            return Err(error);
-        }
-        connection.end("COMMIT").await
+        self.connection.take().ok_or_else(over)?.commit().await
     }
 
     /// Undoes its statements, if it is not over.
-    pub async fn rollback(&mut self) -> Result<(), Error> {
-        match self.connection.take() {
-            Some(mut connection) => connection.end("ROLLBACK").await,
-            None => Ok(()),
+    pub async fn rollback(&mut self) {
+        if let Some(mut connection) = self.connection.take() {
+            connection.rollback().await;
         }
     }
 }
