@@ -197,7 +197,7 @@ impl Router {
             };
             match attempted {
                 Attempted::Done(values) => return Ok(values),
-                Attempted::Failed(error) => return Err(error),
+                Attempted::Failed(error) => return Err(error.after_attempt(was_maybe_executed)),
                 Attempted::Again {
                     error,
                     maybe_executed,

@@ -374,6 +374,15 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         command.reply.send(Ok(Vec::new())).expect("somebody waits");
         assert!(calling.await.expect("no panic").is_ok());
 
+        // A refusal of the second attempt says nothing about the first.
+        let calling = task::spawn(scene.call(LONG, Reach::Cluster, Some("key")));
+        for maybe_executed in [true, false] {
+            let refusal = Err(unavailable(maybe_executed));
+            let command = scene.command().await;
+            command.reply.send(refusal).expect("somebody waits");
+        }
+        assert!(was_maybe_executed(calling.await.expect("no panic")));
+
         // The last word is that it may have been, even if nobody was there afterwards.
         let calling = task::spawn(scene.call(SOON, Reach::Cluster, Some("key")));
         let command = scene.command().await;
