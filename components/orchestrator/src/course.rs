@@ -133,13 +133,20 @@ impl Course {
             (Work::Event(event), EventError::OutOfOrder(order)) => {
                 (event.name(), self.plan.postpone(event, &order.missing))
             }
-            (Work::Init(_) | Work::Event(_), _) => ("init", Err(GivenUp)),
+            (Work::Event(event), EventError::Call(error)) => {
+                (event.name(), self.plan.retry(work, error))
+            }
+            (Work::Init(_), EventError::Call(error)) => ("init", self.plan.retry(work, error)),
+            (Work::Init(_), _) => ("init", Err(GivenUp)),
         };
         let service = work.service().name();
         match (result, error) {
             (Ok(()), EventError::UnknownOrder(_)) => services.notice(&format!(
                 "{service} does not know the order, so it gets it again before {name}"
             )),
+            (Ok(()), EventError::Call(error)) => {
+                services.notice(&format!("{name} is repeated: {}", InWords(&error)));
+            }
             (Ok(()), _) => services.notice(&format!("{service} wants {name} later")),
             (Err(GivenUp), EventError::Call(error)) => self.fail(error),
             (Err(GivenUp), error) => self.fail(CallError::Incompatible(Failure {

@@ -13,6 +13,7 @@ mod closing;
 mod course;
 mod in_flight;
 mod plan;
+mod retry;
 mod services;
 
 use bindings::bookshop::shop::orders::{self, DecidedOrder};
@@ -56,8 +57,14 @@ async fn decide(order: Order, ended: Ended) -> Result<Decision, CallError> {
         shipping_method: order.shipping_method,
         assessment: ended.assessment,
     };
-    let earlier = orders::record_decision(decided).await?;
-    if earlier.is_none() {
+    let (earlier, retries) =
+        retry::call(async || orders::record_decision(decided.clone()).await).await;
+    let earlier = earlier?;
+    // A repeated call finds what the first one recorded.
+    if earlier
+        .as_ref()
+        .is_none_or(|earlier| retries > 0 && *earlier == decision)
+    {
         count(&decision.outcome, copies);
     }
     Ok(earlier.unwrap_or(decision))

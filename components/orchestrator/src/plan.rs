@@ -3,12 +3,14 @@
 //! Pure: it is told what has finished, and says what may start. The services check the same order themselves, and may be stricter:
 //! an event that one of them refuses waits for what it misses.
 
+use crate::retry::should_retry;
 use checkout::Service;
+use checkout::bindings::bookshop::platform::call_error::CallError;
 use checkout::bindings::bookshop::shop::types::Event;
 
 /// How often parts of one checkout may be asked for again. A service that keeps losing orders would otherwise keep it busy
-/// until its deadline.
-const REPEATS_MAX: u32 = 4;
+/// until its deadline. A host that dies or returns can cost one repeat for each event.
+const REPEATS_MAX: u32 = 8;
 
 /// One call of a checkout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,6 +71,8 @@ pub struct Plan {
     /// What a service demanded beyond the plan: the first event only after the second.
     demanded: Vec<(Event, Event)>,
     repeats_left: u32,
+    /// How often each part was repeated after a failed call.
+    retries: [u32; Work::ALL.len()],
     is_stopped: bool,
 }
 
@@ -79,6 +83,7 @@ impl Plan {
             states: [State::Waiting; Work::ALL.len()],
             demanded: Vec::new(),
             repeats_left: REPEATS_MAX,
+            retries: [0; Work::ALL.len()],
             is_stopped: false,
         }
     }
@@ -118,6 +123,20 @@ impl Plan {
         self.demanded
             .extend(missing.iter().map(|&before| (event, before)));
         self.count_repeat()
+    }
+
+    /// The call of a part failed: it starts again if that can help.
+    ///
+    /// # Errors
+    /// [`GivenUp`].
+    pub fn retry(&mut self, work: Work, error: &CallError) -> Result<(), GivenUp> {
+        let retries = &mut self.retries[work.place()];
+        if !should_retry(error, *retries) {
+            return Err(GivenUp);
+        }
+        *retries += 1;
+        self.states[work.place()] = State::Waiting;
+        Ok(())
     }
 
     /// Starts nothing any more.

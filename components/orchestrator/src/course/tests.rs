@@ -1,4 +1,5 @@
 use super::*;
+use checkout::bindings::bookshop::platform::call_error::Unavailability;
 use checkout::bindings::bookshop::shop::types::EventOrder;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -45,6 +46,21 @@ impl Script {
 
     fn answer(&self, work: Work, progress: &Progress, word: &str) -> Result<Answer, EventError> {
         let service = work.service();
+        let (name, message) = (service.name().to_owned(), word.to_owned());
+        if word == "late" {
+            let failure = Failure {
+                service: name,
+                message,
+            };
+            return Err(EventError::Call(CallError::DeadlineExceeded(failure)));
+        }
+        if matches!(word, "dies" | "stopped") {
+            return Err(EventError::Call(CallError::Unavailable(Unavailability {
+                service: name,
+                message,
+                maybe_executed: word == "dies",
+            })));
+        }
         let Work::Event(event) = work else {
             return match word {
                 "accepts" => Ok(self.accepted(service, progress)),
@@ -145,6 +161,8 @@ fn check(script: &str, expected: &str) {
         Err(CallError::Incompatible(failure)) => {
             format!("{} is wrong: {}", failure.service, failure.message)
         }
+        Err(CallError::Unavailable(failure)) => failure.message.clone(),
+        Err(CallError::DeadlineExceeded(failure)) => failure.message.clone(),
         Err(error) => format!("{error:?}"),
     };
     assert_eq!(format!("{log} {outcome}"), expected);
@@ -188,6 +206,26 @@ fn an_order_that_a_service_lost_is_handed_over_again() {
 }
 
 #[test]
+fn a_call_whose_host_died_is_repeated_on_another() {
+    check("e:dies e:unknown", "VFSabcde!e!Fef approved");
+    check("f:late f:dies", "VFSabcdef!f!f approved");
+    for letter in "VFSabcdef".chars() {
+        let (_, ended) = run_script(&format!("{letter}:dies"));
+        assert!(
+            matches!(ended.outcome, Ok(Outcome::Approved(_))),
+            "{letter}"
+        );
+    }
+}
+
+#[test]
+fn repeats_of_failed_calls_are_bounded() {
+    check(&"e:dies ".repeat(4), "VFSabcde!e!e!e dies");
+    check("e:late e:late", "VFSabcde!e late");
+    check("e:stopped", "VFSabcde stopped");
+}
+
+#[test]
 fn an_event_that_came_too_early_is_repeated_later() {
     check("b:9:accepts c:early", "VFSabc!cdef approved");
 }
@@ -199,8 +237,8 @@ fn services_that_never_agree_end_the_checkout() {
         "VFSab!d transaction-verification is wrong: it wants verify-items only after what comes after it",
     );
     check(
-        "c:unknown c:unknown c:unknown c:unknown c:unknown",
-        "VFSabcd!Vc!Vc!Vc!Vc transaction-verification is wrong: it does not do verify-card: it loses the order again and again",
+        &"c:unknown ".repeat(9),
+        "VFSabcd!Vc!Vc!Vc!Vc!Vc!Vc!Vc!Vc transaction-verification is wrong: it does not do verify-card: it loses the order again and again",
     );
 }
 
