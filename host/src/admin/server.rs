@@ -302,6 +302,8 @@ fn events(events: Events) -> Answer {
     for (name, value) in [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),
+        // nginx would hold the events until a buffer is full.
+        (header::HeaderName::from_static("x-accel-buffering"), "no"),
     ] {
         let value = HeaderValue::from_static(value);
         response.headers_mut().insert(name, value);

@@ -113,6 +113,7 @@ impl Front {
     async fn answer(&self, request: Request<Incoming>, visitor: &Visitor) -> Response<Body> {
         let answered = self.serve(request, visitor).await;
         let mut response = answered.unwrap_or_else(|refusal| *refusal);
+        answer::disable_proxy_buffering(response.headers_mut());
         if !visitor.course.is_whole() {
             // The rest of the request may never be read, and nobody could tell it from the next one.
             let close = HeaderValue::from_static("close");

@@ -6,7 +6,7 @@ use super::Visitor;
 use crate::os::Clock;
 use crate::values::payload::Body;
 use bytes::Bytes;
-use http::{HeaderMap, header};
+use http::{HeaderMap, HeaderValue, header};
 use http_body::{Frame, SizeHint};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -25,6 +25,14 @@ pub(super) fn is_event_stream(headers: &HeaderMap) -> bool {
         .and_then(|it| it.split(';').next())
         .unwrap_or_default();
     essence.trim().eq_ignore_ascii_case("text/event-stream")
+}
+
+/// Tells nginx to pass server-sent events on at once, unless the handler said otherwise. By default it holds them until a buffer is full.
+pub(super) fn disable_proxy_buffering(headers: &mut HeaderMap) {
+    if is_event_stream(headers) {
+        let entry = headers.entry("x-accel-buffering");
+        entry.or_insert(HeaderValue::from_static("no"));
+    }
 }
 
 /// See the module.
@@ -94,7 +102,6 @@ impl Drop for Answer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use http::HeaderValue;
 
     #[track_caller]
     fn check(content_type: &'static str, expected: bool) {
