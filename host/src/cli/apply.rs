@@ -16,6 +16,7 @@ use std::path::PathBuf;
 pub mod copies;
 pub mod edited;
 mod proposal;
+mod storage;
 mod taking;
 
 pub use proposal::Proposal;
@@ -98,6 +99,9 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if !arguments.json {
         let lines = lines(&changes, &config, current, Style::of_stdout());
         output::line(&lines.join("\n"))?;
+    }
+    if let Some(active) = current {
+        storage::warn(active, &config, admin, os).await;
     }
     if !arguments.dry_run && !current.is_some_and(|value| proposal.is(value)) {
         agree(arguments)?;

@@ -1,0 +1,100 @@
+//! Warns when a cluster file lowers `limits.storage` below what a service or store already keeps.
+
+use crate::cli::admin::Admin;
+use crate::cli::output;
+use crate::config::{Config, GroupName, size};
+use crate::control::registry::Value;
+use crate::os::{Os, console};
+use serde::Deserialize;
+use std::time::Duration;
+
+/// The host asks all others, and one may be down.
+const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+
+/// The part of `/v1/status` that says how much is stored.
+#[derive(Deserialize)]
+struct Status {
+    services: Vec<Service>,
+    #[serde(default)]
+    groups: Vec<Group>,
+}
+
+#[derive(Deserialize)]
+struct Service {
+    name: String,
+    storage: Option<Stored>,
+}
+
+#[derive(Deserialize)]
+struct Stored {
+    bytes: u64,
+}
+
+#[derive(Deserialize)]
+struct Group {
+    service: String,
+    replicas: Vec<Replica>,
+}
+
+#[derive(Deserialize)]
+struct Replica {
+    data_bytes: Option<u64>,
+}
+
+impl Status {
+    /// The most that a service stores under one limit: in one partition, or on one host if its storage is volatile.
+    fn bytes(&self, service: &str) -> Option<u64> {
+        let groups = self
+            .groups
+            .iter()
+            .filter(|it| GroupName::service_of(&it.service) == service);
+        let replicated = groups
+            .flat_map(|it| &it.replicas)
+            .filter_map(|it| it.data_bytes)
+            .max();
+        let volatile = || {
+            Some(
+                self.services
+                    .iter()
+                    .find(|it| it.name == service)?
+                    .storage
+                    .as_ref()?
+                    .bytes,
+            )
+        };
+        replicated.or_else(volatile)
+    }
+}
+
+/// Prints a warning for each limit that `after` lowers below the current usage.
+pub async fn warn(active: &Value, after: &Config, admin: &Admin, os: &Os) {
+    let Ok(before) = Config::parse(&after.path, &active.config) else {
+        return;
+    };
+    let mut lowered = Vec::new();
+    for service in &after.services {
+        let (name, limit) = (service.name.as_str(), service.limits.storage_bytes);
+        if before
+            .service(name)
+            .is_some_and(|it| limit < it.limits.storage_bytes)
+        {
+            lowered.push((name, limit));
+        }
+    }
+    if lowered.is_empty() {
+        return;
+    }
+    let Ok(status) = admin.get::<Status>(os, "/v1/status", ANSWER_WITHIN).await else {
+        return console::line(
+            "warning: limits.storage is lowered, and the host did not say how much is stored",
+        );
+    };
+    for (name, limit) in lowered {
+        if let Some(bytes) = status.bytes(name).filter(|bytes| *bytes > limit) {
+            let (bytes, limit) = (output::size(bytes), size::format(limit));
+            console::line(&format!(
+                "warning: {name} stores {bytes}, more than its new limits.storage of {limit}; calls that need more room fail until it has deleted enough or the limit is raised"
+            ));
+        }
+    }
+}
