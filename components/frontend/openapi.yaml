@@ -12,7 +12,8 @@ info:
     is told as `{"error": {"code", "message"}}`.
 
     Whoever logs in gets a token, which is given as `Authorization: Bearer`, or by browsers as a cookie. The cookie counts for the shop's
-    own page only. Nothing here needs a session except what is below `/me`.
+    own page only. A session is needed below `/me`, and for an order that was placed with one: to everybody but its
+    owner such an order is unknown.
 servers:
   - url: /
 paths:
@@ -59,7 +60,7 @@ paths:
     get:
       operationId: order
       summary: What is known of an order
-      description: An order that was answered for survives whatever happens to the hosts. Room for orders is bounded; when there is none left the oldest go.
+      description: An order that was answered for survives whatever happens to the hosts. Room for orders is bounded; when there is none left the oldest finished ones go.
       parameters:
         - {$ref: '#/components/parameters/OrderId'}
       responses:
@@ -216,7 +217,11 @@ paths:
                   description: An e-mail address, with which the customer logs in.
                   type: string
                   format: email
-                password: {type: string, minLength: 8, maxLength: 200}
+                password:
+                  description: Not a common password, and not the name or the address. Any Unicode normal form of it logs in.
+                  type: string
+                  minLength: 8
+                  maxLength: 200
             example: {name: Ann Example, contact: ann@example.com, password: correct horse}
       responses:
         '201': {$ref: '#/components/responses/Session'}
@@ -233,6 +238,9 @@ paths:
     post:
       operationId: logIn
       summary: Logs a customer in
+      description: |
+        Five wrong passwords lock the address for unknown clients. A client that sends the token of an earlier session of the account, even an
+        ended one, has five tries of its own. Browsers do that by themselves.
       requestBody:
         required: true
         content:
@@ -337,7 +345,7 @@ components:
       example: 3f8e2b1c-7d54-4a0e-9c1b-2f6d8e0a4b57
   responses:
     UnknownOrder:
-      description: There is no such order (`UNKNOWN_ORDER`), or the path is none (`NOT_FOUND`).
+      description: There is no such order or it belongs to another customer (`UNKNOWN_ORDER`), or the path is none (`NOT_FOUND`).
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Failure'}

@@ -1,20 +1,30 @@
 //! Whose account it is: an e-mail address, however it is written.
 
+use crate::unicode;
 use sha2::{Digest, Sha256};
 
 /// What an account is kept under: the beginning of its address's SHA-256, in hexadecimal digits. It says nothing of the address, so it may be a part of tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AccountKey(String);
 
-/// Places for what is known of addresses without an account: as many as three hexadecimal digits tell apart.
-const PLACE_DIGITS: usize = 3;
-
 /// Its bytes. As many as those of a random UUID.
 const BYTES: usize = 16;
 
 impl AccountKey {
-    /// That of an address, without regard to the case of letters and space around it.
+    /// That of an address, without regard to the case of letters, their Unicode form, and space around it.
     pub fn of(address: &str) -> Self {
+        Self::as_typed(&unicode::normalized(address))
+    }
+
+    /// The keys that the account of an address may have, including those that earlier versions made.
+    pub fn candidates(address: &str) -> Vec<Self> {
+        unicode::forms(address)
+            .iter()
+            .map(|form| Self::as_typed(form))
+            .collect()
+    }
+
+    fn as_typed(address: &str) -> Self {
         let hash = Sha256::digest(address.trim().to_lowercase());
         Self(hex::encode(&hash[..BYTES]))
     }
@@ -37,8 +47,8 @@ impl AccountKey {
     }
 
     /// Where it has the wrong passwords for this address if there is no account. Addresses share these places, so that nobody fills the database with them.
-    pub fn place(&self) -> String {
-        format!("account/none/{}", &self.0[..PLACE_DIGITS])
+    pub fn place(&self, digits: usize) -> String {
+        format!("account/none/{}", &self.0[..digits])
     }
 
     /// What the keys of its purchases begin with.
@@ -57,6 +67,7 @@ mod tests {
         assert!(same("ann@example.com", " Ann@Example.COM\n"));
         assert!(same("õnne@kiri.example.ee", "ÕNNE@kiri.example.ee"));
         assert!(same("иван@example.com", "ИВАН@example.com"));
+        assert!(same("õnne@example.ee", "O\u{303}nne@example.ee"));
         assert!(!same("ann@example.com", "an.n@example.com"));
     }
 

@@ -3,8 +3,10 @@
 use crate::address::AccountKey;
 use crate::bindings::bookshop::shop::database::Entry;
 use crate::bindings::exports::bookshop::shop::accounts::{Account, AccountError, Session};
+use crate::bounds::Bounds;
 use crate::database::{COUNT, Database, number};
 use crate::fields;
+use crate::guesses::Guesses;
 use crate::password::{Hashed, Salt};
 use crate::record::Record;
 use crate::token::{Secret, Token};
@@ -14,9 +16,6 @@ use checkout::refusal;
 
 /// The service's name, as errors have it.
 pub const SERVICE: &str = env!("CARGO_PKG_NAME");
-
-/// The most accounts, so that nobody fills the database of the shop by registering.
-const ACCOUNTS_MAX: u64 = 100_000;
 
 /// How often a change is tried that others get in the way of. Only calls about the same account do, and few of them run at the same time.
 const ATTEMPTS_MAX: u32 = 64;
@@ -43,17 +42,17 @@ impl<D: Database> Customers<D> {
             contact: fields::contact(contact)?.into(),
             created_at_ms: self.now_ms,
         };
-        let password = fields::password(password)?;
-        let key = AccountKey::of(contact);
-        if self.database.get(&key.account()).await?.is_some() {
+        let password = fields::new_password(password, &account)?;
+        if self.find(contact).await?.is_some() {
             return Err(AccountError::Taken);
         }
         let count = self.database.get(COUNT).await?;
-        if count.is_some_and(|count| number(&count.value) >= ACCOUNTS_MAX) {
-            return Err(no_room());
+        let accounts_max = self.bounds().await?.accounts;
+        if count.is_some_and(|count| number(&count.value) >= accounts_max) {
+            return Err(no_room(accounts_max));
         }
-        let mut record = Record::new(account, Hashed::new(password, salt));
-        let token = Token::new(key, secret);
+        let mut record = Record::new(account, Hashed::new(&password, salt));
+        let token = Token::new(AccountKey::of(contact), secret);
         let session = self.begin(&mut record, &token);
         let account = token.key.account();
         if self.database.create(&account, record.to_bytes()).await? {
@@ -63,31 +62,39 @@ impl<D: Database> Customers<D> {
         }
     }
 
-    /// Begins a session for whoever knows the password. `secret` is random.
+    /// Begins a session for whoever knows the password. `earlier` is a token that the client got before, and `secret` is random.
     pub async fn log_in(
         &self,
         contact: &str,
         password: &str,
+        earlier: Option<&str>,
         secret: Secret,
     ) -> Result<Session, AccountError> {
-        let key = AccountKey::of(fields::contact(contact)?);
-        let password = fields::password(password)?;
+        let contact = fields::contact(contact)?;
+        let forms = fields::password(password)?;
         // An address without an account is treated as one whose password nobody knows: the same steps take the same time, and it is locked as well.
-        let nobody = self.nobody(&key.place()).await?;
-        let found = self.database.get(&key.account()).await?;
-        let entry = found.unwrap_or(nobody);
+        let key = AccountKey::of(contact);
+        let nobody = self
+            .nobody(&key.place(self.bounds().await?.place_digits))
+            .await?;
+        let (key, entry) = self.find(contact).await?.unwrap_or((key, nobody));
         let record = read(&entry)?;
-        self.check_lock(&record)?;
-        let is_right = record.password.is(password);
+        let earlier = earlier.and_then(Token::parse).map(|token| token.hash());
+        self.admit(&record, earlier)?;
+        let is_right = forms.iter().any(|form| record.password.is(form));
         let token = Token::new(key, secret);
         let logged_in = self.change(entry, |record| {
             // Others may have guessed in the meantime. Whoever comes after the lock does not hear whether the password was right.
-            self.check_lock(record)?;
-            if is_right {
-                return Ok(Some(self.begin(record, &token)));
+            let known = self.admit(record, earlier)?;
+            if !is_right {
+                record.count_wrong(known, self.now_ms);
+                return Ok(None);
             }
-            record.guesses = record.guesses.and_another(self.now_ms);
-            Ok(None)
+            // The owner's log-in from a known client must not give a guesser new tries.
+            if known.is_none() {
+                record.guesses = Guesses::default();
+            }
+            Ok(Some(self.begin(record, &token)))
         });
         logged_in.await?.ok_or(AccountError::WrongCredentials)
     }
@@ -119,6 +126,21 @@ impl<D: Database> Customers<D> {
         }
     }
 
+    /// How much accounts may keep.
+    pub async fn bounds(&self) -> Result<Bounds, AccountError> {
+        Ok(Bounds::of(self.database.capacity().await?))
+    }
+
+    /// The account of an address. Always reads every key that it may have, so that the time does not tell whether there is one.
+    async fn find(&self, contact: &str) -> Result<Option<(AccountKey, Entry)>, AccountError> {
+        let mut found = None;
+        for key in AccountKey::candidates(contact) {
+            let entry = self.database.get(&key.account()).await?;
+            found = found.or(entry.map(|entry| (key, entry)));
+        }
+        Ok(found)
+    }
+
     /// What stands for the accounts that there are none of.
     async fn nobody(&self, place: &str) -> Result<Entry, AccountError> {
         if let Some(entry) = self.database.get(place).await? {
@@ -137,9 +159,17 @@ impl<D: Database> Customers<D> {
         }
     }
 
-    fn check_lock(&self, record: &Record) -> Result<(), AccountError> {
-        let locked_for_ms = record.guesses.locked_for_ms(self.now_ms);
-        locked_for_ms.map_or(Ok(()), |ms| Err(AccountError::Locked(ms)))
+    /// Lets a client try a password. Returns the hash of its earlier token if the account knows it: the lock applies to unknown clients only.
+    fn admit(
+        &self,
+        record: &Record,
+        earlier: Option<[u8; 32]>,
+    ) -> Result<Option<[u8; 32]>, AccountError> {
+        let known = earlier.filter(|hash| record.knows(*hash));
+        match record.guesses.locked_for_ms(self.now_ms) {
+            Some(ms) if known.is_none() => Err(AccountError::Locked(ms)),
+            Some(_) | None => Ok(known),
+        }
     }
 
     /// Changes an account, and begins again with what it is by then if somebody else was faster.
@@ -181,10 +211,10 @@ fn busy() -> AccountError {
     }))
 }
 
-fn no_room() -> AccountError {
+fn no_room(accounts_max: u64) -> AccountError {
     AccountError::Call(CallError::Unavailable(Unavailability {
         service: SERVICE.into(),
-        message: format!("there are {ACCOUNTS_MAX} accounts, and there is no room for more"),
+        message: format!("there is room for {accounts_max} accounts, and all are taken"),
         maybe_executed: false,
     }))
 }

@@ -32,6 +32,9 @@ pub trait Database {
     /// A part of the keys that begin with a prefix, with their values.
     async fn scan(&self, prefix: &str, after: Option<&str>) -> Result<Page, AccountError>;
 
+    /// How many bytes it may store.
+    async fn capacity(&self) -> Result<u64, AccountError>;
+
     /// Takes the value of a key away.
     async fn delete(&self, key: &str) -> Result<(), AccountError>;
 }
@@ -92,6 +95,10 @@ impl Database for Shops {
     async fn scan(&self, prefix: &str, after: Option<&str>) -> Result<Page, AccountError> {
         let selection = Selection::Prefix(prefix.into());
         Ok(database::scan(selection, after.map(str::to_owned), 1_000, false).await?)
+    }
+
+    async fn capacity(&self) -> Result<u64, AccountError> {
+        Ok(database::capacity().await?)
     }
 
     async fn delete(&self, key: &str) -> Result<(), AccountError> {

@@ -1,12 +1,17 @@
 //! What customers type when they register or log in, and what is wrong with it.
 
-use crate::bindings::exports::bookshop::shop::accounts::AccountError;
+use crate::bindings::exports::bookshop::shop::accounts::{Account, AccountError};
+use crate::unicode;
+use crate::weak::is_weak;
 use checkout::is_email;
 use std::ops::RangeInclusive;
 
 /// Lengths in characters.
 const NAME: RangeInclusive<usize> = 1..=200;
 const PASSWORD: RangeInclusive<usize> = 8..=200;
+
+/// No normal form of an acceptable password is longer, so longer texts are not normalized.
+const PASSWORD_BYTES_MAX: usize = 4_096;
 
 /// A name, without space around it.
 ///
@@ -37,17 +42,39 @@ pub fn contact(text: &str) -> Result<&str, AccountError> {
     }
 }
 
-/// A password, whatever characters it has.
+/// The forms in which the password of a log-in may have been hashed.
 ///
 /// # Errors
 /// It is too short, or too long.
-pub fn password(text: &str) -> Result<&str, AccountError> {
-    if PASSWORD.contains(&text.chars().count()) {
-        Ok(text)
-    } else {
-        let message = "A password has 8 to 200 characters.";
-        Err(invalid("password", message))
+pub fn password(text: &str) -> Result<Vec<String>, AccountError> {
+    let forms = (text.len() <= PASSWORD_BYTES_MAX).then(|| unicode::forms(text));
+    let forms = forms.filter(|forms| forms.iter().any(|form| has_password_length(form)));
+    forms.ok_or_else(wrong_password_length)
+}
+
+/// The password of a new account, in the form in which it is hashed.
+///
+/// # Errors
+/// It is too short, too long, or easy to guess.
+pub fn new_password(text: &str, account: &Account) -> Result<String, AccountError> {
+    let password = (text.len() <= PASSWORD_BYTES_MAX).then(|| unicode::normalized(text));
+    let password = password.filter(|it| has_password_length(it));
+    let password = password.ok_or_else(wrong_password_length)?;
+    let mailbox = account.contact.split('@').next().unwrap_or_default();
+    if is_weak(&password, &[&account.name, &account.contact, mailbox]) {
+        let message =
+            "This password is too easy to guess. Choose another, such as several unrelated words.";
+        return Err(invalid("password", message));
     }
+    Ok(password)
+}
+
+fn has_password_length(text: &str) -> bool {
+    PASSWORD.contains(&text.chars().count())
+}
+
+fn wrong_password_length() -> AccountError {
+    invalid("password", "A password has 8 to 200 characters.")
 }
 
 /// A field is not as it must be.
@@ -91,11 +118,11 @@ mod tests {
     }
 
     #[test]
-    fn a_password_has_a_length_and_nothing_else_to_keep() {
+    fn the_password_of_a_log_in_needs_only_a_length() {
         let long = "🔑".repeat(200);
         check(
-            |text| password(text).map(str::trim),
-            &["12345678", "пароль12", &long],
+            |text| password(text).map(|_| text),
+            &["12345678", "пароль12", &long, &"o\u{303}".repeat(200)],
             &["", "1234567", &format!("{long}1")],
         );
     }

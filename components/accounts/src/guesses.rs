@@ -1,9 +1,9 @@
-//! Wrong passwords for an address, and how long they lock it.
+//! Wrong passwords for an address, and how long they lock it for clients that have never logged in to it.
 
 use checkout::bytes::{Reader, Unreadable, Writer};
 
 /// The wrong passwords in a row after which an address is locked.
-const FREE: u32 = 5;
+pub const FREE: u32 = 5;
 
 /// How long the first time, and at most. It doubles in between.
 const LOCK_MS: u64 = 60_000;

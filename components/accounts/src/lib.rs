@@ -10,6 +10,7 @@ mod address;
     reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
+mod bounds;
 mod customers;
 mod database;
 mod fields;
@@ -18,6 +19,8 @@ mod password;
 mod purchases;
 mod record;
 mod token;
+mod unicode;
+mod weak;
 
 use bindings::bookshop::platform::context;
 use bindings::exports::bookshop::shop::accounts::{Account, AccountError, Guest, Page, Session};
@@ -41,7 +44,19 @@ impl Guest for Accounts {
     }
 
     async fn log_in(contact: String, password: String) -> Result<Session, AccountError> {
-        customers().log_in(&contact, &password, random()).await
+        customers()
+            .log_in(&contact, &password, None, random())
+            .await
+    }
+
+    async fn log_in_again(
+        contact: String,
+        password: String,
+        earlier_token: String,
+    ) -> Result<Session, AccountError> {
+        customers()
+            .log_in(&contact, &password, Some(&earlier_token), random())
+            .await
     }
 
     async fn log_out(token: String) -> Result<(), AccountError> {

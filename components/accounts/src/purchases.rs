@@ -9,9 +9,6 @@ use crate::fields::invalid;
 use checkout::refusal;
 use std::cmp::Reverse;
 
-/// The most orders of one account. The oldest go.
-const PURCHASES_MAX: usize = 1_000;
-
 /// The most that one list has.
 const PAGE_MAX: u32 = 100;
 
@@ -40,7 +37,7 @@ impl<D: Database> Customers<D> {
     /// Forgets the oldest orders of an account that has too many.
     pub async fn forget_oldest(&self, key: &AccountKey) -> Result<(), AccountError> {
         let newest_first = self.all(key).await?;
-        for (_, order_id) in newest_first.iter().skip(PURCHASES_MAX) {
+        for (_, order_id) in newest_first.iter().skip(self.bounds().await?.purchases) {
             let purchase = key.purchases() + order_id;
             self.database.delete(&purchase).await?;
         }
@@ -137,7 +134,8 @@ mod tests {
     fn the_oldest_of_too_many_are_forgotten() {
         let database = Map::default();
         let token = ann(&database);
-        for number in 0..PURCHASES_MAX as u64 + 3 {
+        database.capacity.set(Some(96 << 10));
+        for number in 0..400 {
             let customers = at(&database, 5_000 - number);
             let added = alone(customers.add_purchase(&token, &number.to_string()));
             let key = added.expect("it is added").expect("it is new");
@@ -145,7 +143,7 @@ mod tests {
         }
         let (key, _) = alone(at(&database, 5_000).who(&token)).expect("the session lasts");
         let all = alone(at(&database, 5_000).all(&key)).expect("there are some");
-        assert_eq!((all.len(), all[0].0, all[999].0), (1_000, 5_000, 4_001));
+        assert_eq!((all.len(), all[0].0, all[31].0), (32, 5_000, 4_969));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Everything that is kept of an account, in one value: so one read finds it, and whoever changes it does so alone.
 
 use crate::bindings::exports::bookshop::shop::accounts::Account;
-use crate::guesses::Guesses;
+use crate::guesses::{FREE, Guesses};
 use crate::password::Hashed;
 use checkout::bytes::{Reader, Unreadable, Writer};
 
@@ -11,15 +11,17 @@ const FORM: u64 = 1;
 /// How long a session lasts.
 pub const SESSION_MS: u64 = 30 * 24 * 3_600_000;
 
-/// The most sessions of one account. The oldest goes.
+/// The most sessions of one account, ended ones included. The oldest ended one goes first, then the oldest.
 const SESSIONS_MAX: usize = 10;
 
-/// A customer who is logged in.
+/// A client that has logged in. It is kept after it has ended, so that the client is recognised at its next log-in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Session {
     /// The SHA-256 of its secret.
     hash: [u8; 32],
     expires_at_ms: u64,
+    /// Wrong passwords that came with its token.
+    wrong: u32,
 }
 
 /// An account.
@@ -29,7 +31,7 @@ pub struct Record {
     pub account: Account,
     /// The password.
     pub password: Hashed,
-    /// Wrong ones.
+    /// Wrong ones from unknown clients.
     pub guesses: Guesses,
     /// The oldest first.
     sessions: Vec<Session>,
@@ -58,14 +60,18 @@ impl Record {
 
     /// Begins a session and returns when it ends.
     pub fn begin(&mut self, hash: [u8; 32], now_ms: u64) -> u64 {
-        self.guesses = Guesses::default();
-        self.sessions.retain(|it| it.expires_at_ms > now_ms);
-        let surplus = (self.sessions.len() + 1).saturating_sub(SESSIONS_MAX);
-        self.sessions.drain(..surplus);
+        if self.sessions.len() >= SESSIONS_MAX {
+            let ended = self
+                .sessions
+                .iter()
+                .position(|it| it.expires_at_ms <= now_ms);
+            self.sessions.remove(ended.unwrap_or(0));
+        }
         let expires_at_ms = now_ms + SESSION_MS;
         self.sessions.push(Session {
             hash,
             expires_at_ms,
+            wrong: 0,
         });
         expires_at_ms
     }
@@ -76,11 +82,25 @@ impl Record {
         sessions.any(|it| it.hash == hash && it.expires_at_ms > now_ms)
     }
 
-    /// Ends a session. Returns whether there was one.
-    pub fn end(&mut self, hash: [u8; 32]) -> bool {
-        let before = self.sessions.len();
-        self.sessions.retain(|it| it.hash != hash);
-        self.sessions.len() < before
+    /// Ends a session.
+    pub fn end(&mut self, hash: [u8; 32]) {
+        if let Some(session) = self.sessions.iter_mut().find(|it| it.hash == hash) {
+            session.expires_at_ms = 0;
+        }
+    }
+
+    /// Whether a client with this token has logged in before, and has guesses of its own left.
+    pub fn knows(&self, hash: [u8; 32]) -> bool {
+        let mut sessions = self.sessions.iter();
+        sessions.any(|it| it.hash == hash && it.wrong < FREE)
+    }
+
+    /// Counts a wrong password: against the client if it is known, otherwise against the address.
+    pub fn count_wrong(&mut self, known: Option<[u8; 32]>, now_ms: u64) {
+        match self.sessions.iter_mut().find(|it| Some(it.hash) == known) {
+            Some(session) => session.wrong += 1,
+            None => self.guesses = self.guesses.and_another(now_ms),
+        }
     }
 
     pub fn to_bytes(&self) -> Vec<u8> {
@@ -95,6 +115,10 @@ impl Record {
             writer.bytes(&session.hash);
             writer.number(session.expires_at_ms);
         });
+        // Earlier versions neither write nor read these.
+        for session in &self.sessions {
+            writer.number(session.wrong.into());
+        }
         writer.finish()
     }
 
@@ -107,7 +131,7 @@ impl Record {
         if reader.number()? != FORM {
             return Err(Unreadable);
         }
-        Ok(Self {
+        let mut record = Self {
             account: Account {
                 name: reader.text()?.into(),
                 contact: reader.text()?.into(),
@@ -119,9 +143,14 @@ impl Record {
                 Ok(Session {
                     hash: reader.bytes()?.try_into().map_err(|_| Unreadable)?,
                     expires_at_ms: reader.number()?,
+                    wrong: 0,
                 })
             })?,
-        })
+        };
+        for session in &mut record.sessions {
+            session.wrong = reader.small().unwrap_or(0);
+        }
+        Ok(record)
     }
 }
 
@@ -146,8 +175,12 @@ mod tests {
         record.begin(sessions[0], 5);
         record.begin(sessions[1], 6);
         let bytes = record.to_bytes();
-        assert_eq!(Record::from_bytes(&bytes), Ok(record));
-        for length in 0..bytes.len() {
+        // As a version wrote it that counted no wrong passwords for sessions.
+        let earlier = bytes.len() - sessions.len();
+        assert_eq!(Record::from_bytes(&bytes[..earlier]), Ok(record.clone()));
+        record.count_wrong(Some(sessions[1]), 7);
+        assert_eq!(Record::from_bytes(&record.to_bytes()), Ok(record));
+        for length in 0..earlier {
             assert_eq!(Record::from_bytes(&bytes[..length]), Err(Unreadable));
         }
     }
@@ -167,10 +200,9 @@ mod tests {
         let mut record = record();
         record.begin([1; 32], 0);
         record.begin([2; 32], 0);
-        assert!(record.end([1; 32]) && !record.end([1; 32]));
+        record.end([1; 32]);
         assert!(!record.has([1; 32], 0) && record.has([2; 32], SESSION_MS - 1));
         assert!(!record.has([2; 32], SESSION_MS));
-        record.begin([3; 32], SESSION_MS);
-        assert_eq!(record.sessions.len(), 1);
+        assert!(record.knows([1; 32]) && record.knows([2; 32]) && !record.knows([3; 32]));
     }
 }

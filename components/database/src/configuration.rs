@@ -18,10 +18,30 @@ const HISTORY_MAX_RANGE: RangeInclusive<u64> = 1..=10_000_000;
 /// # Errors
 /// [`AccessError::Unusable`]: it is no number, or too large, or the configuration cannot be read.
 pub fn history_max() -> Result<u64, AccessError> {
-    let text = store::get(HISTORY_MAX).map_err(|error| {
+    get(HISTORY_MAX)?.map_or(Ok(HISTORY_MAX_DEFAULT), |text| read_history_max(&text))
+}
+
+/// `private-prefixes`.
+///
+/// # Errors
+/// [`AccessError::Unusable`]: the configuration cannot be read.
+pub fn private_prefixes() -> Result<Vec<String>, AccessError> {
+    let text = get("private-prefixes")?;
+    let prefixes = text
+        .as_deref()
+        .unwrap_or("account/,purchase/")
+        .split(',')
+        .map(str::trim);
+    Ok(prefixes
+        .filter(|it| !it.is_empty())
+        .map(str::to_owned)
+        .collect())
+}
+
+fn get(key: &str) -> Result<Option<String>, AccessError> {
+    store::get(key).map_err(|error| {
         AccessError::Unusable(format!("the configuration cannot be read: {error:?}"))
-    })?;
-    text.map_or(Ok(HISTORY_MAX_DEFAULT), |text| read_history_max(&text))
+    })
 }
 
 fn read_history_max(text: &str) -> Result<u64, AccessError> {

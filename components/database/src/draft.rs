@@ -4,6 +4,7 @@
 
 use crate::bindings::exports::bookshop::shop::database::{self as shop, AccessError};
 use crate::bounds;
+use crate::eviction::{self, KEY_OVERHEAD_BYTES};
 use crate::history::{self, Mark};
 use crate::stored::{Stored, Value};
 use crate::totals::Totals;
@@ -125,7 +126,64 @@ impl<'a, K: Keys> Draft<'a, K> {
     ///
     /// # Errors
     /// Nothing was written: [`AccessError::OutOfBounds`] if it is too much, [`AccessError::Unusable`].
-    pub fn commit(self, changes_max: u64) -> Result<Totals, AccessError> {
+    pub fn commit(mut self, changes_max: u64) -> Result<Totals, AccessError> {
+        let (totals, marks, call_bytes) = self.summary();
+        bounds::call_bytes(call_bytes)?;
+        if marks.is_empty() {
+            return Ok(totals);
+        }
+        let usage = self.keys.usage();
+        let excess = eviction::excess(&totals, usage.bytes_max);
+        let mut cursor = None;
+        let (mut totals, marks, _) = if excess > 0 {
+            cursor = self.evict(excess)?;
+            self.summary()
+        } else {
+            (totals, marks, call_bytes)
+        };
+        if marks.is_empty() {
+            return Ok(totals);
+        }
+        totals.revision = self.revision;
+        // The history must not be what makes the host refuse this call.
+        let growth = call_bytes + (marks.len() as u64 + 2) * KEY_OVERHEAD_BYTES;
+        let is_tight = usage.is_tight() || usage.bytes.saturating_add(growth) > usage.bytes_max;
+        let changes_max = if is_tight { 0 } else { changes_max };
+        history::add(&marks, &mut totals, changes_max, self.keys)?;
+        for (key, looked_at) in &self.looked_at {
+            if looked_at.has_effect() {
+                looked_at.write(key, self.keys);
+            }
+        }
+        if let Some(key) = cursor {
+            eviction::move_past(&key, self.keys);
+        }
+        totals.save(self.keys);
+        Ok(totals)
+    }
+
+    /// Deletes expendable keys of `excess` bytes, as far as there are any: stored ones first, then those that this call would create.
+    /// Returns the last stored key that it looked at.
+    fn evict(&mut self, mut excess: u64) -> Result<Option<String>, AccessError> {
+        let mut window = eviction::window(self.keys)?;
+        let last = window.last().map(|(key, _)| key.clone());
+        window.sort_by_key(|(_, stored)| stored.revision);
+        let created = self
+            .looked_at
+            .iter()
+            .filter(|(key, it)| it.before.is_none() && eviction::is_expendable(key));
+        window.extend(created.filter_map(|(key, it)| Some((key.clone(), it.now.clone()?))));
+        for (key, stored) in window {
+            if excess > 0 && self.delete(&key)? {
+                excess = excess
+                    .saturating_sub(key.len() as u64 + stored.value.bytes() + KEY_OVERHEAD_BYTES);
+            }
+        }
+        Ok(last)
+    }
+
+    /// The totals after the changes, what the history says of them, and what the call writes and returns in bytes.
+    fn summary(&self) -> (Totals, Vec<Mark>, u64) {
         let mut totals = self.totals;
         let mut marks = Vec::new();
         let mut call_bytes = self.returned_bytes;
@@ -149,19 +207,7 @@ impl<'a, K: Keys> Draft<'a, K> {
                 is_deleted: looked_at.now.is_none(),
             });
         }
-        bounds::call_bytes(call_bytes)?;
-        if marks.is_empty() {
-            return Ok(totals);
-        }
-        totals.revision = self.revision;
-        history::add(&marks, &mut totals, changes_max, self.keys)?;
-        for (key, looked_at) in &self.looked_at {
-            if looked_at.has_effect() {
-                looked_at.write(key, self.keys);
-            }
-        }
-        totals.save(self.keys);
-        Ok(totals)
+        (totals, marks, call_bytes)
     }
 
     fn look_at(&mut self, key: &str) -> Result<&mut LookedAt, AccessError> {

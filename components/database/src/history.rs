@@ -29,7 +29,7 @@ pub struct Mark {
     pub is_deleted: bool,
 }
 
-/// Adds the revision of `totals`, and forgets the oldest while there are more changes than `changes_max`, or storage is nearly full: then keys need the room.
+/// Adds the revision of `totals`, and forgets the oldest while there are more changes than `changes_max`.
 /// That revision itself always stays.
 ///
 /// # Errors
@@ -43,8 +43,7 @@ pub fn add<K: Keys>(
     totals.changes = totals.changes.saturating_add(marks.len() as u64);
     let forgotten_max = FORGOTTEN_MAX.max(marks.len() as u64);
     let begin = totals.first;
-    let is_tight = keys.usage().is_tight();
-    while (totals.changes > changes_max || is_tight)
+    while totals.changes > changes_max
         && totals.first < totals.revision
         && totals.first - begin < forgotten_max
     {

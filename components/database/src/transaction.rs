@@ -24,18 +24,23 @@ pub fn check(
     for operations in [then, otherwise] {
         bounds::operations(operations.len())?;
         for operation in operations {
-            match operation {
-                Operation::Set(Pair { key, value }) => {
-                    bounds::key(key)?;
-                    bounds::value(value)?;
-                }
-                Operation::Delete(key)
-                | Operation::Get(key)
-                | Operation::Add(Addition { key, .. }) => bounds::key(key)?,
+            bounds::key(key_of(operation))?;
+            if let Operation::Set(pair) = operation {
+                bounds::value(&pair.value)?;
             }
         }
     }
     Ok(())
+}
+
+/// The key that an operation is about.
+pub fn key_of(operation: &Operation) -> &String {
+    match operation {
+        Operation::Set(Pair { key, .. })
+        | Operation::Delete(key)
+        | Operation::Get(key)
+        | Operation::Add(Addition { key, .. }) => key,
+    }
 }
 
 /// Whether a condition holds.

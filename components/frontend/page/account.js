@@ -32,7 +32,7 @@ function doors() {
   const email = () => html("label", {}, "E-mail ", html("input", { name: "contact", type: "email", autocomplete: "username", maxlength: 254, required: true }));
   const password = (autocomplete, more = {}) => html("label", {}, "Password ", html("input", { name: "password", type: "password", autocomplete, maxlength: 200, required: true, ...more }));
   const name = html("label", {}, "Name ", html("input", { name: "name", autocomplete: "name", maxlength: 200, required: true }));
-  const hint = html("p", { class: "hint", id: "password-hint" }, "At least 8 characters.");
+  const hint = html("p", { class: "hint", id: "password-hint" }, "At least 8 characters, and not a common password.");
   return [
     back(),
     html("h1", {}, "Your account"),

@@ -1,5 +1,6 @@
 // The counter: basket, form, and what became of the order.
 
+import { OWN_PAGE } from "./ask.js";
 import * as basket from "./basket.js";
 import { priceOf, put, refresh, stockOf } from "./catalogue.js";
 import * as customer from "./customer.js";
@@ -115,7 +116,7 @@ async function buy() {
   byId("buy").disabled = true;
   byId("buy").textContent = "Placing the order…";
   try {
-    const headers = { "Content-Type": "application/json", "Idempotency-Key": unanswered.key };
+    const headers = { ...OWN_PAGE, "Content-Type": "application/json", "Idempotency-Key": unanswered.key };
     const response = await fetch("/checkout", { method: "POST", headers, body });
     const answer = await response.json();
     if (answer.error) {

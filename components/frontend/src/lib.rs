@@ -27,6 +27,7 @@ mod purchases;
 mod record;
 mod refusal;
 mod reply;
+mod retry;
 mod route;
 mod session;
 mod shipment;
@@ -77,15 +78,20 @@ enum Response {
 fn respond(request: &IncomingRequest, method: &str) -> Result<Response, Refusal> {
     let headers = &|name: &str| http::header(request, name);
     let path = request.path_with_query().unwrap_or_default();
+    // The identity of an order as the shop writes it, if the request may see that order.
+    let own = |id: &str| {
+        let id = id.to_ascii_lowercase();
+        customers::check_access(headers, &id).map(|()| id)
+    };
     let reply = match route::find(method, &path)? {
         Route::File(file) => page::reply(file),
         Route::Books => books::reply(inventory::levels().ok().as_deref()),
-        Route::Order(id) => Reply::json(200, &Record::from(&orders::known(&own(id))?)),
+        Route::Order(id) => Reply::json(200, &Record::from(&orders::known(&own(id)?)?)),
         Route::Events(_) if events::is_over(headers) => Reply::done(),
         Route::Events(id) => {
-            return Watch::begin(&own(id)).map(|watch| Response::Live(watch.into()));
+            return Watch::begin(&own(id)?).map(|watch| Response::Live(watch.into()));
         }
-        Route::Cancel(id) => Reply::json(200, &Record::from(&orders::cancel(&own(id))?)),
+        Route::Cancel(id) => Reply::json(200, &Record::from(&orders::cancel(&own(id)?)?)),
         Route::Checkout => {
             let decision = checkout::decide(&http::read(request)?, headers)?;
             Reply::json(200, &Answer::from(&decision))
@@ -98,9 +104,4 @@ fn respond(request: &IncomingRequest, method: &str) -> Result<Response, Refusal>
         Route::Preflight { methods } => Reply::preflight(methods),
     };
     Ok(Response::Whole(reply))
-}
-
-/// An order's identity as the shop writes it.
-fn own(id: &str) -> String {
-    id.to_ascii_lowercase()
 }

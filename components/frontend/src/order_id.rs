@@ -1,8 +1,53 @@
 //! The identity of an order.
+//!
+//! A guest's order has a random identity. That of an account's order is half random and half a hash of that half and the account, so it names its
+//! owner for as long as the order exists, without any stored state that could be evicted.
+
+use crate::bindings::bookshop::shop::accounts::Account;
+use sha2::{Digest, Sha256};
+
+/// The UUID versions (RFC 9562) of the two kinds: random, and custom.
+const GUEST: u64 = 4;
+const OWNED: u64 = 8;
+
+/// The bits of the first half that hold the version.
+const VERSION: u64 = 0xf000;
 
 /// A version 4 UUID (RFC 9562) in lowercase from 128 random bits, six of which it overwrites.
 pub fn format(high: u64, low: u64) -> String {
-    let high = high & !0xf000 | 0x4000;
+    uuid(GUEST, high, low)
+}
+
+/// The identity of an order of this account, from 64 random bits.
+pub fn owned(random: u64, owner: &Account) -> String {
+    let mut hash = Sha256::new();
+    hash.update((random & !VERSION).to_be_bytes());
+    hash.update(owner.created_at_ms.to_be_bytes());
+    hash.update(&owner.contact);
+    let low = hash
+        .finalize()
+        .iter()
+        .take(8)
+        .fold(0, |low, byte| low << 8 | u64::from(*byte));
+    uuid(OWNED, random, low)
+}
+
+/// Whether the order with this identity belongs to an account.
+pub fn has_owner(id: &str) -> bool {
+    first_half(id).is_some_and(|high| high & VERSION == OWNED << 12)
+}
+
+/// Whether it belongs to this account.
+pub fn is_owned_by(id: &str, account: &Account) -> bool {
+    first_half(id).is_some_and(|high| owned(high, account) == id)
+}
+
+fn first_half(id: &str) -> Option<u64> {
+    u64::from_str_radix(&id.get(..18)?.replace('-', ""), 16).ok()
+}
+
+fn uuid(version: u64, high: u64, low: u64) -> String {
+    let high = high & !VERSION | version << 12;
     let low = low & !(0b11 << 62) | (0b10 << 62);
     format!(
         "{:08x}-{:04x}-{:04x}-{:04x}-{:012x}",
@@ -41,6 +86,22 @@ mod tests {
             0xfedc_ba98_7654_3210,
             "01234567-89ab-4def-bedc-ba9876543210",
         );
+    }
+
+    #[test]
+    fn an_identity_names_its_owner_and_no_other() {
+        let account = |contact: &str, created_at_ms| Account {
+            name: "Ann".into(),
+            contact: contact.into(),
+            created_at_ms,
+        };
+        for random in [0, 0x8000, u64::MAX] {
+            let id = owned(random, &account("ann@example.com", 1));
+            assert!(is_possible(&id) && has_owner(&id) && !has_owner(&format(random, random)));
+            assert!(is_owned_by(&id, &account("ann@example.com", 1)));
+            assert!(!is_owned_by(&id, &account("bob@example.com", 1)));
+            assert!(!is_owned_by(&id, &account("ann@example.com", 2)));
+        }
     }
 
     #[test]

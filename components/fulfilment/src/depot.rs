@@ -1,16 +1,16 @@
 //! The parcels of the shop: one for each order, so nothing is sent twice.
 //!
-//! Each parcel that is on its way has a timer, by the name of its order, that takes it one leg further. In bounded room: the oldest parcels go, but none
-//! that is on its way.
+//! Each parcel that is on its way has a timer, by the name of its order, that takes it one leg further. The oldest parcels are evicted when storage is
+//! full, except those that are on their way or pinned.
 
 use crate::bindings::bookshop::shop::shipping_rates::Postage;
 use crate::bindings::exports::bookshop::shop::fulfilment::{Leg, Shipment, ShippingError, State};
 use crate::courier::Courier;
-use crate::form::{Parcel, Said};
+use crate::form::{ENTRY_BYTES, Parcel, Said};
 use crate::refusal::overloaded;
 use checkout::bindings::bookshop::shop::types::ShippingMethod;
 use keys::bytes::Unreadable;
-use keys::{Keys, Ledger, Timers};
+use keys::{Keys, Ledger, Pin, Retention, Timers, entry_bytes};
 
 /// What the keys of parcels begin with; the order's identity follows.
 const PARCEL: u8 = b'p';
@@ -26,7 +26,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
     /// Opens the depot at this time.
     pub fn open(keys: &'a K, timers: &'a T, now_ms: u64) -> Self {
         Self {
-            ledger: Ledger::new(keys, keys.usage().bytes_to_fill()).keeping(is_on_its_way),
+            ledger: Ledger::new(keys),
             timers,
             now_ms,
         }
@@ -39,10 +39,53 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         order_id: &str,
         shipping_method: ShippingMethod,
     ) -> Result<Shipment, ShippingError> {
-        if let Some(said) = self.find(order_id)? {
-            return answer(order_id, said);
+        match self.find(order_id)? {
+            Some((said, _)) => answer(order_id, said),
+            None => self.hand_over(courier, order_id, shipping_method, Pin::default()),
         }
-        if self.ledger.is_stuck() {
+    }
+
+    /// The same, and pins the courier's answer. Returns none if the order may have been shipped and evicted at this revision or a later one.
+    pub fn ship_pinned(
+        &self,
+        courier: &Courier,
+        order_id: &str,
+        shipping_method: ShippingMethod,
+        revision: u64,
+    ) -> Result<Option<Shipment>, ShippingError> {
+        if let Some((said, pin)) = self.find(order_id)? {
+            self.replace(order_id, &said, pin.pinned(revision));
+            return answer(order_id, said).map(Some);
+        }
+        if revision <= self.ledger.fence() {
+            return Ok(None);
+        }
+        let pin = Pin::default().pinned(revision);
+        let shipment = self.hand_over(courier, order_id, shipping_method, pin);
+        shipment.map(Some)
+    }
+
+    /// Lets the courier's answer be evicted, unless it was pinned with a later revision.
+    ///
+    /// # Errors
+    /// Something else wrote it.
+    pub fn unpin(&self, order_id: &str, revision: u64) -> Result<(), Unreadable> {
+        match self.find(order_id)? {
+            Some((said, pin)) => self.replace(order_id, &said, pin.unpinned(revision)),
+            None => self.ledger.raise_fence(revision),
+        }
+        Ok(())
+    }
+
+    fn hand_over(
+        &self,
+        courier: &Courier,
+        order_id: &str,
+        shipping_method: ShippingMethod,
+        pin: Pin,
+    ) -> Result<Shipment, ShippingError> {
+        let bytes = entry_bytes(&key(order_id), &[0; ENTRY_BYTES]);
+        if !self.ledger.make_room(bytes, retention) {
             return Err(overloaded());
         }
         let said = if courier.takes(order_id) {
@@ -57,7 +100,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         } else {
             Said::Refused("The courier does not take the parcel.".into())
         };
-        self.ledger.add(&key(order_id), &said.to_bytes());
+        self.ledger.add(&key(order_id), &said.to_bytes(pin));
         answer(order_id, said)
     }
 
@@ -67,8 +110,8 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
     /// Something else wrote it.
     pub fn track(&self, order_id: &str) -> Result<Option<Shipment>, Unreadable> {
         Ok(match self.find(order_id)? {
-            Some(Said::Taken(parcel)) => Some(shipment(order_id, parcel)),
-            Some(Said::Refused(_)) | None => None,
+            Some((Said::Taken(parcel), _)) => Some(shipment(order_id, parcel)),
+            Some((Said::Refused(_), _)) | None => None,
         })
     }
 
@@ -78,8 +121,8 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
     /// Something else wrote it.
     pub fn cost(&self, order_id: &str) -> Result<Option<Postage>, Unreadable> {
         Ok(match self.find(order_id)? {
-            Some(Said::Taken(parcel)) => parcel.postage,
-            Some(Said::Refused(_)) | None => None,
+            Some((Said::Taken(parcel), _)) => parcel.postage,
+            Some((Said::Refused(_), _)) | None => None,
         })
     }
 
@@ -89,10 +132,9 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
     /// Something else wrote the parcel.
     pub fn note_cost(&self, order_id: &str, postage: Postage) -> Result<(), Unreadable> {
         // By now it may be so old that it has made room for others.
-        if let Some(Said::Taken(mut parcel)) = self.find(order_id)? {
+        if let Some((Said::Taken(mut parcel), pin)) = self.find(order_id)? {
             parcel.postage = Some(postage);
-            let said = Said::Taken(parcel);
-            self.ledger.replace(&key(order_id), &said.to_bytes());
+            self.replace(order_id, &Said::Taken(parcel), pin);
         }
         Ok(())
     }
@@ -102,7 +144,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
     /// # Errors
     /// Something else wrote it.
     pub fn move_on(&self, courier: &Courier, order_id: &str) -> Result<Option<State>, Unreadable> {
-        let Some(Said::Taken(mut parcel)) = self.find(order_id)? else {
+        let Some((Said::Taken(mut parcel), pin)) = self.find(order_id)? else {
             return Ok(None);
         };
         let Some(state) = parcel.next() else {
@@ -113,8 +155,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
             let leg_ms = courier.leg_ms(parcel.shipping_method);
             self.timers.set(order_id, leg_ms, &[]);
         }
-        let said = Said::Taken(parcel);
-        self.ledger.replace(&key(order_id), &said.to_bytes());
+        self.replace(order_id, &Said::Taken(parcel), pin);
         Ok(Some(state))
     }
 
@@ -123,7 +164,11 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         Leg { state, at_ms }
     }
 
-    fn find(&self, order_id: &str) -> Result<Option<Said>, Unreadable> {
+    fn replace(&self, order_id: &str, said: &Said, pin: Pin) {
+        self.ledger.replace(&key(order_id), &said.to_bytes(pin));
+    }
+
+    fn find(&self, order_id: &str) -> Result<Option<(Said, Pin)>, Unreadable> {
         let bytes = self.ledger.get(&key(order_id));
         bytes.map(|bytes| Said::from_bytes(&bytes)).transpose()
     }
@@ -145,10 +190,12 @@ fn shipment(order_id: &str, parcel: Parcel) -> Shipment {
     }
 }
 
-/// Whether an entry must not go.
-fn is_on_its_way(key: &[u8], value: &[u8]) -> bool {
-    let is_moving = |said| matches!(said, Said::Taken(parcel) if parcel.next().is_some());
-    key.first() == Some(&PARCEL) && Said::from_bytes(value).is_ok_and(is_moving)
+fn retention(_key: &[u8], value: &[u8]) -> Retention {
+    match Said::from_bytes(value) {
+        Ok((Said::Taken(parcel), _)) if parcel.next().is_some() => Retention::Needed,
+        Ok((_, pin)) => pin.retention(),
+        Err(Unreadable) => Retention::Needed,
+    }
 }
 
 fn key(order_id: &str) -> Vec<u8> {

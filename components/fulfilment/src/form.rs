@@ -3,6 +3,7 @@
 use crate::bindings::bookshop::shop::shipping_rates::Postage;
 use crate::bindings::exports::bookshop::shop::fulfilment::{Leg, State};
 use checkout::bindings::bookshop::shop::types::ShippingMethod;
+use keys::Pin;
 use keys::bytes::{Reader, Unreadable, Writer};
 
 /// The form that is written.
@@ -10,6 +11,9 @@ const FORM: u64 = 2;
 
 /// The one before, which did not know what sending costs.
 const WITHOUT_POSTAGE: u64 = 1;
+
+/// Every entry is padded to this size, which holds a delivered parcel with its postage.
+pub const ENTRY_BYTES: usize = 72;
 
 /// What the courier said.
 #[derive(Debug, Clone, PartialEq)]
@@ -46,9 +50,9 @@ impl Parcel {
 }
 
 impl Said {
-    /// Writes it.
-    pub fn to_bytes(&self) -> Vec<u8> {
-        let mut writer = Writer::with_capacity(64);
+    /// Writes it with its pin.
+    pub fn to_bytes(&self, pin: Pin) -> Vec<u8> {
+        let mut writer = Writer::with_capacity(ENTRY_BYTES);
         writer.number(FORM);
         match self {
             Self::Taken(parcel) => {
@@ -69,15 +73,19 @@ impl Said {
                 writer.text(reason);
             }
         }
-        writer.finish()
+        pin.finish(writer, ENTRY_BYTES)
     }
 
     /// Reads what [`Said::to_bytes`] wrote.
     ///
     /// # Errors
     /// Something else wrote it.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<(Self, Pin), Unreadable> {
         let mut reader = Reader::new(bytes);
+        Ok((Self::read(&mut reader)?, Pin::read(reader)))
+    }
+
+    fn read(reader: &mut Reader) -> Result<Self, Unreadable> {
         let form = reader.number()?;
         if ![WITHOUT_POSTAGE, FORM].contains(&form) {
             return Err(Unreadable);
@@ -123,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_courier_said_is_read_as_it_was_written_and_no_part_of_it_is() {
+    fn what_the_courier_said_is_read_as_it_was_written_and_has_the_same_size() {
         let states = [
             State::Announced,
             State::PickedUp,
@@ -134,7 +142,12 @@ mod tests {
             Said::Taken(Parcel {
                 tracking_number: "BK0000000001".into(),
                 shipping_method,
-                legs: states.map(|state| Leg { state, at_ms: 300 }).into(),
+                legs: states
+                    .map(|state| Leg {
+                        state,
+                        at_ms: 1 << 41,
+                    })
+                    .into(),
                 postage,
             })
         };
@@ -148,11 +161,11 @@ mod tests {
             parcel(ShippingMethod::NextDay, Some(postage)),
             Said::Refused("No.".into()),
         ] {
-            let bytes = said.to_bytes();
-            assert_eq!(Said::from_bytes(&bytes), Ok(said));
-            for length in 0..bytes.len() {
-                assert!(Said::from_bytes(&bytes[..length]).is_err());
-            }
+            let pin = Pin::default().pinned(u64::MAX);
+            let bytes = said.to_bytes(pin);
+            assert_eq!(bytes.len(), ENTRY_BYTES);
+            assert_eq!(Said::from_bytes(&bytes), Ok((said, pin)));
+            assert!(Said::from_bytes(&bytes[..4]).is_err());
         }
     }
 
@@ -176,6 +189,9 @@ mod tests {
             }],
             postage: None,
         };
-        assert_eq!(Said::from_bytes(&writer.finish()), Ok(Said::Taken(parcel)));
+        assert_eq!(
+            Said::from_bytes(&writer.finish()),
+            Ok((Said::Taken(parcel), Pin::default()))
+        );
     }
 }

@@ -37,16 +37,31 @@ impl Guest for Fulfilment {
         items: Vec<Item>,
         shipping_method: ShippingMethod,
     ) -> Result<Shipment, ShippingError> {
-        check_order_id(&order_id)?;
-        check_items(&items)?;
-        let courier = courier().map_err(ShippingError::Misconfigured)?;
-        let depot = open();
-        let is_new = depot.track(&order_id)?.is_none();
-        let shipment = depot.ship(&courier, &order_id, shipping_method)?;
+        let (courier, is_new) = admit(&order_id, &items)?;
+        let shipment = open().ship(&courier, &order_id, shipping_method)?;
         if is_new {
             postage::ask(&order_id, &items, shipping_method);
         }
         Ok(shipment)
+    }
+
+    async fn ship_pinned(
+        order_id: String,
+        items: Vec<Item>,
+        shipping_method: ShippingMethod,
+        revision: u64,
+    ) -> Result<Option<Shipment>, ShippingError> {
+        let (courier, is_new) = admit(&order_id, &items)?;
+        let shipment = open().ship_pinned(&courier, &order_id, shipping_method, revision)?;
+        if is_new && shipment.is_some() {
+            postage::ask(&order_id, &items, shipping_method);
+        }
+        Ok(shipment)
+    }
+
+    async fn unpin(order_id: String, revision: u64) -> Result<(), CallError> {
+        check_order_id(&order_id)?;
+        open().unpin(&order_id, revision).map_err(unreadable)
     }
 
     async fn track(order_id: String) -> Result<Option<Shipment>, CallError> {
@@ -97,6 +112,14 @@ impl timer_handler::Guest for Fulfilment {
             ),
         }
     }
+}
+
+/// Checks the arguments of a shipment. Returns the courier, and whether the order has no parcel yet.
+fn admit(order_id: &str, items: &[Item]) -> Result<(Courier, bool), ShippingError> {
+    check_order_id(order_id)?;
+    check_items(items)?;
+    let courier = courier().map_err(ShippingError::Misconfigured)?;
+    Ok((courier, open().track(order_id)?.is_none()))
 }
 
 fn open() -> Depot<'static, Storage, HostTimers> {

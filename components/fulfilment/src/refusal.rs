@@ -35,7 +35,7 @@ pub fn check_items(items: &[Item]) -> Result<(), CallError> {
     Err(incompatible(SERVICE, message))
 }
 
-/// All room is taken by parcels that are on their way.
+/// All room is taken by parcels that are on their way or pinned.
 pub fn overloaded() -> ShippingError {
     ShippingError::Call(CallError::Overloaded(Overload {
         service: SERVICE.into(),

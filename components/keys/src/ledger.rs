@@ -1,6 +1,6 @@
-//! Entries in the order in which they came, in bounded room: when there is none left, the oldest go.
+//! Entries in insertion order, within `limits.storage`. The oldest entries that the service does not need are evicted to make room.
 //!
-//! An entry is a key with its value; the key begins with neither `q` nor `t`. Beside it is a line of the queue, from which the ledger knows what is the oldest, and there is
+//! An entry is a key with its value; the key begins with neither `q` nor `t`. Each entry has a line in a queue, which records the order, and there is
 //! one total. Relies on storage to run one call at a time and to let all writes of a call take effect, or none.
 
 use crate::bytes::{Reader, Unreadable, Writer};
@@ -22,49 +22,107 @@ const LINE_FORM: u64 = 2;
 /// The most lines that are looked at for one list.
 const LINES_MAX: u32 = 1_000;
 
-/// Entries that one call removes at most, so that it changes little: a smaller bound takes effect over several calls.
-const REMOVED_MAX: u32 = 256;
+/// Entries that one call examines for eviction at most, so that it changes little: a lowered limit takes effect over several calls.
+const EXAMINED_MAX: u32 = 128;
 
-/// Whether an entry, by its key and value, must not go.
-pub type IsNeeded = fn(&[u8], &[u8]) -> bool;
+/// How many of those are entries that were skipped before. They are the oldest, so they are examined first.
+const REVISITED: u32 = 8;
+
+/// New entries may exceed the eviction threshold by this fraction of the limit. One pass over all entries adds less than that, so new work is
+/// not refused while an evictable entry is still to be found.
+const SLACK_PART: u64 = 32;
+
+/// Whether an entry may be evicted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Retention {
+    /// A guarantee depends on it.
+    Needed,
+    /// It may be evicted, which raises [`Ledger::fence`] to this revision.
+    Evictable(u64),
+}
 
 /// The entries of a service.
 pub struct Ledger<'a, K> {
     keys: &'a K,
-    /// How much the entries may take in all.
-    bytes_max: u64,
-    is_needed: IsNeeded,
 }
 
-/// What the ledger knows of all its entries.
+/// What the ledger knows of all its entries. Earlier versions wrote only the first two or three fields, and ignore the rest.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Total {
     /// What they take.
     bytes: u64,
     /// The number of the next one.
     next: u64,
-    /// The number of the first that [`Ledger::look_through`] has not returned. Versions that had no such function did not write it.
+    /// The number of the first that [`Ledger::look_through`] has not returned.
     looked: u64,
+    /// The number of the first that eviction has not examined. Entries before it were skipped.
+    frontier: u64,
+    /// The number at which the next search among skipped entries begins.
+    revisit: u64,
+    /// See [`Ledger::fence`].
+    fence: u64,
 }
 
 impl<'a, K: Keys> Ledger<'a, K> {
     /// The ledger that is kept in `keys`.
-    pub fn new(keys: &'a K, bytes_max: u64) -> Self {
-        Self {
-            keys,
-            bytes_max,
-            is_needed: |_, _| false,
+    pub fn new(keys: &'a K) -> Self {
+        Self { keys }
+    }
+
+    /// Evicts entries until `bytes` more fit (see [`entry_bytes`]), and returns whether they do. If not, the caller has to refuse the new work.
+    pub fn make_room(&self, bytes: u64, retention: impl Fn(&[u8], &[u8]) -> Retention) -> bool {
+        let usage = self.keys.usage();
+        let Some(target) = usage.bytes_to_fill().checked_sub(bytes) else {
+            return false;
+        };
+        let before = self.total();
+        // The service may keep other data beside the ledger.
+        let other = usage.bytes.saturating_sub(before.bytes);
+        let (mut total, mut may_wrap) = (before, true);
+        for step in 0..EXAMINED_MAX {
+            if total.bytes + other <= target {
+                break;
+            }
+            let line = if step < REVISITED {
+                let skipped = self.next_skipped(&mut total, &mut may_wrap);
+                skipped.or_else(|| self.next_unexamined(&mut total))
+            } else {
+                let unexamined = self.next_unexamined(&mut total);
+                unexamined.or_else(|| self.next_skipped(&mut total, &mut may_wrap))
+            };
+            let Some((number, line)) = line else {
+                break;
+            };
+            let entry = line_entry(&line).and_then(|key| Some((key, self.keys.get(key)?)));
+            let found = entry.map(|(key, value)| retention(key, &value));
+            if let Retention::Evictable(revision) = found.unwrap_or(Retention::Evictable(0)) {
+                total.fence = total.fence.max(revision);
+                self.remove_line(&line_key(number), &line, &mut total);
+            }
+        }
+        if total != before {
+            self.set_total(total);
+        }
+        total.bytes + other <= target + usage.bytes_max / SLACK_PART
+    }
+
+    /// The highest revision among evicted entries. A call with this revision or a lower one may be about an entry that is gone.
+    pub fn fence(&self) -> u64 {
+        self.total().fence
+    }
+
+    /// Raises the fence, as evicting an entry with this revision would.
+    pub fn raise_fence(&self, revision: u64) {
+        let mut total = self.total();
+        if revision > total.fence {
+            total.fence = revision;
+            self.set_total(total);
         }
     }
 
-    /// The same, which does not forget what is needed: no entry after it makes room either until that has changed.
-    pub fn keeping(self, is_needed: IsNeeded) -> Self {
-        Self { is_needed, ..self }
-    }
-
-    /// Whether there is no room for another entry, and will be none before the oldest is not needed.
-    pub fn is_stuck(&self) -> bool {
-        self.total().bytes > self.bytes_max && self.oldest().is_some_and(|it| self.needs(&it.1))
+    /// Whether eviction has passed over this entry, so that newer ones may be gone.
+    pub fn was_skipped(&self, number: u64) -> bool {
+        number < self.total().frontier
     }
 
     /// The value of an entry.
@@ -72,22 +130,16 @@ impl<'a, K: Keys> Ledger<'a, K> {
         self.keys.get(key)
     }
 
-    /// Adds an entry that is not there yet, and returns its number.
+    /// Adds an entry that is not there yet, and returns its number. Call [`Ledger::make_room`] first.
     pub fn add(&self, key: &[u8], value: &[u8]) -> u64 {
         let mut total = self.total();
-        let bytes = entry_bytes(key, value);
-        for _ in 0..REMOVED_MAX {
-            if total.bytes + bytes <= self.bytes_max || !self.remove_oldest(&mut total) {
-                break;
-            }
-        }
         self.keys.set(key, value);
         let number = total.next;
         let mut line = Writer::with_capacity(key.len() + 1);
         line.number(LINE_FORM);
         line.rest(key);
         self.keys.set(&line_key(number), &line.finish());
-        total.bytes += bytes;
+        total.bytes += entry_bytes(key, value);
         // There is nothing to look for in what this version adds.
         total.looked += u64::from(total.looked == total.next);
         total.next += 1;
@@ -179,23 +231,27 @@ impl<'a, K: Keys> Ledger<'a, K> {
         keys.map(Bytes::from).collect()
     }
 
-    /// The line of the oldest entry, with its own key.
-    fn oldest(&self) -> Option<(Bytes, Bytes)> {
-        self.keys.first(&[QUEUE], Some(&[QUEUE + 1]))
+    fn next_unexamined(&self, total: &mut Total) -> Option<(u64, Bytes)> {
+        let (number, line) = self.first_line(total.frontier, total.next)?;
+        total.frontier = number + 1;
+        Some((number, line))
     }
 
-    fn needs(&self, line: &[u8]) -> bool {
-        let entry = line_entry(line).and_then(|key| Some((key, self.keys.get(key)?)));
-        entry.is_some_and(|(key, value)| (self.is_needed)(key, &value))
+    /// Goes through the skipped entries in a circle, but returns to the oldest only once in a call.
+    fn next_skipped(&self, total: &mut Total, may_wrap: &mut bool) -> Option<(u64, Bytes)> {
+        let mut found = self.first_line(total.revisit, total.frontier);
+        if found.is_none() && std::mem::take(may_wrap) {
+            found = self.first_line(0, total.revisit);
+        }
+        let (number, line) = found?;
+        total.revisit = number + 1;
+        Some((number, line))
     }
 
-    /// Whether there was one that may go.
-    fn remove_oldest(&self, total: &mut Total) -> bool {
-        let Some((line_key, line)) = self.oldest().filter(|(_, line)| !self.needs(line)) else {
-            return false;
-        };
-        self.remove_line(&line_key, &line, total);
-        true
+    /// The first line with a number from `low` up to, but without, `high`.
+    fn first_line(&self, low: u64, high: u64) -> Option<(u64, Bytes)> {
+        let (key, line) = self.keys.first(&line_key(low), Some(&line_key(high)))?;
+        Some((u64::from_be_bytes(*key.last_chunk()?), line))
     }
 
     fn remove_line(&self, line_key: &[u8], line: &[u8], total: &mut Total) {
@@ -220,6 +276,9 @@ impl<'a, K: Keys> Ledger<'a, K> {
         writer.number(total.bytes);
         writer.number(total.next);
         writer.number(total.looked);
+        writer.number(total.frontier);
+        writer.number(total.revisit);
+        writer.number(total.fence);
         self.keys.set(TOTAL, &writer.finish());
     }
 }
@@ -237,10 +296,14 @@ fn read_total(bytes: &[u8]) -> Result<Total, Unreadable> {
         bytes: reader.number()?,
         next: reader.number()?,
         looked: reader.number().unwrap_or(0),
+        frontier: reader.number().unwrap_or(0),
+        revisit: reader.number().unwrap_or(0),
+        fence: reader.number().unwrap_or(0),
     })
 }
 
-fn entry_bytes(key: &[u8], value: &[u8]) -> u64 {
+/// The room that an entry takes.
+pub fn entry_bytes(key: &[u8], value: &[u8]) -> u64 {
     (2 * key.len() + value.len()) as u64 + ENTRY_BYTES
 }
 
@@ -251,182 +314,4 @@ fn line_key(number: u64) -> [u8; 9] {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Memory;
-    use proptest::prelude::*;
-
-    /// Room for exactly three entries of one byte each with keys of two.
-    const THREE: u64 = 3 * (ENTRY_BYTES + 5);
-
-    #[test]
-    fn the_oldest_entries_make_room() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, THREE);
-        for key in [b"ka", b"kb", b"kc", b"kd"] {
-            ledger.add(key, b"1");
-        }
-        assert_eq!(ledger.get(b"ka"), None);
-        for key in [b"kb", b"kc", b"kd"] {
-            assert_eq!(ledger.get(key), Some(b"1".to_vec()));
-        }
-    }
-
-    #[test]
-    fn an_entry_that_is_removed_makes_room_too() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, THREE);
-        let numbers = [b"ka", b"kb", b"kc"].map(|key| ledger.add(key, b"1"));
-        ledger.remove(numbers[1]);
-        ledger.remove(numbers[1]);
-        ledger.add(b"kd", b"1");
-        assert_eq!(ledger.get(b"kb"), None);
-        assert!(ledger.get(b"ka").is_some());
-    }
-
-    #[test]
-    fn an_entry_that_is_larger_than_all_room_is_alone() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, THREE);
-        ledger.add(b"ka", b"1");
-        ledger.add(b"kb", &[0; 2_000]);
-        assert_eq!(ledger.get(b"ka"), None);
-        assert!(ledger.get(b"kb").is_some());
-    }
-
-    #[test]
-    fn an_entry_that_grows_is_counted_as_what_it_is_and_keeps_its_place() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, THREE);
-        for key in [b"ka", b"kb"] {
-            ledger.add(key, b"1");
-        }
-        ledger.replace(b"ka", &[0; 200]);
-        ledger.replace(b"kx", b"1");
-        assert_eq!(ledger.get(b"kx"), None);
-        assert_eq!(ledger.total().bytes, 2 * (ENTRY_BYTES + 5) + 199);
-        ledger.add(b"kc", b"1");
-        assert_eq!(ledger.get(b"ka"), None);
-        assert_eq!(ledger.total().bytes, 2 * (ENTRY_BYTES + 5));
-    }
-
-    #[test]
-    fn what_is_needed_stays_and_what_came_after_it_too() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, THREE).keeping(|_, value| value == b"!");
-        for (key, value) in [(b"ka", b"1"), (b"kb", b"!"), (b"kc", b"1"), (b"kd", b"1")] {
-            ledger.add(key, value);
-        }
-        assert!(!ledger.is_stuck(), "the first made room");
-        ledger.add(b"ke", b"1");
-        assert!(ledger.is_stuck());
-        for key in [b"kb", b"kc", b"kd", b"ke"] {
-            assert!(ledger.get(key).is_some());
-        }
-        ledger.replace(b"kb", b"1");
-        assert!(!ledger.is_stuck());
-        ledger.add(b"kf", b"1");
-        assert_eq!((ledger.get(b"kb"), ledger.get(b"kc")), (None, None));
-    }
-
-    #[test]
-    fn a_bound_that_was_lowered_takes_effect_over_several_calls() {
-        let keys = Memory::default();
-        let entries = 2 * REMOVED_MAX;
-        for number in 0..entries {
-            Ledger::new(&keys, u64::MAX).add(format!("k{number}").as_bytes(), b"1");
-        }
-        let ledger = Ledger::new(&keys, THREE);
-        let lines = || keys.scan(&[QUEUE], Some(&[QUEUE + 1]), entries, Direction::Forward);
-        ledger.add(b"ka", b"1");
-        assert_eq!(lines().len() as u32, entries - REMOVED_MAX + 1);
-        ledger.add(b"kb", b"1");
-        ledger.add(b"kc", b"1");
-        assert_eq!(lines().len(), 3);
-    }
-
-    #[test]
-    fn what_an_earlier_version_added_is_looked_at_once() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, u64::MAX);
-        ledger.add(b"ka", b"1");
-        assert!(!ledger.has_unseen());
-        ledger.add(b"kb", b"1");
-        // As versions wrote it that did not look.
-        let total = ledger.total();
-        let mut writer = Writer::default();
-        writer.number(total.bytes);
-        writer.number(total.next);
-        keys.set(TOTAL, &writer.finish());
-        ledger.add(b"kc", b"1");
-        assert!(ledger.has_unseen());
-        assert_eq!(ledger.look_through(2), [b"ka", b"kb"]);
-        assert!(ledger.has_unseen());
-        assert_eq!(ledger.look_through(2), [b"kc"]);
-        assert!(!ledger.has_unseen());
-        ledger.add(b"kd", b"1");
-        assert_eq!(ledger.look_through(2), [[0; 0]; 0]);
-    }
-
-    #[test]
-    fn a_line_of_the_first_form_is_read() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, THREE);
-        let number = ledger.add(b"ka", b"1");
-        let mut line = Writer::default();
-        line.number(ENTRY_BYTES + 5);
-        line.rest(b"ka");
-        keys.set(&line_key(number), &line.finish());
-        assert_eq!(ledger.newest(b'k', None, 9), (vec![b"ka".to_vec()], None));
-        ledger.remove(number);
-        assert_eq!((ledger.get(b"ka"), ledger.total().bytes), (None, 0));
-    }
-
-    #[test]
-    fn the_newest_entries_of_a_kind_come_in_parts() {
-        let keys = Memory::default();
-        let ledger = Ledger::new(&keys, u64::MAX);
-        for key in [b"ka", b"xa", b"kb", b"kc", b"xb"] {
-            ledger.add(key, b"1");
-        }
-        let check = |before, limit, expected: &[&[u8; 2]], next| {
-            let keys: Vec<_> = expected.iter().map(|key| key.to_vec()).collect();
-            assert_eq!(ledger.newest(b'k', before, limit), (keys, next));
-        };
-        check(None, 2, &[b"kc", b"kb"], Some(2));
-        check(Some(2), 2, &[b"ka"], None);
-        check(Some(2), 1, &[b"ka"], None);
-        check(None, 3, &[b"kc", b"kb", b"ka"], None);
-        check(Some(0), 9, &[], None);
-        for number in 0..LINES_MAX {
-            ledger.add(format!("x{number}").as_bytes(), b"1");
-        }
-        check(None, 1, &[], Some(5));
-        check(Some(5), 1, &[b"kc"], Some(3));
-    }
-
-    proptest! {
-        #[test]
-        fn the_total_is_that_of_the_entries(sizes in prop::collection::vec(0..400usize, 1..40), removed in prop::collection::vec(0..40u64, 0..10), grown in prop::collection::vec((0..40usize, 0..400usize), 0..10)) {
-            let keys = Memory::default();
-            let ledger = Ledger::new(&keys, 2_000);
-            for (place, size) in sizes.into_iter().enumerate() {
-                ledger.add(format!("k{place}").as_bytes(), &vec![0; size]);
-            }
-            for (place, size) in &grown {
-                ledger.replace(format!("k{place}").as_bytes(), &vec![0; *size]);
-            }
-            removed.into_iter().for_each(|number| ledger.remove(number));
-            // Entries that have grown are only made room for by the next one.
-            ledger.add(b"k", b"");
-            let total = ledger.total();
-            let keys = keys.0.borrow();
-            let entries = keys.iter().filter(|(key, _)| key.starts_with(b"k"));
-            let bytes: u64 = entries.clone().map(|(key, value)| entry_bytes(key, value)).sum();
-            let lines = keys.keys().filter(|key| key.starts_with(&[QUEUE])).count();
-            prop_assert_eq!(total.bytes, bytes);
-            prop_assert_eq!(lines, entries.count());
-            prop_assert!(bytes <= 2_000);
-        }
-    }
-}
+mod tests;

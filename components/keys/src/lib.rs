@@ -17,6 +17,8 @@ pub mod bytes;
 #[cfg(feature = "host")]
 mod ledger;
 #[cfg(feature = "host")]
+mod pin;
+#[cfg(feature = "host")]
 mod rate;
 #[cfg(feature = "host")]
 mod storage;
@@ -24,7 +26,9 @@ mod storage;
 mod timers;
 
 #[cfg(feature = "host")]
-pub use ledger::{IsNeeded, Ledger};
+pub use ledger::{Ledger, Retention, entry_bytes};
+#[cfg(feature = "host")]
+pub use pin::Pin;
 #[cfg(feature = "host")]
 pub use rate::Rate;
 #[cfg(feature = "host")]

@@ -58,22 +58,29 @@ pub enum Call {
         /// Why it failed.
         reason: Option<String>,
     },
-    /// `payment.prepare`. [`Answer::Done`] for yes, [`Answer::Refused`] for no, [`Answer::Stale`].
+    /// `payment.prepare-pinned`. [`Answer::Done`] for yes, [`Answer::Refused`] for no, [`Answer::Stale`], [`Answer::Forgotten`].
     PreparePayment {
         /// The amount in cents.
         amount_cents: u64,
         /// The token of the attempt.
         token: u64,
+        /// The revision of the record.
+        revision: u64,
     },
-    /// `payment.commit`. [`Answer::Done`].
+    /// `payment.commit`. [`Answer::Done`]; for `not-paid` [`Answer::Forgotten`].
     CommitPayment,
     /// `payment.abort`. [`Answer::Done`], [`Answer::Stale`].
     AbortPayment {
         /// The token of the attempt.
         token: u64,
     },
-    /// `payment.refund`. [`Answer::Done`].
+    /// `payment.refund`. [`Answer::Done`]; for `not-paid` [`Answer::Forgotten`].
     RefundPayment,
+    /// `payment.unpin`. [`Answer::Done`].
+    UnpinPayment {
+        /// The revision of the record.
+        revision: u64,
+    },
     /// `inventory.prepare`. [`Answer::Done`] for yes, [`Answer::Refused`] for no, [`Answer::Stale`].
     PrepareStock {
         /// The revision of the record, for the guard.
@@ -86,8 +93,16 @@ pub enum Call {
         /// The revision of the record, for the guard.
         revision: u64,
     },
-    /// `fulfilment.ship`. [`Answer::Done`], [`Answer::Refused`].
-    Ship,
+    /// `fulfilment.ship-pinned`. [`Answer::Done`], [`Answer::Refused`], [`Answer::Forgotten`].
+    Ship {
+        /// The revision of the record.
+        revision: u64,
+    },
+    /// `fulfilment.unpin`. [`Answer::Done`].
+    UnpinParcel {
+        /// The revision of the record.
+        revision: u64,
+    },
 }
 
 /// What an order's history can say of its execution.
@@ -110,6 +125,8 @@ pub enum Answer {
     Refused(String),
     /// The token or the guard is that of an earlier attempt, or, for `discard`, the order is not dead.
     Stale,
+    /// The participant did nothing, because it may have evicted what it knew of the order.
+    Forgotten,
     /// The record as it is now; none if there is none.
     Record(Option<Entry>),
     /// The record was written, and has this revision.

@@ -84,7 +84,7 @@ impl Cancellation {
         match record.state {
             State::Begun | State::Postponed(_) => self.write(Some(revision)),
             State::Cancelled => self.look_again(),
-            State::Committed { .. } => Step::Done(Cancelled::TooLate),
+            State::Committed { .. } | State::Shipped => Step::Done(Cancelled::TooLate),
             State::Aborted(_) | State::Refused(_) => Step::Done(Cancelled::NotOpen),
         }
     }

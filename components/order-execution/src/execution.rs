@@ -7,8 +7,8 @@ use crate::call::{Answer, Call, Entry, Standing, Status, Step};
 use crate::lease::Lease;
 use crate::order::Order;
 use crate::record::{CANCELLED, Record, State};
-use crate::settlement::{Decided, Place, Settlement};
-use std::collections::VecDeque;
+use crate::settlement::{Decided, Place, QUEUED, Settlement};
+use crate::stage::Stage;
 
 /// The pause before a call that failed is made again. It doubles with each failure.
 const PAUSE_MS: u64 = 100;
@@ -26,6 +26,7 @@ const FINISHED_WITHIN_MS: u64 = 2_000;
 /// Why an order is left alone.
 const TAKEN_OVER: &str = "another attempt at the order has begun";
 const LATER_VERSION: &str = "a later version has written the order's record";
+const NOT_REFUNDED: &str = "payment does not know the charge that is to be refunded";
 
 /// How the work on an order goes, which is simulated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,8 +59,10 @@ pub struct Execution {
     token: u64,
     /// None if nobody leases the order, or no longer.
     lease: Option<Lease>,
-    /// Whether the queue had the order as dead when its record was found.
-    is_dead: bool,
+    /// Where the queue has the order if this execution has no lease.
+    place: Place,
+    /// The last record that was read or written.
+    state: State,
     /// The record's revision, none if there is no record.
     revision: Option<u64>,
     stage: Stage,
@@ -70,39 +73,6 @@ pub struct Execution {
     pause_ms: Option<u64>,
     failures: u32,
     is_stopping: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Stage {
-    /// Asks whether anybody cares for this record.
-    Finding(Entry),
-    /// Reads the record.
-    Reading,
-    /// Writes the record.
-    Writing(State),
-    /// Proves that the lease is still out, now that the record is written: so nobody else can have finished the order before.
-    Announcing {
-        until_ms: u64,
-    },
-    /// Has money and books reserved.
-    Preparing {
-        until_ms: u64,
-        amount_cents: u64,
-        refusal: Option<String>,
-    },
-    /// Works.
-    Processing {
-        until_ms: u64,
-        amount_cents: u64,
-    },
-    /// Does what was decided: call by call, or several at the same time.
-    Settling {
-        rest: VecDeque<Vec<Call>>,
-        outcome: Outcome,
-    },
-    /// Gives the order back to the queue as it is.
-    Returning(String),
-    Over(Outcome),
 }
 
 impl Execution {
@@ -118,10 +88,12 @@ impl Execution {
     pub fn found(order_id: &str, entry: Entry, now_ms: u64) -> Self {
         // What else has to be known of the order is in the record if it is needed.
         let order = Order::unknown(order_id);
-        let token = Record::from_bytes(&entry.value).map(|record| record.token);
-        let mut execution = Self::new(order, token.unwrap_or_default(), now_ms);
-        match token {
-            Ok(_) => execution.go_to(Stage::Finding(entry), vec![Call::Find]),
+        let mut execution = Self::new(order, 0, now_ms);
+        match Record::from_bytes(&entry.value) {
+            Ok(record) => {
+                (execution.token, execution.state) = (record.token, record.state);
+                execution.go_to(Stage::Finding(entry), vec![Call::Find]);
+            }
             Err(_) => execution.leave(LATER_VERSION),
         }
         execution
@@ -136,7 +108,8 @@ impl Execution {
             },
             token,
             lease: None,
-            is_dead: false,
+            place: Place::Absent,
+            state: State::Begun,
             revision: None,
             stage: Stage::Reading,
             open: vec![Call::Read],
@@ -214,11 +187,14 @@ impl Execution {
                 }
             }
             (Call::Read | Call::Swap { .. }, Answer::Record(entry)) => self.read(entry),
-            (Call::Find, Answer::Found(Standing::Leased(_) | Standing::Waiting)) => {
-                self.leave("the queue has the order");
-            }
             (Call::Find, Answer::Found(standing)) => {
-                self.is_dead = standing == Standing::Dead;
+                self.place = match standing {
+                    Standing::Absent => Place::Absent,
+                    Standing::Dead => Place::Dead,
+                    // Every worker may be waiting for the room that this order's pins take.
+                    Standing::Waiting if self.state.has_pins() => Place::Waiting,
+                    Standing::Waiting | Standing::Leased(_) => return self.leave(QUEUED),
+                };
                 if let Stage::Finding(entry) = self.stage.clone() {
                     self.read(Some(entry));
                 }
@@ -250,7 +226,15 @@ impl Execution {
             ) => self.leave(TAKEN_OVER),
             // What this attempt had reserved is with a later one, which looks after it.
             (Call::AbortPayment { .. }, Answer::Stale) => {}
-            (Call::Ship, Answer::Refused(reason)) => self.write(State::Refused(reason)),
+            // Writing the record again proves that the order is not finished, and gives it a newer revision.
+            (Call::PreparePayment { .. } | Call::Ship { .. }, Answer::Forgotten) => {
+                self.write(self.state.clone());
+            }
+            // A hold is never evicted, so the order was charged. Versions without pins evicted charges of unshipped orders.
+            (Call::CommitPayment, Answer::Forgotten) => {}
+            (Call::RefundPayment, Answer::Forgotten) => self.leave(NOT_REFUNDED),
+            (Call::Ship { .. }, Answer::Done) => self.write(State::Shipped),
+            (Call::Ship { .. }, Answer::Refused(reason)) => self.write(State::Refused(reason)),
             (Call::PreparePayment { .. } | Call::PrepareStock { .. }, Answer::Refused(reason)) => {
                 if let Stage::Preparing { refusal, .. } = &mut self.stage {
                     refusal.get_or_insert(reason);
@@ -266,7 +250,8 @@ impl Execution {
                 | Call::PrepareStock { .. }
                 | Call::CommitStock
                 | Call::AbortStock { .. }
-                | Call::Ship,
+                | Call::UnpinPayment { .. }
+                | Call::UnpinParcel { .. },
                 Answer::Done,
             ) => {}
             (call, answer) => panic!("{answer:?} is no answer to {call:?}"),
@@ -289,9 +274,11 @@ impl Execution {
                 self.write(State::Postponed(reason));
             }
             (_, Some(_)) if self.is_stopping => self.give_back(reason),
-            (_, Some(_)) if self.pause_ms.is_none() => {
+            (_, Some(lease)) if self.pause_ms.is_none() => {
                 let pause_ms = PAUSE_MS << self.failures.min(6);
-                self.pause_ms = Some(pause_ms.min(PAUSE_MAX_MS));
+                // A pause that outlasts a short lease would use up an attempt.
+                let pause_max_ms = lease.rest_ms(self.now_ms).clamp(PAUSE_MS, PAUSE_MAX_MS);
+                self.pause_ms = Some(pause_ms.min(pause_max_ms));
                 self.failures += 1;
             }
             (_, Some(_)) => {}
@@ -308,11 +295,12 @@ impl Execution {
                         amount_cents,
                         refusal: None,
                     };
+                    let revision = self.revision.unwrap_or_default();
                     let payment = Call::PreparePayment {
                         amount_cents,
                         token: self.token,
+                        revision,
                     };
-                    let revision = self.revision.unwrap_or_default();
                     self.go_to(stage, vec![payment, Call::PrepareStock { revision }]);
                 }
                 Err(reason) => self.write(State::Aborted(reason)),
@@ -337,6 +325,10 @@ impl Execution {
                 Some(calls) => self.open = calls,
                 None => self.stage = Stage::Over(outcome.clone()),
             },
+            Stage::Refunding(reason) => {
+                let failed = State::Aborted(reason.clone());
+                self.write(failed);
+            }
             Stage::Returning(reason) => self.stage = Stage::Over(Outcome::Returned(reason.clone())),
             // These go on with the answer itself.
             Stage::Finding(_) | Stage::Reading | Stage::Writing(_) | Stage::Over(_) => {}
@@ -384,6 +376,7 @@ impl Execution {
 
     fn follow(&mut self, record: Record) {
         let is_own = record.token == self.token;
+        self.state = record.state.clone();
         match record.state {
             State::Begun | State::Postponed(_) if !is_own => self.write(State::Begun),
             State::Begun if self.lease.is_none() => {
@@ -406,11 +399,12 @@ impl Execution {
             State::Postponed(reason) => self.settle(self.decided().postponed(&reason)),
             State::Committed { order, .. } => {
                 self.order = order;
-                self.settle(self.decided().completed());
+                self.settle(self.decided().committed());
             }
-            State::Aborted(reason) => self.settle(self.decided().failed(&reason, false)),
-            State::Cancelled => self.settle(self.decided().failed(CANCELLED, false)),
-            State::Refused(reason) => self.settle(self.decided().failed(&reason, true)),
+            State::Shipped => self.settle(self.decided().completed()),
+            State::Aborted(reason) => self.settle(self.decided().failed(&reason)),
+            State::Cancelled => self.settle(self.decided().failed(CANCELLED)),
+            State::Refused(reason) => self.go_to(Stage::Refunding(reason), self.decided().refund()),
         }
     }
 
@@ -418,11 +412,7 @@ impl Execution {
         Decided {
             token: self.token,
             revision: self.revision.unwrap_or_default(),
-            place: match self.lease {
-                Some(_) => Place::Leased,
-                None if self.is_dead => Place::Dead,
-                None => Place::Absent,
-            },
+            place: self.lease.map_or(self.place, |_| Place::Leased),
         }
     }
 

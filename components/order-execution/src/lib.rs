@@ -4,7 +4,7 @@
 //! compare-and-swap only, so whoever takes the order over finds out what is left to do. The component `order-executor` and the simulator both drive this:
 //!
 //! 1. A worker that leased an order makes an [`Execution::leased`] of it. Somebody who finds a record in the database, below [`KEY_PREFIX`], makes an
-//!    [`Execution::found`], once a minute: it finishes what nobody leases any more, and leaves alone what the queue still has.
+//!    [`Execution::found`], once a minute: it finishes what nobody leases any more, and leaves undecided orders to the queue.
 //! 2. Ask [`Execution::next`]. It changes nothing, and says the same until something is heard.
 //!    - [`Step::Calls`]: make all of these calls, or any of them, at the same time or one after the other, and give each answer to [`Execution::heard`],
 //!      with the call. [`Call`] says which function is meant, and which answers there are.
@@ -24,6 +24,7 @@ mod lease;
 mod order;
 mod record;
 mod settlement;
+mod stage;
 
 pub use call::{Answer, Call, Entry, Standing, Status, Step};
 pub use cancellation::{Cancellation, Cancelled};

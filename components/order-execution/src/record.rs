@@ -49,6 +49,18 @@ pub enum State {
     Cancelled,
     /// The order was committed and fails nevertheless: the courier refuses it, for this reason. The customer gets the money back.
     Refused(String),
+    /// The order is paid and the courier has it. Neither step is repeated from now on.
+    Shipped,
+}
+
+impl State {
+    /// Whether a participant may have a charge or a parcel pinned for the order.
+    pub(crate) fn has_pins(&self) -> bool {
+        match self {
+            Self::Committed { .. } | Self::Shipped | Self::Refused(_) | Self::Aborted(_) => true,
+            Self::Begun | Self::Postponed(_) | Self::Cancelled => false,
+        }
+    }
 }
 
 impl Record {
@@ -75,6 +87,7 @@ impl Record {
             State::Aborted(text) => reason(&mut writer, 3, text),
             State::Cancelled => writer.number(4),
             State::Refused(text) => reason(&mut writer, 5, text),
+            State::Shipped => writer.number(6),
         }
         writer.finish()
     }
@@ -99,6 +112,7 @@ impl Record {
             3 => State::Aborted(reader.text()?.into()),
             4 => State::Cancelled,
             5 => State::Refused(reader.text()?.into()),
+            6 => State::Shipped,
             _ => return Err(Unreadable),
         };
         if !reader.rest().is_empty() {
@@ -170,6 +184,7 @@ mod tests {
             State::Aborted("b".into()),
             State::Cancelled,
             State::Refused(String::new()),
+            State::Shipped,
         ] {
             let record = Record { token: 300, state };
             let bytes = record.to_bytes();

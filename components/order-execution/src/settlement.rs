@@ -4,6 +4,9 @@ use crate::call::{Call, Status};
 use crate::execution::Outcome;
 use std::collections::VecDeque;
 
+/// Why an order is left to the workers.
+pub const QUEUED: &str = "the queue has the order";
+
 /// Calls, those of each group at the same time.
 pub type Groups = VecDeque<Vec<Call>>;
 
@@ -32,6 +35,8 @@ pub struct Decided {
 pub enum Place {
     /// Leased to whoever settles it.
     Leased,
+    /// Waiting for a worker, which takes it out of the queue and deletes its record.
+    Waiting,
     /// Among the dead.
     Dead,
     /// Nowhere.
@@ -39,36 +44,42 @@ pub enum Place {
 }
 
 impl Decided {
-    /// The order is carried out.
-    pub fn completed(self) -> Settlement {
-        let mut rest = Groups::from([
-            vec![Call::CommitPayment],
-            vec![Call::Ship],
-            vec![Call::CommitStock, self.advance(Status::Completed, None)],
-        ]);
-        rest.extend(self.leave_queue());
-        rest.push_back(vec![self.delete()]);
+    /// The order is committed: it is charged, then shipped. The courier's answer decides what is recorded next.
+    pub fn committed(self) -> Settlement {
+        let revision = self.revision;
         Settlement {
-            rest,
+            rest: Groups::from([vec![Call::CommitPayment], vec![Call::Ship { revision }]]),
             outcome: Outcome::Completed,
         }
     }
 
-    /// The order fails for good, and whoever paid has the money back.
-    pub fn failed(self, reason: &str, is_paid: bool) -> Settlement {
-        let mut rest = Groups::from([self.give_up(is_paid)]);
-        rest.push_back(vec![self.advance(Status::Failed, Some(reason))]);
-        rest.extend(self.leave_queue());
-        rest.push_back(vec![self.delete()]);
-        Settlement {
-            rest,
-            outcome: Outcome::Failed(reason.into()),
-        }
+    /// The order is shipped.
+    pub fn completed(self) -> Settlement {
+        let revision = self.revision;
+        let calls = vec![
+            Call::CommitStock,
+            self.advance(Status::Completed, None),
+            Call::UnpinPayment { revision },
+            Call::UnpinParcel { revision },
+        ];
+        self.finish(Groups::from([calls]), Outcome::Completed)
+    }
+
+    /// The courier refused the order. After these calls it fails like one that was never paid.
+    pub fn refund(self) -> Vec<Call> {
+        let revision = self.revision;
+        vec![Call::RefundPayment, Call::UnpinParcel { revision }]
+    }
+
+    /// The order fails for good.
+    pub fn failed(self, reason: &str) -> Settlement {
+        let rest = Groups::from([self.give_up(), self.report_failure(reason)]);
+        self.finish(rest, Outcome::Failed(reason.into()))
     }
 
     /// The attempt is given up. If it was the last one, the order stays among the dead, where somebody can look at it and have it tried again.
     pub fn postponed(self, reason: &str) -> Settlement {
-        let mut rest = Groups::from([self.give_up(false)]);
+        let mut rest = Groups::from([self.give_up()]);
         if self.place != Place::Leased {
             rest.extend(self.died(reason));
             return Settlement {
@@ -88,20 +99,20 @@ impl Decided {
 
     /// What is left to do about an order that is dead once nothing is reserved for it.
     pub fn died(self, reason: &str) -> Groups {
-        let failed = self.advance(Status::Failed, Some(reason));
-        [vec![failed], vec![self.delete()]].into()
+        [self.report_failure(reason), vec![self.delete()]].into()
     }
 
-    fn give_up(self, is_paid: bool) -> Vec<Call> {
+    fn give_up(self) -> Vec<Call> {
         let Self {
             token, revision, ..
         } = self;
-        let money = if is_paid {
-            Call::RefundPayment
-        } else {
-            Call::AbortPayment { token }
-        };
-        vec![money, Call::AbortStock { revision }]
+        vec![Call::AbortPayment { token }, Call::AbortStock { revision }]
+    }
+
+    fn report_failure(self, reason: &str) -> Vec<Call> {
+        let revision = self.revision;
+        let failed = self.advance(Status::Failed, Some(reason));
+        vec![failed, Call::UnpinPayment { revision }]
     }
 
     fn advance(self, status: Status, reason: Option<&str>) -> Call {
@@ -113,13 +124,19 @@ impl Decided {
     }
 
     /// An order that is done with leaves the queue before its record goes: otherwise it would be carried out again.
-    fn leave_queue(self) -> Option<Vec<Call>> {
+    fn finish(self, mut rest: Groups, outcome: Outcome) -> Settlement {
         let token = self.token;
         match self.place {
-            Place::Leased => Some(vec![Call::Ack { token }]),
-            Place::Dead => Some(vec![Call::Discard]),
-            Place::Absent => None,
+            Place::Leased => rest.push_back(vec![Call::Ack { token }]),
+            Place::Dead => rest.push_back(vec![Call::Discard]),
+            Place::Absent => {}
+            Place::Waiting => {
+                let outcome = Outcome::Left(QUEUED.into());
+                return Settlement { rest, outcome };
+            }
         }
+        rest.push_back(vec![self.delete()]);
+        Settlement { rest, outcome }
     }
 
     fn delete(self) -> Call {

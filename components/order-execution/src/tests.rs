@@ -230,6 +230,7 @@ const NO_TROUBLE: Trouble = Trouble {
     is_refused: false,
     networks_down_until_ms: 0,
     attempts_max: 5,
+    is_full: false,
 };
 
 const WORK: Work = Work {
@@ -300,6 +301,35 @@ fn what_the_courier_refuses_is_refunded() {
         },
         false,
     );
+}
+
+#[test]
+fn participants_that_evict_all_they_may_charge_ship_and_refund_once() {
+    for (is_refused, is_out_of_stock) in [(false, false), (true, false), (false, true)] {
+        let trouble = Trouble {
+            is_refused,
+            is_out_of_stock,
+            is_full: true,
+            ..NO_TROUBLE
+        };
+        check(trouble, !is_refused && !is_out_of_stock);
+    }
+}
+
+#[test]
+fn recovery_ships_a_paid_order_that_waits_for_a_worker() {
+    let paid_and_unshipped = (0..20).find_map(|call| {
+        let mut run = Run::new(NO_TROUBLE, WORK, &[(call, Fault::Crash)]);
+        run.work();
+        (run.shop.money == Money::Shop).then_some(run)
+    });
+    let mut run = paid_and_unshipped.expect("a crash can come between the two");
+    run.shop.now_ms += LEASE_MS;
+    run.clear_up();
+    assert_eq!(run.shop.parcels, 1);
+    assert!(run.shop.record.is_some(), "the queue still has the order");
+    run.finish();
+    assert!(run.balance());
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Looks for orders that nobody looks after, and finishes what was decided about them.
 //!
-//! An order whose last attempt died with its worker is one, and one that was taken from the queue while it was dead.
+//! An order whose last attempt died with its worker is one, and one that was taken from the queue while it was dead. A decided order that
+//! waits for a worker is taken as far as possible too, because its pins take room in `payment` and `fulfilment`.
 
 use crate::SERVICE;
 use crate::bindings::bookshop::platform::context;

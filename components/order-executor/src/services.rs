@@ -72,17 +72,21 @@ pub async fn perform(order: &Order, call: &Call) -> Result<Answer, CallError> {
         Call::PreparePayment {
             amount_cents,
             token,
+            revision,
         } => {
             let _running = Running::begin("payments_running");
-            match payment::prepare(id, amount_cents, token).await {
-                Ok(payment::Vote::Yes(_)) => Ok(Answer::Done),
-                Ok(payment::Vote::No(reason)) => Ok(Answer::Refused(reason)),
+            match payment::prepare_pinned(id, amount_cents, token, revision).await {
+                Ok(Some(payment::Vote::Yes(_))) => Ok(Answer::Done),
+                Ok(Some(payment::Vote::No(reason))) => Ok(Answer::Refused(reason)),
+                Ok(None) => Ok(Answer::Forgotten),
                 Err(error) => unpaid(error),
             }
         }
         Call::CommitPayment => payment::commit(id).await.map(done).or_else(unpaid),
         Call::AbortPayment { token } => payment::abort(id, token).await.map(done).or_else(unpaid),
         Call::RefundPayment => payment::refund(id).await.map(done).or_else(unpaid),
+        Call::UnpinPayment { revision } => payment::unpin(id, revision).await.map(done),
+        Call::UnpinParcel { revision } => fulfilment::unpin(id, revision).await.map(done),
         Call::PrepareStock { revision } => {
             let guard = guard(&id, revision);
             match inventory::prepare(id, items(order), guard).await {
@@ -99,12 +103,15 @@ pub async fn perform(order: &Order, call: &Call) -> Result<Answer, CallError> {
                 .map(done)
                 .or_else(unstocked)
         }
-        Call::Ship => match fulfilment::ship(id, items(order), shipping(order)).await {
-            Ok(_) => Ok(Answer::Done),
-            Err(ShippingError::Refused(reason)) => Ok(Answer::Refused(reason)),
-            Err(ShippingError::Call(error)) => Err(error),
-            Err(ShippingError::Misconfigured(text)) => Err(unusable("fulfilment", text)),
-        },
+        Call::Ship { revision } => {
+            match fulfilment::ship_pinned(id, items(order), shipping(order), revision).await {
+                Ok(Some(_)) => Ok(Answer::Done),
+                Ok(None) => Ok(Answer::Forgotten),
+                Err(ShippingError::Refused(reason)) => Ok(Answer::Refused(reason)),
+                Err(ShippingError::Call(error)) => Err(error),
+                Err(ShippingError::Misconfigured(text)) => Err(unusable("fulfilment", text)),
+            }
+        }
     }
 }
 
@@ -162,7 +169,7 @@ fn unpaid(error: PaymentError) -> Result<Answer, CallError> {
         PaymentError::NoNetwork(text) | PaymentError::Misconfigured(text) => {
             Err(unusable("payment", text))
         }
-        PaymentError::NotPaid => Err(unusable("payment", "nothing was ever paid".into())),
+        PaymentError::NotPaid => Ok(Answer::Forgotten),
     }
 }
 

@@ -1,4 +1,6 @@
 //! The shop's book of orders: decisions, and the keys that stand for orders.
+//!
+//! The oldest entries are evicted when storage is full, except unfinished orders, and idempotency keys with their orders for 24 hours.
 
 use crate::bindings::exports::bookshop::shop::orders::{
     Change, Claimed, DecidedOrder, OrderRecord, Page, Status,
@@ -8,7 +10,7 @@ use crate::history;
 use checkout::Service;
 use checkout::bindings::bookshop::shop::types::{Decision, Outcome};
 use keys::bytes::{Reader, Unreadable, Writer, cut};
-use keys::{Keys, Ledger};
+use keys::{Keys, Ledger, Retention, entry_bytes};
 
 /// How long a key stands for its order.
 const KEY_AGE_MAX_MS: u64 = 24 * 3_600_000;
@@ -28,15 +30,42 @@ pub const PAGE_MAX: u32 = 100;
 /// Longest reason of a change, in bytes.
 const REASON_BYTES_MAX: usize = 1_024;
 
+/// An unfinished order is padded by this much, so that its status can change however full the storage is.
+const SPARE_BYTES: usize = 128;
+
+/// What is kept of the basket of a rejected order, which may be as large as a request: lines, and bytes of a name.
+const REJECTED_ITEMS_MAX: usize = 100;
+const REJECTED_NAME_BYTES_MAX: usize = 200;
+
 /// What keys in storage begin with.
 const ORDER: u8 = b'o';
 const KEY: u8 = b'k';
+/// Marks an order that a key stands for. The value is when the key came.
+const CLAIMED: u8 = b'c';
 
 /// The form in which keys are kept.
 const KEY_FORM: u64 = 1;
 
+/// Why the book did not take an order or a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BookError {
+    /// Unfinished orders and live keys take all room.
+    Full,
+    /// The key is from a version that did not protect its order from eviction, and the order may be gone.
+    KeyExpired,
+    /// Something else wrote what is stored.
+    Unreadable,
+}
+
+impl From<Unreadable> for BookError {
+    fn from(_: Unreadable) -> Self {
+        Self::Unreadable
+    }
+}
+
 /// The book in a service's storage.
 pub struct Book<'a, K> {
+    keys: &'a K,
     ledger: Ledger<'a, K>,
     now_ms: u64,
 }
@@ -44,9 +73,9 @@ pub struct Book<'a, K> {
 impl<'a, K: Keys> Book<'a, K> {
     /// Opens the book at this time.
     pub fn open(keys: &'a K, now_ms: u64) -> Self {
-        let ledger = Ledger::new(keys, keys.usage().bytes_to_fill());
         Self {
-            ledger: ledger.keeping(is_on_its_way),
+            keys,
+            ledger: Ledger::new(keys),
             now_ms,
         }
     }
@@ -54,21 +83,6 @@ impl<'a, K: Keys> Book<'a, K> {
     /// The time at which it was opened.
     pub fn now_ms(&self) -> u64 {
         self.now_ms
-    }
-
-    /// Whether nothing can be added, since all room is taken by orders that are approved and not in the queue.
-    pub fn is_stuck(&self) -> bool {
-        self.ledger.is_stuck()
-    }
-
-    /// Whether an order has been decided.
-    pub fn has_order(&self, order_id: &str) -> bool {
-        self.ledger.get(&prefixed(ORDER, order_id)).is_some()
-    }
-
-    /// Whether a key stands for an order, or did.
-    pub fn has_key(&self, key: &str) -> bool {
-        self.find_key(key).is_some()
     }
 
     /// Whether orders are there that an earlier version wrote, and this one has not seen.
@@ -86,11 +100,11 @@ impl<'a, K: Keys> Book<'a, K> {
     /// Records a decision unless there is one for this order, which it then returns.
     ///
     /// # Errors
-    /// There is one, in a form that something else wrote.
-    pub fn record(&self, order: &DecidedOrder) -> Result<Option<Decision>, Unreadable> {
+    /// There is no room, or there is one in a form that something else wrote.
+    pub fn record(&self, order: &DecidedOrder) -> Result<Option<Decision>, BookError> {
         let key = prefixed(ORDER, &order.decision.order_id);
         if let Some(bytes) = self.ledger.get(&key) {
-            return form::decision(&bytes).map(Some);
+            return Ok(Some(form::decision(&bytes)?));
         }
         let status = match order.decision.outcome {
             Outcome::Approved(_) => Status::Approved,
@@ -103,11 +117,23 @@ impl<'a, K: Keys> Book<'a, K> {
             clock: order.decision.clock,
             reason: None,
         };
-        let record = OrderRecord {
+        let mut record = OrderRecord {
             order: order.clone(),
             history: vec![change],
         };
-        self.ledger.add(&key, &form::to_bytes(&record, 0));
+        let mut spare = SPARE_BYTES;
+        if status == Status::Rejected {
+            spare = 0;
+            record.order.items.truncate(REJECTED_ITEMS_MAX);
+            for item in &mut record.order.items {
+                item.name
+                    .truncate(cut(&item.name, REJECTED_NAME_BYTES_MAX).len());
+            }
+        }
+        let mut bytes = form::to_bytes(&record, 0);
+        bytes.resize(bytes.len() + spare, 0);
+        self.make_room(entry_bytes(&key, &bytes))?;
+        self.ledger.add(&key, &bytes);
         Ok(None)
     }
 
@@ -177,10 +203,47 @@ impl<'a, K: Keys> Book<'a, K> {
         };
         let mut record = form::from_bytes(&bytes)?;
         if let Some(attempt) = edit(&mut record, form::attempt(&bytes)?) {
-            let bytes = form::to_bytes(&record, attempt);
-            self.ledger.replace(&key, &bytes);
+            let mut edited = form::to_bytes(&record, attempt);
+            // The order can only be evicted once it is finished, so this write must not be refused.
+            let usage = self.keys.usage();
+            let free = (usage.bytes_max - usage.bytes_max / 16).saturating_sub(usage.bytes);
+            let bytes_max = free.saturating_add(bytes.len() as u64);
+            while edited.len() as u64 > bytes_max && history::shorten(&mut record.history) {
+                edited = form::to_bytes(&record, attempt);
+            }
+            if !history::is_finished(&record.history) {
+                edited.resize(edited.len().max(bytes.len()), 0);
+            }
+            self.ledger.replace(&key, &edited);
         }
         Ok(true)
+    }
+
+    fn make_room(&self, bytes: u64) -> Result<(), BookError> {
+        let retention = |key: &[u8], value: &[u8]| match self.is_needed(key, value) {
+            Ok(false) => Retention::Evictable(0),
+            Ok(true) | Err(Unreadable) => Retention::Needed,
+        };
+        let fits = self.ledger.make_room(bytes, retention);
+        fits.then_some(()).ok_or(BookError::Full)
+    }
+
+    fn is_needed(&self, key: &[u8], value: &[u8]) -> Result<bool, Unreadable> {
+        let is_claimed = |mark: &[u8]| Ok(self.is_live(Reader::new(mark).number()?));
+        match key.split_first() {
+            Some((&KEY, _)) => Ok(self.is_live(Holder::from_bytes(value)?.at_ms)),
+            Some((&CLAIMED, _)) => is_claimed(value),
+            Some((&ORDER, order_id)) => match self.ledger.get(&[&[CLAIMED], order_id].concat()) {
+                Some(mark) if is_claimed(&mark)? => Ok(true),
+                Some(_) | None => Ok(!history::is_finished(&form::from_bytes(value)?.history)),
+            },
+            Some(_) | None => Err(Unreadable),
+        }
+    }
+
+    /// Whether a key that came at this time still stands for its order.
+    fn is_live(&self, at_ms: u64) -> bool {
+        self.now_ms.saturating_sub(at_ms) < KEY_AGE_MAX_MS
     }
 
     /// What is known of an order.
@@ -209,16 +272,16 @@ impl<'a, K: Keys> Book<'a, K> {
     /// Finds the order that a key stands for, or makes it stand for this one.
     ///
     /// # Errors
-    /// Something else wrote what the key stands for.
+    /// See [`BookError`].
     pub fn claim(
         &self,
         key: &str,
         fingerprint: &str,
         order_id: &str,
-    ) -> Result<Claimed, Unreadable> {
+    ) -> Result<Claimed, BookError> {
         if let Some(bytes) = self.find_key(key) {
             let holder = Holder::from_bytes(&bytes)?;
-            if self.now_ms.saturating_sub(holder.at_ms) < KEY_AGE_MAX_MS {
+            if self.is_live(holder.at_ms) {
                 return self.held(&holder, fingerprint);
             }
             self.ledger.remove(holder.number);
@@ -229,7 +292,17 @@ impl<'a, K: Keys> Book<'a, K> {
             fingerprint,
             order_id,
         };
-        self.ledger.add(&prefixed(KEY, key), &holder.to_bytes());
+        let (key, holder) = (prefixed(KEY, key), holder.to_bytes());
+        let mut mark = Writer::default();
+        mark.number(self.now_ms);
+        let (mark_key, mark) = (prefixed(CLAIMED, order_id), mark.finish());
+        self.make_room(entry_bytes(&key, &holder) + entry_bytes(&mark_key, &mark))?;
+        self.ledger.add(&key, &holder);
+        if self.ledger.get(&mark_key).is_some() {
+            self.ledger.replace(&mark_key, &mark);
+        } else {
+            self.ledger.add(&mark_key, &mark);
+        }
         Ok(Claimed::Undecided(order_id.into()))
     }
 
@@ -239,14 +312,21 @@ impl<'a, K: Keys> Book<'a, K> {
         found.or_else(|| self.ledger.get(&prefixed(KEY, &format!("\"{key}\""))))
     }
 
-    /// The key is older than the decision, so the ledger has thrown it away by the time it throws away the decision.
-    fn held(&self, holder: &Holder, fingerprint: &str) -> Result<Claimed, Unreadable> {
+    fn held(&self, holder: &Holder, fingerprint: &str) -> Result<Claimed, BookError> {
         if holder.fingerprint != fingerprint {
             return Ok(Claimed::OtherRequest);
         }
         let bytes = self.ledger.get(&prefixed(ORDER, holder.order_id));
+        let is_marked = || {
+            self.ledger
+                .get(&prefixed(CLAIMED, holder.order_id))
+                .is_some()
+        };
         Ok(match bytes {
             Some(bytes) => Claimed::Decided(form::decision(&bytes)?),
+            None if self.ledger.was_skipped(holder.number) && !is_marked() => {
+                return Err(BookError::KeyExpired);
+            }
             None => Claimed::Undecided(holder.order_id.into()),
         })
     }
@@ -285,15 +365,6 @@ impl<'a> Holder<'a> {
             order_id: reader.text()?,
         })
     }
-}
-
-/// Whether an entry is an order that is approved, and not in the queue yet: all that is known of it is there.
-fn is_on_its_way(key: &[u8], value: &[u8]) -> bool {
-    let is_approved = |record: OrderRecord| {
-        let last = record.history.last().map(|change| change.status);
-        last == Some(Status::Approved)
-    };
-    key.first() == Some(&ORDER) && form::from_bytes(value).is_ok_and(is_approved)
 }
 
 fn prefixed(prefix: u8, name: &str) -> Vec<u8> {

@@ -5,7 +5,7 @@
 //! offered again until it is taken.
 
 use crate::bindings::bookshop::platform::outbox;
-use crate::bindings::exports::bookshop::shop::orders::{DecidedOrder, Status};
+use crate::bindings::exports::bookshop::shop::orders::{Change, DecidedOrder, Status};
 use crate::book::Book;
 use crate::waiting::Waiting;
 use checkout::InWords;
@@ -162,7 +162,8 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
     fn offer(&self, count: u32) -> Result<Vec<Notice>, Unreadable> {
         let mut notices = Vec::new();
         for order_id in self.waiting.take(count) {
-            if let Some(record) = self.book.get(&order_id)? {
+            let record = self.book.get(&order_id)?;
+            if let Some(record) = record.filter(|it| !was_queued(&it.history)) {
                 notices.extend(self.dispatch(&record.order)?);
             }
         }
@@ -190,6 +191,9 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
             // The book keeps what is not queued; earlier versions did not.
             return Ok(Some(Notice::NotQueued(order_id.into(), reason)));
         };
+        if was_queued(&record.history) {
+            return Ok(None);
+        }
         let known = record.history.last().and_then(|it| it.reason.as_ref());
         // Once for each reason: it may be offered many times.
         let is_news = known != Some(&reason);
@@ -223,6 +227,16 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
         }
         Ok(())
     }
+}
+
+/// Whether the history shows that the queue took the order, even if its answer was lost. The queue forgets finished orders, so it would run this one
+/// again if it were offered again.
+fn was_queued(history: &[Change]) -> bool {
+    history.iter().any(|change| match change.status {
+        Status::Queued | Status::Processing | Status::Completed => true,
+        Status::Failed => change.reason.as_deref() != Some(GIVEN_UP),
+        Status::Approved | Status::Rejected => false,
+    })
 }
 
 /// The arguments of `enqueue`, as JSON has them. An order is its own key: it is queued once.

@@ -11,8 +11,10 @@ const CHANGES_MAX: usize = 40;
 pub fn advance(history: &mut Vec<Change>, latest: u64, attempt: u64, change: Change) -> bool {
     let last = history.last();
     let is_over = last.is_some_and(|last| has_ended(last.status));
+    // A worker that was paused can begin a completed order again. Its attempt fails, and the order stays completed.
+    let is_completed = last.is_some_and(|last| last.status == Status::Completed);
     let repeats = last.is_some_and(|last| last.status == change.status);
-    if attempt < latest || (attempt == latest && (is_over || repeats)) {
+    if is_completed || attempt < latest || (attempt == latest && (is_over || repeats)) {
         return false;
     }
     // Whoever clears up after a cancelled or completed order says once more what became of it.
@@ -41,6 +43,26 @@ pub fn add(history: &mut Vec<Change>, mut change: Change) {
         }
         _ => history.push(change),
     }
+}
+
+/// Whether nothing more happens to the order by itself.
+pub fn is_finished(history: &[Change]) -> bool {
+    let last = history.last();
+    last.is_none_or(|last| last.status == Status::Rejected || has_ended(last.status))
+}
+
+/// Drops the oldest change after the decision, or else half of the latest change's reason. Returns whether there was something to drop.
+pub fn shorten(history: &mut Vec<Change>) -> bool {
+    if history.len() > 2 {
+        history.remove(1);
+        return true;
+    }
+    let reason = history.last_mut().and_then(|last| last.reason.as_mut());
+    let Some(reason) = reason.filter(|reason| !reason.is_empty()) else {
+        return false;
+    };
+    reason.truncate(reason.floor_char_boundary(reason.len() / 2));
+    true
 }
 
 fn has_ended(status: Status) -> bool {
@@ -197,6 +219,14 @@ mod tests {
         check(
             &["queued", "7: processing", "7: completed", "8: completed"],
             "approved@0 queued@1 processing@2 completed@3",
+        );
+    }
+
+    #[test]
+    fn a_completed_order_stays_completed() {
+        check(
+            &["queued", "7: completed", "8: processing", "8: failed gone"],
+            "approved@0 queued@1 completed@2",
         );
     }
 

@@ -22,8 +22,8 @@ use bindings::exports::bookshop::shop::orders::{
     Claimed, DecidedOrder, Guest, OrderRecord, Page, Status,
 };
 use bindings::wasi::logging::logging::{Level, log};
-use book::{Book, FINGERPRINT_BYTES_MAX, KEY_BYTES_MAX, ORDER_ID_BYTES_MAX, PAGE_MAX};
-use checkout::bindings::bookshop::platform::call_error::{CallError, Overload};
+use book::{Book, BookError, FINGERPRINT_BYTES_MAX, KEY_BYTES_MAX, ORDER_ID_BYTES_MAX, PAGE_MAX};
+use checkout::bindings::bookshop::platform::call_error::{CallError, Failure, Overload};
 use checkout::bindings::bookshop::shop::types::Decision;
 use checkout::refusal;
 use handover::{Handover, HostOutbox, Notice, PAUSE_MS};
@@ -42,11 +42,7 @@ impl Guest for Orders {
     async fn record_decision(order: DecidedOrder) -> Result<Option<Decision>, CallError> {
         check_length("order-id", &order.decision.order_id, ORDER_ID_BYTES_MAX)?;
         let handover = handover();
-        let book = &handover.book;
-        if book.is_stuck() && !book.has_order(&order.decision.order_id) {
-            return Err(overloaded());
-        }
-        let earlier = book.record(&order).map_err(unreadable)?;
+        let earlier = handover.book.record(&order).map_err(refused)?;
         if earlier.is_none() {
             report(handover.send(&order).map_err(unreadable)?);
             warn(trail().add(&order.decision));
@@ -91,12 +87,7 @@ impl Guest for Orders {
         check_length("key", &key, KEY_BYTES_MAX)?;
         check_length("fingerprint", &fingerprint, FINGERPRINT_BYTES_MAX)?;
         check_length("order-id", &order_id, ORDER_ID_BYTES_MAX)?;
-        let book = open();
-        if book.is_stuck() && !book.has_key(&key) {
-            return Err(overloaded());
-        }
-        let claimed = book.claim(&key, &fingerprint, &order_id);
-        claimed.map_err(unreadable)
+        open().claim(&key, &fingerprint, &order_id).map_err(refused)
     }
 }
 
@@ -166,12 +157,23 @@ fn warn(notice: Option<String>) {
     }
 }
 
-/// Orders wait for the queue, and there is room for no more of them.
-fn overloaded() -> CallError {
-    CallError::Overloaded(Overload {
-        service: SERVICE.into(),
-        retry_after_ms: PAUSE_MS,
-    })
+fn refused(error: BookError) -> CallError {
+    let service = SERVICE.into();
+    match error {
+        BookError::Full => {
+            let text = "new orders are refused: unfinished orders and the idempotency keys of the last 24 hours fill limits.storage";
+            log(Level::Warn, "orders", text);
+            CallError::Overloaded(Overload {
+                service,
+                retry_after_ms: PAUSE_MS,
+            })
+        }
+        BookError::KeyExpired => CallError::KeyExpired(Failure {
+            service,
+            message: "the order of this key is no longer kept".into(),
+        }),
+        BookError::Unreadable => unreadable(Unreadable),
+    }
 }
 
 fn check_length(argument: &str, text: &str, bytes_max: usize) -> Result<(), CallError> {

@@ -1,16 +1,16 @@
 //! The shop's book of payments: one for each order, so nobody is charged twice.
 //!
-//! In bounded room: the oldest payments go, but none for which a network still holds money. The sums stay.
+//! The oldest payments are evicted when storage is full, except holds and pinned charges. The sums stay.
 
 use crate::bindings::exports::bookshop::shop::payment::{
     Charge as Told, PaymentError, State, Sums, Vote,
 };
-use crate::form::{Charge, Payment};
+use crate::form::{Charge, PAYMENT_BYTES, Payment};
 use crate::networks::{Networks, Reply};
 use crate::refusal::{other_amount, overloaded};
 use crate::sums;
 use keys::bytes::Unreadable;
-use keys::{Keys, Ledger};
+use keys::{Keys, Ledger, Pin, Retention, entry_bytes};
 
 /// What the keys of payments begin with; the order's identity follows.
 const PAYMENT: u8 = b'p';
@@ -27,10 +27,9 @@ pub struct Book<'a, K> {
 impl<'a, K: Keys> Book<'a, K> {
     /// Opens the book at this time.
     pub fn open(keys: &'a K, now_ms: u64, say: &'a dyn Fn(&str)) -> Self {
-        let ledger = Ledger::new(keys, keys.usage().bytes_to_fill()).keeping(is_open);
         Self {
             keys,
-            ledger,
+            ledger: Ledger::new(keys),
             now_ms,
             say,
         }
@@ -45,14 +44,75 @@ impl<'a, K: Keys> Book<'a, K> {
         token: u64,
     ) -> Result<Vote, PaymentError> {
         let known = self.find(order_id)?;
+        let pin = Pin {
+            is_pinned: false,
+            ..self.pin_of(known.as_ref())
+        };
+        self.hold(networks, order_id, amount_cents, (token, pin), known)
+    }
+
+    /// The same, and pins the payment. Returns none if the order may have been finished at this revision or a later one.
+    pub fn prepare_pinned(
+        &self,
+        networks: &Networks,
+        order_id: &str,
+        amount_cents: u64,
+        (token, revision): (u64, u64),
+    ) -> Result<Option<Vote>, PaymentError> {
+        let known = self.find(order_id)?;
+        let pin = self.pin_of(known.as_ref()).pinned(revision);
+        if !pin.is_pinned {
+            return Ok(None);
+        }
+        let vote = self.hold(networks, order_id, amount_cents, (token, pin), known);
+        vote.map(Some)
+    }
+
+    /// Lets the payment be evicted, unless it was pinned with a later revision.
+    pub fn unpin(&self, order_id: &str, revision: u64) -> Result<(), Unreadable> {
+        let Some(mut payment) = self.find(order_id)? else {
+            self.ledger.raise_fence(revision);
+            return Ok(());
+        };
+        let before = payment.pin;
+        payment.pin = before.unpinned(revision);
+        // A late `prepare` made this hold after its attempt was aborted, and nothing else would cancel it.
+        if payment.is_open() && before.is_pinned && !payment.pin.is_pinned {
+            return self.step(order_id, payment, State::Aborted);
+        }
+        self.write(order_id, &payment);
+        Ok(())
+    }
+
+    /// An unknown order may be one that was evicted, so it starts at the fence.
+    fn pin_of(&self, known: Option<&Payment>) -> Pin {
+        let unknown = || Pin::default().unpinned(self.ledger.fence());
+        known.map_or_else(unknown, |payment| payment.pin)
+    }
+
+    fn make_room(&self, order_id: &str) -> bool {
+        let bytes = entry_bytes(&key(order_id), &[0; PAYMENT_BYTES]);
+        self.ledger.make_room(bytes, |_, value| {
+            Payment::from_bytes(value).map_or(Retention::Needed, |payment| payment.retention())
+        })
+    }
+
+    fn hold(
+        &self,
+        networks: &Networks,
+        order_id: &str,
+        amount_cents: u64,
+        (token, pin): (u64, Pin),
+        known: Option<Payment>,
+    ) -> Result<Vote, PaymentError> {
         if let Some(vote) = standing(known.as_ref(), amount_cents, token)? {
             // From now on it is the later attempt's.
-            if let Some(known) = known.filter(|known| known.is_open()) {
-                self.write(order_id, &Payment { token, ..known });
+            if let Some(Payment { charge, .. }) = known.filter(Payment::is_open) {
+                self.write(order_id, &Payment { token, charge, pin });
             }
             return Ok(vote);
         }
-        if known.is_none() && self.ledger.is_stuck() {
+        if known.is_none() && !self.make_room(order_id) {
             return Err(overloaded());
         }
         let let_go = |network: &str| self.let_go(order_id, network, "it did not answer in time");
@@ -72,7 +132,7 @@ impl<'a, K: Keys> Book<'a, K> {
                     at_ms: self.now_ms,
                 });
                 sums::step(self.keys, None, State::Prepared, amount_cents)?;
-                self.write(order_id, &Payment { token, charge });
+                self.write(order_id, &Payment { token, charge, pin });
                 Ok(Vote::Yes(network.into()))
             }
         }
@@ -91,11 +151,11 @@ impl<'a, K: Keys> Book<'a, K> {
     /// Gives back what this attempt or an earlier one holds, and refuses both from now on.
     pub fn abort(&self, order_id: &str, token: u64) -> Result<(), PaymentError> {
         let Some(payment) = self.find(order_id)? else {
-            if self.ledger.is_stuck() {
-                return Err(overloaded());
+            // Nothing is held. An abort must not wait for room: it would block a worker that could free some.
+            if self.make_room(order_id) {
+                let (charge, pin) = (None, self.pin_of(None));
+                self.write(order_id, &Payment { token, charge, pin });
             }
-            let charge = None;
-            self.write(order_id, &Payment { token, charge });
             return Ok(());
         };
         if token < payment.token {
@@ -148,7 +208,7 @@ impl<'a, K: Keys> Book<'a, K> {
 
     /// Gets a charge that is there to its next state.
     fn step(&self, order_id: &str, payment: Payment, to: State) -> Result<(), Unreadable> {
-        let Payment { token, charge } = payment;
+        let Payment { token, charge, pin } = payment;
         let charge = charge.ok_or(Unreadable)?;
         sums::step(self.keys, Some(charge.state), to, charge.amount_cents)?;
         let charge = Some(Charge {
@@ -156,7 +216,7 @@ impl<'a, K: Keys> Book<'a, K> {
             at_ms: self.now_ms,
             ..charge
         });
-        self.write(order_id, &Payment { token, charge });
+        self.write(order_id, &Payment { token, charge, pin });
         Ok(())
     }
 
@@ -210,12 +270,6 @@ fn standing(
         State::Aborted if is_later => Ok(None),
         State::Aborted | State::Refunded => Err(PaymentError::StaleToken),
     }
-}
-
-/// Whether an entry must not go.
-fn is_open(key: &[u8], value: &[u8]) -> bool {
-    key.first() == Some(&PAYMENT)
-        && Payment::from_bytes(value).is_ok_and(|payment| payment.is_open())
 }
 
 fn key(order_id: &str) -> Vec<u8> {

@@ -2,9 +2,13 @@
 
 use crate::bindings::exports::bookshop::shop::payment::State;
 use keys::bytes::{Reader, Unreadable, Writer};
+use keys::{Pin, Retention};
 
 /// The only form so far.
 const FORM: u64 = 1;
+
+/// Every payment is padded to this size, which holds any state that it can reach.
+pub const PAYMENT_BYTES: usize = 48;
 
 /// What is known of the payment for an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,6 +17,8 @@ pub struct Payment {
     pub token: u64,
     /// What a network held or holds; none if that attempt was aborted before anything was.
     pub charge: Option<Charge>,
+    /// Whether the coordinator of the order still needs it.
+    pub pin: Pin,
 }
 
 /// An amount at a network.
@@ -31,7 +37,7 @@ pub struct Charge {
 impl Payment {
     /// Writes it.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut writer = Writer::with_capacity(40);
+        let mut writer = Writer::with_capacity(PAYMENT_BYTES);
         writer.number(FORM);
         writer.number(self.token);
         writer.option(self.charge.as_ref(), |writer, charge| {
@@ -40,7 +46,7 @@ impl Payment {
             writer.number(charge.state as u64);
             writer.number(charge.at_ms);
         });
-        writer.finish()
+        self.pin.finish(writer, PAYMENT_BYTES)
     }
 
     /// Reads what [`Payment::to_bytes`] wrote.
@@ -67,7 +73,17 @@ impl Payment {
                 at_ms: reader.number()?,
             })
         })?;
-        Ok(Self { token, charge })
+        let pin = Pin::read(reader);
+        Ok(Self { token, charge, pin })
+    }
+
+    /// A hold is always needed. A charge is needed while it is pinned, because it may have to be refunded.
+    pub fn retention(&self) -> Retention {
+        match self.charge.as_ref().map(|charge| charge.state) {
+            Some(State::Prepared) => Retention::Needed,
+            Some(State::Committed | State::Refunded) => self.pin.retention(),
+            Some(State::Aborted) | None => Retention::Evictable(self.pin.revision),
+        }
     }
 
     /// Whether a network holds money that is neither charged nor given back.
@@ -82,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_state_is_read_as_it_was_written_and_no_part_of_it_is() {
+    fn every_state_is_read_as_it_was_written_and_has_the_same_size() {
         let states = [
             State::Prepared,
             State::Committed,
@@ -96,12 +112,20 @@ mod tests {
             at_ms: 1_000,
         });
         for charge in charges.into_iter().map(Some).chain([None]) {
-            let payment = Payment { token: 300, charge };
+            let (token, pin) = (300, Pin::default().pinned(u64::MAX));
+            let payment = Payment { token, charge, pin };
             let bytes = payment.to_bytes();
+            assert_eq!(bytes.len(), PAYMENT_BYTES);
             assert_eq!(Payment::from_bytes(&bytes), Ok(payment));
-            for length in 0..bytes.len() {
-                assert!(Payment::from_bytes(&bytes[..length]).is_err());
-            }
+            assert!(Payment::from_bytes(&bytes[..3]).is_err());
         }
+    }
+
+    #[test]
+    fn a_payment_of_a_version_without_pins_is_read() {
+        let payment = Payment::from_bytes(b"\x01\x07\x01\x64\x04bora\x01\x09").expect("it is read");
+        let charge = payment.charge.expect("it has one");
+        assert_eq!((charge.amount_cents, charge.state), (100, State::Committed));
+        assert_eq!((payment.token, payment.pin), (7, Pin::default()));
     }
 }

@@ -35,19 +35,26 @@ impl Guest for Payments {
         amount_cents: u64,
         token: u64,
     ) -> Result<Vote, PaymentError> {
-        check_order_id(&order_id)?;
-        check_amount(amount_cents)?;
-        // A host that cannot say is like one that has nothing to say.
-        let configuration = config::get_all().unwrap_or_default();
-        let networks = Networks::read(&configuration).map_err(PaymentError::Misconfigured)?;
+        let networks = networks(&order_id, amount_cents)?;
         let vote = open().prepare(&networks, &order_id, amount_cents, token)?;
-        let outcome = match vote {
-            Vote::Yes(_) => "held",
-            Vote::No(_) => "declined",
-        };
-        telemetry::count("payments", 1, &labels([("outcome", outcome)]));
-        telemetry::observe("payment_cents", amount_cents as f64, &[]);
+        count(&vote, amount_cents);
         Ok(vote)
+    }
+
+    async fn prepare_pinned(
+        order_id: String,
+        amount_cents: u64,
+        token: u64,
+        revision: u64,
+    ) -> Result<Option<Vote>, PaymentError> {
+        let networks = networks(&order_id, amount_cents)?;
+        let vote = open().prepare_pinned(&networks, &order_id, amount_cents, (token, revision))?;
+        Ok(vote.inspect(|vote| count(vote, amount_cents)))
+    }
+
+    async fn unpin(order_id: String, revision: u64) -> Result<(), CallError> {
+        check_order_id(&order_id)?;
+        open().unpin(&order_id, revision).map_err(unreadable)
     }
 
     async fn commit(order_id: String) -> Result<(), PaymentError> {
@@ -73,6 +80,24 @@ impl Guest for Payments {
     async fn totals() -> Result<Sums, CallError> {
         open().totals().map_err(unreadable)
     }
+}
+
+/// Checks the arguments of a hold, and returns the networks to ask.
+fn networks(order_id: &str, amount_cents: u64) -> Result<Networks, PaymentError> {
+    check_order_id(order_id)?;
+    check_amount(amount_cents)?;
+    // A host that cannot say is like one that has nothing to say.
+    let configuration = config::get_all().unwrap_or_default();
+    Networks::read(&configuration).map_err(PaymentError::Misconfigured)
+}
+
+fn count(vote: &Vote, amount_cents: u64) {
+    let outcome = match vote {
+        Vote::Yes(_) => "held",
+        Vote::No(_) => "declined",
+    };
+    telemetry::count("payments", 1, &labels([("outcome", outcome)]));
+    telemetry::observe("payment_cents", amount_cents as f64, &[]);
 }
 
 fn open() -> Book<'static, Storage> {

@@ -39,7 +39,7 @@ pub fn other_amount(held_cents: u64) -> PaymentError {
     PaymentError::Call(incompatible(SERVICE, message))
 }
 
-/// All room is taken by payments that are still open.
+/// All room is taken by holds and pinned charges.
 pub fn overloaded() -> PaymentError {
     PaymentError::Call(CallError::Overloaded(Overload {
         service: SERVICE.into(),

@@ -10,6 +10,9 @@ const FORM: u64 = 1;
 /// Where they are.
 const KEY: &[u8] = b"s";
 
+/// They are padded to their largest size, so that a charge or a refund needs no room.
+const SUMS_BYTES: usize = 1 + 7 * 10;
+
 /// None yet.
 const NOTHING: Sums = Sums {
     prepared: 0,
@@ -71,12 +74,14 @@ pub fn step(
 }
 
 fn write(mut sums: Sums, keys: &impl Keys) {
-    let mut writer = Writer::with_capacity(48);
+    let mut writer = Writer::with_capacity(SUMS_BYTES);
     writer.number(FORM);
     for number in numbers(&mut sums) {
         writer.number(*number);
     }
-    keys.set(KEY, &writer.finish());
+    let mut bytes = writer.finish();
+    bytes.resize(SUMS_BYTES, 0);
+    keys.set(KEY, &bytes);
 }
 
 /// All of them, in the order in which they are kept.

@@ -190,8 +190,11 @@ impl World<'_> {
             }
             return Ok(ran);
         };
-        let limits = &slot.service.config.limits;
-        let work = Work::new(view, meta, time_ms, limits.storage_bytes, Access::Write);
+        let drawn = self
+            .workload
+            .storage_bytes(GroupName::service_of(&replica.name));
+        let storage_bytes = drawn.unwrap_or(slot.service.config.limits.storage_bytes);
+        let work = Work::new(view, meta, time_ms, storage_bytes, Access::Write);
         let mut key = None;
         let mut types = None;
         let (cause, call) = match job {

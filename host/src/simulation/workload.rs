@@ -116,6 +116,11 @@ pub trait Workload {
         &[]
     }
 
+    /// `limits.storage` of a service in this run, if it is not that of the configuration.
+    fn storage_bytes(&self, _service: &str) -> Option<u64> {
+        None
+    }
+
     /// How services know a client.
     fn caller(&self, _client: usize) -> &'static str {
         CALLER

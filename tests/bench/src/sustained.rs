@@ -1,4 +1,4 @@
-//! S1 for minutes on one host: until the shop's storage is full, and each new order takes the place of an old one.
+//! S1 for minutes on one host: while the shop's state grows to hundreds of megabytes.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
@@ -13,7 +13,7 @@ use std::path::Path;
 use std::time::Duration;
 
 const CLIENTS: usize = 64;
-/// `orders` is full after a fifth of them, and the queue, which nobody empties here, soon after the last.
+/// Nobody empties the queue here, so `orders` keeps all of them, and the queue is full soon after the last.
 const ORDERS: f64 = 300_000.0;
 /// Ends the measurement on a machine that is too slow for [`ORDERS`].
 const RUNS_MAX: u32 = 60;

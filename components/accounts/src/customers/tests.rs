@@ -52,11 +52,10 @@ fn an_address_has_one_account() {
 fn there_is_a_bound_to_accounts() {
     let database = Map::default();
     ann(&database);
-    let full = (9, ACCOUNTS_MAX.to_le_bytes().to_vec());
-    database.entries.borrow_mut().insert(COUNT.into(), full);
+    database.capacity.set(Some(4 << 10));
     let random = ([2; 16], [2; 32]);
     let refused = alone(at(&database, 0).register("B", "b@example.com", PASSWORD, random));
-    assert_eq!(refused, Err(no_room()));
+    assert_eq!(refused, Err(no_room(1)));
 }
 
 /// What so many log-ins at the same time come to.
@@ -65,7 +64,7 @@ fn log_in(database: &Map, now_ms: u64, contact: &str, passwords: &[&str]) -> Vec
         let password = (*password).to_owned();
         let call = async move {
             let answer = at(database, now_ms)
-                .log_in(contact, &password, [3; 32])
+                .log_in(contact, &password, None, [3; 32])
                 .await;
             match answer {
                 Ok(session) => session.account.name,
@@ -125,4 +124,67 @@ fn guesses_side_by_side_count_and_what_comes_after_the_lock_learns_nothing() {
         log_in(&database, 180_000, "ann@example.com", &[PASSWORD]),
         ["Ann"]
     );
+}
+
+#[test]
+fn guessers_do_not_lock_out_a_client_that_has_logged_in_before() {
+    let database = Map::default();
+    let token = ann(&database);
+    assert_eq!(alone(at(&database, 0).log_out(&token)), Ok(()));
+    log_in(&database, 0, "ann@example.com", &["wrong horse"; 5]);
+    let again = |password, token: &str| {
+        alone(at(&database, 0).log_in("ann@example.com", password, Some(token), [4; 32])).map(drop)
+    };
+    let locked = Err(AccountError::Locked(60_000));
+    assert_eq!(again(PASSWORD, &token), Ok(()));
+    let forged = Token::new(AccountKey::of("ann@example.com"), [9; 32]);
+    assert_eq!(again(PASSWORD, &forged.to_text()), locked);
+    // A stolen token is good for five guesses.
+    for _ in 0..5 {
+        assert_eq!(
+            again("wrong horse", &token),
+            Err(AccountError::WrongCredentials)
+        );
+    }
+    assert_eq!(again(PASSWORD, &token), locked);
+}
+
+const COMPOSED: [&str; 2] = ["õnne@example.ee", "sõnajalaõis"];
+const DECOMPOSED: [&str; 2] = ["o\u{303}nne@example.ee", "so\u{303}najalao\u{303}is"];
+
+#[test]
+fn address_and_password_work_in_every_unicode_form() {
+    let database = Map::default();
+    let register = |[contact, password]: [&str; 2]| {
+        alone(at(&database, 0).register("Õnne", contact, password, ([1; 16], [1; 32]))).map(drop)
+    };
+    assert_eq!(register(DECOMPOSED), Ok(()));
+    assert_eq!(register(COMPOSED), Err(AccountError::Taken));
+    for [contact, password] in [COMPOSED, DECOMPOSED] {
+        assert_eq!(log_in(&database, 0, contact, &[password]), ["Õnne"]);
+    }
+}
+
+#[test]
+fn accounts_that_were_hashed_as_typed_still_log_in() {
+    let [contact, password] = DECOMPOSED;
+    for (stored, typed) in [
+        (password, password),
+        (password, COMPOSED[1]),
+        ("password", "password"),
+    ] {
+        let database = Map::default();
+        let account = Account {
+            name: "Õnne".into(),
+            contact: contact.into(),
+            created_at_ms: 0,
+        };
+        let record = Record::new(account, Hashed::new(stored, [1; 16]));
+        let as_typed = AccountKey::candidates(contact)[0].account();
+        assert_eq!(
+            alone((&database).create(&as_typed, record.to_bytes())),
+            Ok(true)
+        );
+        assert_eq!(log_in(&database, 0, COMPOSED[0], &[typed]), ["Õnne"]);
+    }
 }

@@ -11,6 +11,8 @@ use std::task::{Context, Poll, Waker};
 #[derive(Default)]
 pub struct Map {
     pub entries: RefCell<BTreeMap<String, (u64, Vec<u8>)>>,
+    /// None for no limit.
+    pub capacity: Cell<Option<u64>>,
     revision: Cell<u64>,
 }
 
@@ -88,6 +90,11 @@ impl Database for &Map {
             next: last.filter(|_| keys.next().is_some()),
             revision: self.revision.get(),
         })
+    }
+
+    async fn capacity(&self) -> Result<u64, AccountError> {
+        wait().await;
+        Ok(self.capacity.get().unwrap_or(u64::MAX))
     }
 
     async fn delete(&self, key: &str) -> Result<(), AccountError> {

@@ -20,7 +20,7 @@ fn check_token(lines: &str, expected: Option<&str>) {
 
 #[track_caller]
 fn check_cookie(lines: &str, expected: Option<&str>) {
-    let reply = keep(Reply::json(200, &1), &headers(lines), "abc", 60);
+    let reply = keep(Reply::json(200, &1), &headers(lines), "abc");
     let cookie = reply.headers.iter().find(|(name, _)| *name == "set-cookie");
     assert_eq!(cookie.map(|(_, value)| value.as_ref()), expected, "{lines}");
 }
@@ -67,19 +67,36 @@ fn a_cookie_counts_only_where_the_shops_own_page_asks() {
         ("host: shop:8080\norigin: http://shop:3000", false),
         ("host: shop:8080\norigin: null", false),
         ("host: shop:8080", true),
+        (
+            "host: alpha\nx-forwarded-host: Shop, edge\norigin: http://shop",
+            true,
+        ),
+        (
+            "host: alpha\nforwarded: for=a;host=\"shop:81\"\norigin: http://shop:81",
+            true,
+        ),
+        (
+            "host: alpha\nbookshop-page-host: shop\norigin: http://shop",
+            true,
+        ),
+        (
+            "host: alpha\nx-forwarded-host: shop\norigin: http://other",
+            false,
+        ),
     ] {
         let with_cookie = format!("{from}\ncookie: bookshop-session=abc");
         check_token(&with_cookie, counts.then_some("abc"));
         let with_header = format!("{from}\nauthorization: Bearer abc");
         check_token(&with_header, Some("abc"));
-        let cookie = "bookshop-session=abc; Path=/; Max-Age=60; HttpOnly; SameSite=Strict";
+        let cookie = "bookshop-session=abc; Path=/; Max-Age=31536000; HttpOnly; SameSite=Strict";
         check_cookie(from, counts.then_some(cookie));
     }
 }
 
 #[test]
 fn a_cookie_is_secure_where_the_request_was() {
-    let secure = "bookshop-session=abc; Path=/; Max-Age=60; HttpOnly; SameSite=Strict; Secure";
+    let secure =
+        "bookshop-session=abc; Path=/; Max-Age=31536000; HttpOnly; SameSite=Strict; Secure";
     check_cookie("x-forwarded-proto: https", Some(secure));
     check_cookie("forwarded: for=192.0.2.1;proto=https", Some(secure));
     check_cookie("forwarded: for=192.0.2.1; Proto=\"https\"", Some(secure));
@@ -95,5 +112,17 @@ fn a_browser_forgets_a_token_at_once() {
     assert_eq!(
         cookie,
         "bookshop-session=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"
+    );
+}
+
+#[test]
+fn an_ended_session_only_identifies_the_client_at_its_next_log_in() {
+    let reply = forget(Reply::done(), &headers("cookie: bookshop-session=abc"));
+    let (_, cookie) = reply.headers.last().expect("it has headers");
+    assert!(cookie.starts_with("bookshop-client=abc;"), "{cookie}");
+    let later = headers("cookie: bookshop-client=abc");
+    assert_eq!(
+        (token(&later), earlier_token(&later)),
+        (None, Some("abc".into()))
     );
 }

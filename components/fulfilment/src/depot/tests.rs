@@ -109,3 +109,31 @@ fn delivered_parcels_make_room_and_others_do_not() {
             .is_ok_and(|parcel| parcel.is_some())
     );
 }
+
+#[test]
+fn an_order_is_shipped_once_however_many_others_pass_it() {
+    let alarms = Alarms::default();
+    let keys = Bounded {
+        bytes_max: 4 << 10,
+        ..Bounded::default()
+    };
+    let depot = || Depot::open(&keys, &alarms, alarms.now_ms.get());
+    let ship = |order_id: &str, revision| {
+        let (courier, method) = (Courier::default(), ShippingMethod::Standard);
+        let shipped = depot().ship_pinned(&courier, order_id, method, revision);
+        shipped.expect("there is room").map(|it| it.tracking_number)
+    };
+    let others = |revisions: std::ops::Range<u64>| {
+        for revision in revisions {
+            assert!(ship(&revision.to_string(), revision).is_some());
+            assert_eq!(depot().unpin(&revision.to_string(), revision), Ok(()));
+            pass(&keys, &alarms, 60_000);
+        }
+    };
+    let first = ship("slow", 1);
+    others(2..50);
+    assert!(first.is_some() && ship("slow", 1) == first);
+    assert_eq!(depot().unpin("slow", 50), Ok(()));
+    others(51..99);
+    assert_eq!((depot().track("slow"), ship("slow", 1)), (Ok(None), None));
+}

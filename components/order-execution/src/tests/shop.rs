@@ -36,6 +36,31 @@ pub struct Trouble {
     pub is_refused: bool,
     pub networks_down_until_ms: u64,
     pub attempts_max: u32,
+    /// Payment and fulfilment evict whatever they may after every call.
+    pub is_full: bool,
+}
+
+/// What a participant retains of the order.
+#[derive(Debug, Clone, Copy, Default)]
+struct Retained {
+    is_known: bool,
+    is_pinned: bool,
+    /// Of the pin while the order is known, and the fence after that.
+    revision: u64,
+}
+
+impl Retained {
+    /// Returns whether it is pinned then.
+    fn pin(&mut self, revision: u64) -> bool {
+        self.is_pinned |= revision > self.revision;
+        self.revision = self.revision.max(revision);
+        self.is_pinned
+    }
+
+    fn unpin(&mut self, revision: u64) {
+        self.is_pinned &= revision < self.revision;
+        self.revision = self.revision.max(revision);
+    }
 }
 
 /// The services.
@@ -51,6 +76,8 @@ pub struct Shop {
     pub money: Money,
     /// The latest attempt that payment has heard of, and whether it was aborted.
     paying: (u64, bool),
+    charge: Retained,
+    parcel: Retained,
     pub available: u64,
     pub reserved: u64,
     pub sold: u64,
@@ -72,6 +99,8 @@ impl Shop {
             revision: 0,
             money: Money::Customer,
             paying: (0, false),
+            charge: Retained::default(),
+            parcel: Retained::default(),
             available,
             reserved: 0,
             sold: 0,
@@ -129,6 +158,9 @@ impl Shop {
     /// Carries out a call.
     pub fn perform(&mut self, call: &Call) -> Answer {
         self.tick();
+        if self.trouble.is_full {
+            self.evict();
+        }
         match call {
             Call::Read => Answer::Record(self.record.clone()),
             Call::Swap { expected, value } => {
@@ -176,7 +208,22 @@ impl Shop {
                 self.advance(*status, *attempt, reason.clone());
                 Answer::Done
             }
+            Call::PreparePayment { revision, .. } if !self.charge.pin(*revision) => {
+                Answer::Forgotten
+            }
             Call::PreparePayment { token, .. } => self.prepare_payment(*token),
+            Call::CommitPayment | Call::RefundPayment if !self.charge.is_known => Answer::Forgotten,
+            Call::UnpinPayment { revision } => {
+                self.charge.unpin(*revision);
+                if self.money == Money::Held && !self.charge.is_pinned {
+                    self.money = Money::Customer;
+                }
+                Answer::Done
+            }
+            Call::UnpinParcel { revision } => {
+                self.parcel.unpin(*revision);
+                Answer::Done
+            }
             Call::CommitPayment => {
                 assert_ne!(self.money, Money::Customer, "nothing is held");
                 if self.money == Money::Held {
@@ -211,14 +258,30 @@ impl Shop {
                 self.available += std::mem::take(&mut self.reserved);
                 Answer::Done
             }
-            Call::Ship if self.trouble.is_refused => {
-                Answer::Refused("There is no such street.".into())
-            }
-            Call::Ship => {
-                self.parcels = 1;
-                Answer::Done
-            }
+            Call::Ship { revision } => self.ship(*revision),
         }
+    }
+
+    fn evict(&mut self) {
+        let is_paid = matches!(self.money, Money::Shop | Money::Refunded);
+        if self.money == Money::Customer || (is_paid && !self.charge.is_pinned) {
+            (self.charge.is_known, self.charge.is_pinned) = (false, false);
+            self.paying = (0, false);
+        }
+        self.parcel.is_known &= self.parcel.is_pinned;
+    }
+
+    fn ship(&mut self, revision: u64) -> Answer {
+        if !self.parcel.pin(revision) && !self.parcel.is_known {
+            return Answer::Forgotten;
+        }
+        let is_new = !std::mem::replace(&mut self.parcel.is_known, true);
+        if self.trouble.is_refused {
+            return Answer::Refused("There is no such street.".into());
+        }
+        assert_eq!(self.money, Money::Shop, "it is shipped unpaid");
+        self.parcels += u32::from(is_new);
+        Answer::Done
     }
 
     fn prepare_payment(&mut self, token: u64) -> Answer {
@@ -236,7 +299,10 @@ impl Shop {
         // The same again gets the same vote, however late it comes.
         if self.money == Money::Customer {
             self.money = Money::Held;
+        } else {
+            assert!(self.charge.is_known, "the customer is charged twice");
         }
+        self.charge.is_known = true;
         Answer::Done
     }
 

@@ -2,7 +2,7 @@ use super::*;
 use checkout::bindings::bookshop::shop::types::{
     Assessment, Book as Suggested, Done, Event, Item, Rejection, ShippingMethod, VectorClock,
 };
-use keys::Memory;
+use keys::{Bounded, Memory};
 
 pub fn order(id: &str, outcome: Outcome) -> DecidedOrder {
     let clock = VectorClock::from_counts([9, 4, 3, 2]);
@@ -166,18 +166,16 @@ fn a_key_is_forgotten_after_a_day() {
         assert_eq!(claimed, Ok(Claimed::Undecided(expected.into())));
     };
     check(1_000, "1", "1");
-    let keys_at_first = keys.0.borrow().len();
     check(1_000 + KEY_AGE_MAX_MS - 1, "2", "1");
     check(1_000 + KEY_AGE_MAX_MS, "3", "3");
     check(1_000 + KEY_AGE_MAX_MS, "4", "3");
-    assert_eq!(keys.0.borrow().len(), keys_at_first);
 }
 
 #[test]
 fn no_part_of_an_order_is_taken_for_the_whole() {
     let keys = Memory::default();
     let book = Book::open(&keys, 1_000);
-    assert_eq!(book.record(&order("1", approved())), Ok(None));
+    assert_eq!(book.record(&order("1", rejected())), Ok(None));
     let bytes = keys.get(b"o1").expect("it was recorded");
     for length in 0..bytes.len() {
         assert!(form::from_bytes(&bytes[..length]).is_err());
@@ -193,12 +191,116 @@ fn what_another_version_wrote_is_refused_and_left_alone() {
     keys.set(b"o1", b"\x09something else");
     keys.set(b"kother key", b"\x09something else");
     let before = keys.clone();
-    assert_eq!(book.record(&order("1", rejected())), Err(Unreadable));
+    assert_eq!(
+        book.record(&order("1", rejected())),
+        Err(BookError::Unreadable)
+    );
     assert_eq!(book.get("1"), Err(Unreadable));
     assert_eq!(book.newest(None, 9), Err(Unreadable));
-    assert_eq!(book.claim("key", "body", "1"), Err(Unreadable));
-    assert_eq!(book.claim("other key", "body", "1"), Err(Unreadable));
+    assert_eq!(book.claim("key", "body", "1"), Err(BookError::Unreadable));
+    assert_eq!(
+        book.claim("other key", "body", "1"),
+        Err(BookError::Unreadable)
+    );
     let changed = book.change("1", Status::Queued, "order-queue", None);
     assert_eq!(changed, Err(Unreadable));
     assert_eq!(keys, before);
+}
+
+fn small() -> Bounded {
+    Bounded {
+        bytes_max: 16 << 10,
+        ..Bounded::default()
+    }
+}
+
+/// Records many more rejected orders than there is room for.
+fn flood(book: &Book<'_, Bounded>) {
+    for number in 0..200 {
+        let id = format!("{}-{number}", book.now_ms());
+        assert_eq!(book.record(&order(&id, rejected())), Ok(None));
+    }
+}
+
+fn complete(book: &Book<'_, Bounded>, id: &str) {
+    let advanced = book.advance(id, Status::Completed, ("order-executor", 1), None);
+    assert_eq!(advanced, Ok(true));
+}
+
+#[test]
+fn a_key_and_its_order_outlast_other_orders_for_a_day() {
+    let keys = small();
+    let book = Book::open(&keys, 1_000);
+    assert!(book.claim("key", "body", "1").is_ok());
+    flood(&book);
+    let undecided = Claimed::Undecided("1".into());
+    assert_eq!(book.claim("key", "body", "2"), Ok(undecided));
+    assert_eq!(book.record(&order("1", approved())), Ok(None));
+    complete(&book, "1");
+    let book = Book::open(&keys, 999 + KEY_AGE_MAX_MS);
+    flood(&book);
+    let decided = Claimed::Decided(order("1", approved()).decision);
+    assert_eq!(book.claim("key", "body", "2"), Ok(decided));
+    flood(&Book::open(&keys, 1_000 + KEY_AGE_MAX_MS));
+    assert_eq!(
+        [b"kkey".as_slice(), b"c1", b"o1"].map(|key| keys.get(key)),
+        [None, None, None]
+    );
+}
+
+#[test]
+fn new_keys_are_refused_until_old_ones_expire() {
+    let keys = small();
+    let claim = |now_ms, key: &str| Book::open(&keys, now_ms).claim(key, "body", key);
+    let full = (0..100).find(|number| claim(0, &number.to_string()).is_err());
+    assert!(full > Some(10), "{full:?}");
+    assert_eq!(claim(1, "next"), Err(BookError::Full));
+    assert!(claim(1, "0").is_ok() && claim(KEY_AGE_MAX_MS, "next").is_ok());
+}
+
+#[test]
+fn a_key_of_an_earlier_version_never_stands_for_a_second_decision() {
+    let keys = small();
+    let book = Book::open(&keys, 1_000);
+    assert!(book.claim("key", "body", "1").is_ok());
+    // Earlier versions wrote no mark.
+    book.ledger.remove(1);
+    let undecided = Claimed::Undecided("1".into());
+    assert_eq!(book.claim("key", "body", "2"), Ok(undecided));
+    assert_eq!(book.record(&order("1", approved())), Ok(None));
+    complete(&book, "1");
+    flood(&book);
+    assert_eq!(book.claim("key", "body", "2"), Err(BookError::KeyExpired));
+}
+
+#[test]
+fn unfinished_orders_stay_and_can_finish_without_any_room() {
+    let mut keys = small();
+    let record = |keys: &Bounded, id: &str| Book::open(keys, 1_000).record(&order(id, approved()));
+    let full = (0..100).find(|number| record(&keys, &number.to_string()).is_err());
+    assert!(full > Some(10), "{full:?}");
+    keys.bytes_max = keys.usage().bytes;
+    let (book, reason) = (Book::open(&keys, 1_000), "x".repeat(1_000));
+    for attempt in 1..10 {
+        for (status, reason) in [(Status::Processing, None), (Status::Failed, Some(&*reason))] {
+            let advanced = book.advance("3", status, ("order-executor", attempt), reason);
+            assert_eq!(advanced, Ok(true));
+            assert!(keys.usage().bytes <= keys.bytes_max);
+        }
+    }
+    keys.bytes_max = small().bytes_max;
+    assert_eq!(record(&keys, "next"), Ok(None));
+    assert!(keys.get(b"o0").is_some() && keys.get(b"o3").is_none());
+}
+
+#[test]
+fn only_the_beginning_of_a_huge_rejected_basket_is_kept() {
+    let keys = Memory::default();
+    let mut huge = order("1", rejected());
+    huge.items[0].name = "é".repeat(1_000);
+    huge.items = vec![huge.items[0].clone(); 500];
+    let book = Book::open(&keys, 1_000);
+    assert_eq!(book.record(&huge), Ok(None));
+    let items = get(&book, "1").expect("it was recorded").order.items;
+    assert_eq!((items.len(), items[0].name.len()), (100, 200));
 }

@@ -2,7 +2,7 @@ use super::*;
 use crate::bindings::exports::bookshop::shop::orders::OrderRecord;
 use crate::book::tests::{approved, order, rejected};
 use checkout::bindings::bookshop::platform::call_error::Failure;
-use keys::{Alarms, Bounded, Memory};
+use keys::{Alarms, Memory};
 use std::cell::RefCell;
 
 /// An outbox that keeps what is sent, or takes nothing.
@@ -206,25 +206,27 @@ fn orders_that_an_earlier_version_gave_up_are_taken_up_again() {
 }
 
 #[test]
-fn the_book_keeps_what_is_not_queued_and_refuses_more_when_that_is_all() {
-    let keys = Bounded {
-        bytes_max: 16 << 10,
-        ..Bounded::default()
+fn an_order_that_a_worker_has_had_is_not_offered_again() {
+    let shop = Shop::default();
+    let complete = |id| {
+        let book = shop.handover().book;
+        let advanced = book.advance(id, Status::Completed, ("order-executor", 1), None);
+        assert_eq!(advanced, Ok(true));
     };
-    let book = || Book::open(&keys, 1_000);
-    let mut recorded = 0;
-    while !book().is_stuck() {
-        let order = order(&recorded.to_string(), approved());
-        assert_eq!(book().record(&order), Ok(None));
-        recorded += 1;
-        let usage = keys.usage();
-        assert!(usage.bytes <= usage.bytes_max, "{usage:?}");
+    let lose_answer = |id| {
+        let notices = shop.handover().on_reply(id, Err(CallError::Cancelled));
+        assert!(notices.is_ok());
+    };
+    for id in ["1", "2"] {
+        shop.decide(&order(id, approved()));
     }
-    assert!(recorded > 10 && book().has_order("0"), "{recorded}");
-    assert_eq!(book().change("0", Status::Queued, QUEUE, None), Ok(true));
-    assert!(!book().is_stuck());
-    assert_eq!(book().record(&order("next", approved())), Ok(None));
-    assert!(!book().has_order("0") && book().has_order("1"));
+    complete("1");
+    lose_answer("1");
+    lose_answer("2");
+    complete("2");
+    shop.pass(PAUSE_MS);
+    assert_eq!(shop.sent(), ["1", "2"]);
+    assert_eq!(shop.last("1").0, Status::Completed);
 }
 
 #[track_caller]

@@ -175,12 +175,68 @@ fn the_oldest_payments_make_room_but_none_that_is_open_and_the_sums_stay() {
         (500..1_000).find(|order| book.prepare(&networks, &order.to_string(), 10, 1) != yes());
     let full = full.expect("there is no room for so many");
     assert_eq!(book.prepare(&networks, "new", 10, 1), Err(overloaded()));
-    assert_eq!(book.abort("new", 1), Err(overloaded()));
+    assert_eq!(book.abort("new", 1), Ok(()));
     assert_eq!(state(&book, "500"), Some(State::Prepared));
     for order in 500..full {
         assert_eq!(book.commit(&order.to_string()), Ok(()));
     }
     assert_eq!(book.prepare(&networks, "new", 10, 1), yes());
+}
+
+/// Charges `count` further orders and unpins them, with revisions from 100.
+fn churn(book: &Book<Bounded>, count: u64) {
+    for revision in 100..100 + count {
+        let order_id = format!("other-{revision}");
+        let vote = book.prepare_pinned(&Networks::default(), &order_id, 10, (1, revision));
+        assert_eq!(vote, yes().map(Some));
+        assert_eq!(book.commit(&order_id), Ok(()));
+        assert_eq!(book.unpin(&order_id, revision), Ok(()));
+    }
+}
+
+fn small() -> Bounded {
+    Bounded {
+        bytes_max: 4 << 10,
+        ..Bounded::default()
+    }
+}
+
+#[test]
+fn a_pinned_charge_outlasts_other_orders_and_needs_no_room_to_be_refunded() {
+    let keys = small();
+    let book = Book::open(&keys, 1_000, &|_| {});
+    let vote = book.prepare_pinned(&Networks::default(), "1", 500, (1, 5));
+    assert_eq!((vote, book.commit("1")), (yes().map(Some), Ok(())));
+    churn(&book, 100);
+    let before = keys.usage();
+    assert_eq!((book.commit("1"), book.refund("1")), (Ok(()), Ok(())));
+    assert_eq!(book.unpin("1", 900), Ok(()));
+    assert_eq!(keys.usage(), before);
+    assert_eq!(book.totals().map(|sums| sums.refunded_cents), Ok(500));
+}
+
+#[test]
+fn a_late_prepare_holds_nothing_for_an_order_that_was_evicted() {
+    let (keys, networks) = (small(), Networks::default());
+    let book = Book::open(&keys, 1_000, &|_| {});
+    churn(&book, 100);
+    assert_eq!(state(&book, "other-100"), None);
+    let late = || book.prepare_pinned(&networks, "other-100", 10, (2, 100));
+    assert_eq!(late(), Ok(None));
+    assert_eq!((book.abort("other-100", 1), late()), (Ok(()), Ok(None)));
+    assert_eq!(book.totals().map(|sums| sums.prepared), Ok(0));
+}
+
+#[test]
+fn unpinning_cancels_a_hold_of_an_earlier_revision_only() {
+    let keys = Memory::default();
+    let book = open(&keys);
+    let vote = book.prepare_pinned(&Networks::default(), "1", 500, (1, 5));
+    assert_eq!(vote, yes().map(Some));
+    for (revision, expected) in [(4, State::Prepared), (6, State::Aborted)] {
+        assert_eq!(book.unpin("1", revision), Ok(()));
+        assert_eq!(state(&book, "1"), Some(expected));
+    }
 }
 
 /// Something that a worker does to one of two orders.

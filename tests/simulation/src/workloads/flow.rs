@@ -4,6 +4,7 @@
 //! services; inventory's own code makes its calls of the database from here, too.
 
 mod ledger;
+mod limits;
 mod mutant;
 mod stock;
 mod wire;
@@ -84,6 +85,8 @@ pub struct Flow {
     calls_until_end: u64,
     /// None as long as nobody has given the scarce books their numbers; then whether that is done.
     has_stock: Option<bool>,
+    /// `limits.storage` where it is not that of the configuration.
+    limits: BTreeMap<&'static str, u64>,
     next_order: u64,
     next_key: u64,
     queue: QueueModel,
@@ -107,6 +110,7 @@ impl Flow {
             now_ms: 0,
             calls_until_end: calls * 2 / 5,
             has_stock: None,
+            limits: BTreeMap::new(),
             next_order: 0,
             next_key: 0,
             queue: QueueModel::default(),
@@ -153,6 +157,7 @@ impl Flow {
         }
         if self.has_stock.is_none() {
             self.has_stock = Some(false);
+            self.limits = limits::draw(random);
             let pair = |(id, _, copies): &(&str, &str, u64)| json!({ "key": format!("stock/{id}"), "value": copies.to_le_bytes() });
             let pairs: Vec<Value> = SCARCE.iter().map(pair).collect();
             self.clients[client].activity = Activity::Stocks;
@@ -332,6 +337,10 @@ impl Workload for Flow {
         &["orders", "order-queue", "database", "payment", "fulfilment"]
     }
 
+    fn storage_bytes(&self, service: &str) -> Option<u64> {
+        self.limits.get(service).copied()
+    }
+
     fn next(&mut self, client: usize, random: &mut Random) -> Option<Request> {
         let now_ms = self.clock(client);
         if !self.is_finishing() {
@@ -421,7 +430,9 @@ impl Workload for Flow {
                 }
                 same(what, committed.result, &expected)
             }
-            ("orders", _) if function == "record-decision" => {
+            ("orders", _)
+                if function == "record-decision" && committed.result.get("ok").is_some() =>
+            {
                 let order = &arguments[0];
                 let id = &order["decision"]["order-id"];
                 let order = wire::order(id, &order["items"], &order["shipping-method"]);
@@ -439,6 +450,7 @@ impl Workload for Flow {
     }
 
     fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+        self.ledger.check_charges(look)?;
         // With many faults the calls may have been too few; what was checked with each entry counts all the same.
         if !self.is_finished() {
             return Ok(());

@@ -75,6 +75,7 @@ impl Kind {
             // With one host, and with three.
             Self::Database if matches!(seed / turns % 8, 1 | 6) => Self::Overwrites,
             Self::Orders if matches!(seed / turns % 8, 1 | 6) => Self::Store,
+            Self::Shop if matches!(seed / turns % 8, 1 | 3 | 6) => Self::Flow,
             kind => kind,
         }
     }
@@ -100,8 +101,8 @@ impl Kind {
     /// How many calls it takes until much has happened.
     pub fn calls(self) -> u64 {
         match self {
-            // An order takes twenty.
-            Self::Flow | Self::Mistaken(_) => 600,
+            // An order takes about 25.
+            Self::Flow | Self::Mistaken(_) => 800,
             // A demonstration takes about thirty, all of one client.
             Self::Day1 => 600,
             _ => 200,

@@ -124,7 +124,8 @@ impl OrdersModel {
         let last = history.last().unwrap_or(&Value::Null);
         let says_nothing = has_ended(last) || last["status"] == status;
         let is_old = attempt < latest || (attempt == latest && says_nothing);
-        if decision["outcome"].get("approved").is_none() || is_old {
+        if decision["outcome"].get("approved").is_none() || is_old || last["status"] == "completed"
+        {
             return json!({ "ok": true });
         }
         self.attempts.insert(id.to_owned(), attempt);

@@ -14,9 +14,19 @@ struct Account {
     is_decided: bool,
     is_paid: bool,
     is_refunded: bool,
-    is_shipped: bool,
+    /// The tracking number of its parcel.
+    parcel: Option<Value>,
+    /// What `orders` was last told of it, and by which attempt.
+    end: Option<(u64, Value)>,
     /// The customer was told that it will fail.
     is_cancelled: bool,
+}
+
+impl Account {
+    /// Whether a customer who paid has the books or the money.
+    fn is_settled(&self) -> bool {
+        self.parcel.is_some() || self.is_refunded
+    }
 }
 
 /// All of them.
@@ -40,7 +50,8 @@ impl Ledger {
             is_decided: false,
             is_paid: false,
             is_refunded: false,
-            is_shipped: false,
+            parcel: None,
+            end: None,
             is_cancelled: false,
         };
         self.accounts.entry(order.id).or_insert(account);
@@ -87,15 +98,19 @@ impl Ledger {
             return Ok(());
         };
         let id = arguments[0].as_str().unwrap_or_default();
-        let (Some(account), true) = (
-            self.accounts.get_mut(id),
-            committed.result.get("ok").is_some(),
-        ) else {
+        let Some(account) = self.accounts.get_mut(id) else {
             return Ok(());
         };
         let must = |is_so: bool, what: &str| match is_so {
             true => Ok(()),
             false => Err(format!("order {id} {what}")),
+        };
+        let Some(ok) = committed.result.get("ok") else {
+            let is_evicted = account.is_paid && committed.result["err"] == "not-paid";
+            return must(
+                !is_evicted || account.is_settled(),
+                "is paid and not shipped, and payment has evicted it",
+            );
         };
         match (committed.service, function.as_str()) {
             ("payment", "commit") => {
@@ -106,20 +121,50 @@ impl Ledger {
                 account.is_paid = true;
             }
             ("payment", "refund") => account.is_refunded = true,
-            ("fulfilment", "ship") => {
+            ("fulfilment", "ship-pinned") if !ok.is_null() => {
                 must(account.is_paid, "is shipped before it is paid for")?;
                 must(
                     !account.is_refunded,
                     "is shipped after its customer has the money back",
                 )?;
-                account.is_shipped = true;
+                let parcel = &ok["tracking-number"];
+                must(
+                    account.parcel.get_or_insert_with(|| parcel.clone()) == parcel,
+                    "is shipped twice",
+                )?;
             }
-            ("orders", "advance") if arguments[1] == "completed" => {
-                must(account.is_shipped, "is completed, and was not shipped")?;
+            ("orders", "advance") => {
+                let (status, attempt) = (&arguments[1], arguments[2].as_u64().unwrap_or_default());
+                must(
+                    status != "completed" || account.parcel.is_some(),
+                    "is completed, and was not shipped",
+                )?;
+                let is_newer = |(latest, end): &(u64, Value)| {
+                    attempt >= *latest && end["status"] != "completed"
+                };
+                if status != "processing" && account.end.as_ref().is_none_or(is_newer) {
+                    account.end =
+                        Some((attempt, json!({ "status": status, "reason": arguments[3] })));
+                }
             }
             _ => {}
         }
         Ok(())
+    }
+
+    /// No order was charged twice, whether or not all are finished.
+    ///
+    /// # Errors
+    /// There are more charges than orders that were charged.
+    pub fn check_charges(&self, look: &mut dyn Look) -> Result<(), String> {
+        let totals = ask(look, "payment", "totals", json!([]))?;
+        let paid = self.accounts.values().filter(|it| it.is_paid).count();
+        match totals["committed"] == paid {
+            true => Ok(()),
+            false => Err(format!(
+                "{paid} orders were charged, and payment has {totals}"
+            )),
+        }
     }
 
     /// Everything is at rest: every order came to one end, and money, parcels and books say the same. `stock` is what there was of each book at first.
@@ -140,7 +185,9 @@ impl Ledger {
             let last = order["history"]
                 .as_array()
                 .and_then(|changes| changes.last());
-            let last = last.cloned().unwrap_or_default();
+            // Finished orders, their payments and their parcels may have been evicted.
+            let told = account.end.as_ref().map(|(_, end)| end);
+            let last = last.or(told).cloned().unwrap_or_default();
             let charge = about("payment", "get")?;
             let parcel = about("fulfilment", "track")?;
             let queued = about("order-queue", "find")?;
@@ -149,18 +196,18 @@ impl Ledger {
                     "in the end order {id} {what}: {last}, payment {charge}, parcel {parcel}, queue {queued}"
                 ))
             };
-            let is_paid = charge["state"] == "committed";
+            let is_paid = account.is_paid && !account.is_refunded;
             let is_dead = queued["state"].get("dead").is_some();
             if charge["state"] == "prepared" {
                 return says("still has money held");
             }
-            if is_paid == parcel.is_null() {
+            if is_paid != account.parcel.is_some() {
                 return says("is paid and not shipped, or shipped and not paid");
             }
             match last["status"].as_str() {
                 Some("completed") => {
                     let amount_cents = account.order.amount_cents().unwrap_or_default();
-                    if !is_paid || charge["amount-cents"] != amount_cents {
+                    if !is_paid || (!charge.is_null() && charge["amount-cents"] != amount_cents) {
                         return says("is completed, and is not paid for as it should be");
                     }
                     if account.is_cancelled {

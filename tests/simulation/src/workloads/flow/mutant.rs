@@ -30,11 +30,13 @@ pub enum Mutant {
     OverwriteDecision,
     /// An order that the courier refuses stays paid for.
     ForgetRefund,
+    /// The payment is unpinned as soon as it is charged, so it may be evicted before the order is shipped.
+    UnpinEarly,
 }
 
 impl Mutant {
     /// All of them.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::DecideLate,
         Self::ChargeUndecided,
         Self::ShipUnpaid,
@@ -46,6 +48,7 @@ impl Mutant {
         Self::IgnoreRefusal,
         Self::OverwriteDecision,
         Self::ForgetRefund,
+        Self::UnpinEarly,
     ];
 
     /// Its name on the command line.
@@ -62,6 +65,7 @@ impl Mutant {
             Self::IgnoreRefusal => "ignore-refusal",
             Self::OverwriteDecision => "overwrite-decision",
             Self::ForgetRefund => "forget-refund",
+            Self::UnpinEarly => "unpin-early",
         }
     }
 }
@@ -87,6 +91,7 @@ pub struct Mistakes {
     /// The revision of a record that somebody else has written.
     overtaken: Option<u64>,
     has_charged: bool,
+    has_unpinned: bool,
 }
 
 fn is_commitment(call: &Call) -> bool {
@@ -132,8 +137,8 @@ impl Mistakes {
                 self.put_off.extend(wire(call));
                 pretend(Answer::Done)
             }
-            (Some(Mutant::DecideLate), Call::CommitPayment | Call::Ship)
-            | (Some(Mutant::ShipUnpaid), Call::Ship) => Twist::Make,
+            (Some(Mutant::DecideLate), Call::CommitPayment | Call::Ship { .. })
+            | (Some(Mutant::ShipUnpaid), Call::Ship { .. }) => Twist::Make,
             (Some(Mutant::DecideLate | Mutant::ShipUnpaid), _) if !self.put_off.is_empty() => {
                 // The coordinator asks again, and the call is made then.
                 Twist::Pretend(
@@ -149,17 +154,31 @@ impl Mistakes {
             (Some(Mutant::TrustLease), Call::Extend { .. }) => pretend(Answer::Extended {
                 expires_at_ms: now_ms + 1_000,
             }),
-            (Some(Mutant::TrustLease), Call::PreparePayment { amount_cents, .. }) => {
-                Twist::Instead(Call::PreparePayment {
-                    amount_cents: *amount_cents,
-                    token: ANY_ATTEMPT,
-                })
-            }
+            (
+                Some(Mutant::TrustLease),
+                Call::PreparePayment {
+                    amount_cents,
+                    revision,
+                    ..
+                },
+            ) => Twist::Instead(Call::PreparePayment {
+                amount_cents: *amount_cents,
+                token: ANY_ATTEMPT,
+                revision: *revision,
+            }),
             (Some(Mutant::TrustLease), Call::AbortPayment { .. }) => {
                 Twist::Instead(Call::AbortPayment { token: ANY_ATTEMPT })
             }
             (Some(Mutant::ForgetReservation), Call::AbortStock { .. })
             | (Some(Mutant::ForgetRefund), Call::RefundPayment) => pretend(Answer::Done),
+            (Some(Mutant::UnpinEarly), Call::Ship { revision }) if !self.has_unpinned => {
+                self.has_unpinned = true;
+                let unpin = wire(&Call::UnpinPayment {
+                    revision: *revision,
+                })
+                .collect();
+                Twist::Pretend(Answer::Failed("unpinned first".into()), unpin)
+            }
             (Some(Mutant::ReleaseTwice), Call::AbortStock { .. }) => {
                 Twist::Pretend(Answer::Done, vec![raw_release(order)])
             }

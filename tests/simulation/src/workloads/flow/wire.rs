@@ -70,14 +70,21 @@ pub fn wired(about: &Order, call: &Call) -> Option<Wired> {
         Call::PreparePayment {
             amount_cents,
             token,
-        } => ("payment", "prepare", json!([id, amount_cents, token])),
+            revision,
+        } => (
+            "payment",
+            "prepare-pinned",
+            json!([id, amount_cents, token, revision]),
+        ),
+        Call::UnpinPayment { revision } => ("payment", "unpin", json!([id, revision])),
+        Call::UnpinParcel { revision } => ("fulfilment", "unpin", json!([id, revision])),
         Call::CommitPayment => ("payment", "commit", json!([id])),
         Call::AbortPayment { token } => ("payment", "abort", json!([id, token])),
         Call::RefundPayment => ("payment", "refund", json!([id])),
-        Call::Ship => (
+        Call::Ship { revision } => (
             "fulfilment",
-            "ship",
-            json!([id, items(about), method(about)]),
+            "ship-pinned",
+            json!([id, items(about), method(about), revision]),
         ),
         Call::PrepareStock { .. } | Call::CommitStock | Call::AbortStock { .. } => return None,
     })
@@ -117,8 +124,9 @@ pub fn answer(call: &Call, heard: &Heard) -> Answer {
             Call::Swap { .. } if error.get("conflict").is_some() => {
                 Answer::Record(entry(&error["conflict"]))
             }
-            Call::Ship if error.get("refused").is_some() => refused(&error["refused"]),
+            Call::Ship { .. } if error.get("refused").is_some() => refused(&error["refused"]),
             _ if error == "stale-token" || error == "not-dead" => Answer::Stale,
+            _ if error == "not-paid" => Answer::Forgotten,
             _ => failed(),
         };
     };
@@ -132,6 +140,7 @@ pub fn answer(call: &Call, heard: &Heard) -> Answer {
         Call::Nack { .. } => Answer::Returned {
             is_dead: ok == "dead",
         },
+        Call::PreparePayment { .. } | Call::Ship { .. } if ok.is_null() => Answer::Forgotten,
         Call::PreparePayment { .. } if ok.get("no").is_some() => refused(&ok["no"]),
         _ => Answer::Done,
     }

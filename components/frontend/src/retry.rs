@@ -1,0 +1,15 @@
+//! Repeats a call that was under way when a host died. Only for calls that are safe to repeat.
+
+use crate::bindings::bookshop::platform::call_error::CallError;
+
+/// Makes a call, and makes it once more if its answer was lost. `failure` finds the failure of the call in its error.
+pub fn once<T, E>(
+    call: impl Fn() -> Result<T, E>,
+    failure: fn(&E) -> Option<&CallError>,
+) -> Result<T, E> {
+    let result = call();
+    match result.as_ref().err().and_then(failure) {
+        Some(CallError::Unavailable(failure)) if failure.maybe_executed => call(),
+        Some(_) | None => result,
+    }
+}

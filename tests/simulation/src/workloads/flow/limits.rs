@@ -1,0 +1,24 @@
+//! Storage limits that a seed draws, so small that a few orders fill them.
+
+use bookshop_host::simulation::Random;
+use std::collections::BTreeMap;
+
+/// The smallest limit of each service: room for two or three orders, and in the database for the stock too. The queue keeps its configured limit,
+/// because its model predicts every answer.
+const SMALLEST: [(&str, u64); 4] = [
+    ("orders", 2 << 10),
+    ("payment", 1 << 10),
+    ("fulfilment", 1 << 10),
+    ("database", 24 << 10),
+];
+
+/// Limits in bytes by service. Each has the smallest, twice or four times that, or the one of the configuration.
+pub fn draw(random: &mut Random) -> BTreeMap<&'static str, u64> {
+    let limit = |(service, bytes): (&'static str, u64)| match random.below(5) {
+        0 | 1 => Some((service, bytes)),
+        2 => Some((service, 2 * bytes)),
+        3 => Some((service, 4 * bytes)),
+        _ => None,
+    };
+    SMALLEST.into_iter().filter_map(limit).collect()
+}
