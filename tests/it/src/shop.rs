@@ -1,5 +1,10 @@
 //! The bookshop on a real host: what a customer and its console see of a checkout.
 
+mod customers;
+mod full;
+mod kills;
+mod shipped;
+
 use crate::cluster::{Cluster, shop};
 use crate::processes::good_order;
 use bookshop_host::admin::client;

@@ -1,0 +1,137 @@
+//! The shop of `config/cluster.toml` on hosts that a test kills, and a customer's requests to it.
+
+use crate::cluster::{PATIENCE, until};
+use crate::durable_hosts::{Hosts, KEYS};
+use crate::paths;
+use serde_json::Value;
+use std::net::SocketAddr;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+pub const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
+
+/// The services of `config/cluster.toml`, with time for a busy machine. `storage` has other limits for some of them.
+pub fn sections(storage: &[(&str, &str)]) -> String {
+    let file = paths::repository().join("config/cluster.toml");
+    let text = std::fs::read_to_string(file).expect("the file is shipped");
+    let mut sections = String::new();
+    let mut service = "";
+    for line in text.lines().skip_while(|it| !it.starts_with("[service.")) {
+        let line = match line.split_once(" = ") {
+            Some(("wasm", _)) => continue,
+            Some(("build", build)) => {
+                let package = build.split('"').nth(1).expect("it names a package");
+                format!("wasm = {:?}", paths::guest(package))
+            }
+            Some(("limits", limits)) => {
+                let small = storage.iter().find(|(name, _)| *name == service);
+                let limits = limits.trim_matches(['{', '}', ' ']).split(", ");
+                let limit = |limit: &str| match (limit.split_once(" = "), small) {
+                    (Some((key @ ("time" | "cpu"), _)), _) => format!("{key} = \"60s\""),
+                    (Some(("storage", _)), Some((_, size))) => format!("storage = {size:?}"),
+                    _ => limit.to_owned(),
+                };
+                format!(
+                    "limits = {{ {} }}",
+                    limits.map(limit).collect::<Vec<_>>().join(", ")
+                )
+            }
+            Some(_) | None => {
+                let header = line.strip_prefix("[service.");
+                service = header.map_or(service, |name| name.trim_end_matches(']'));
+                line.to_owned()
+            }
+        };
+        sections = sections + "\n" + &line;
+    }
+    sections + "\n"
+}
+
+/// Starts three hosts, and waits until they reach each other.
+pub async fn start(keys: &str, sections: &str) -> Hosts {
+    let mut hosts = Hosts::prepare(&HOSTS, &format!("{KEYS}{keys}"), sections);
+    HOSTS.into_iter().for_each(|name| hosts.launch(name));
+    ready(&hosts).await;
+    hosts
+}
+
+/// Waits until every host serves, and can reach the services that it does not run itself.
+pub async fn ready(hosts: &Hosts) {
+    for name in HOSTS {
+        hosts.serves(name).await;
+    }
+    for name in HOSTS {
+        until(&format!("{name} is ready"), async || {
+            let is_ready = send(hosts.address(name).admin, "GET /readyz", "", None)
+                .await
+                .status
+                == 200;
+            let status = hosts.status(name).await?;
+            let is_up = |link: &Value| link["state"] == "up";
+            (is_ready && status["links"].as_array()?.iter().all(is_up)).then_some(())
+        })
+        .await;
+    }
+}
+
+/// The answer to an HTTP request.
+#[derive(Debug)]
+pub struct Answer {
+    pub status: u16,
+    /// Status line and headers, in lowercase.
+    pub head: String,
+    /// Null unless it is JSON.
+    pub body: Value,
+}
+
+/// Sends `METHOD PATH`. Each line of `headers` ends with CRLF.
+pub async fn send(to: SocketAddr, request: &str, headers: &str, body: Option<&Value>) -> Answer {
+    let body = body.map(Value::to_string).unwrap_or_default();
+    let length = body.len();
+    // HTTP/1.0 has no chunks to decode.
+    let request = format!(
+        "{request} HTTP/1.0\r\nHost: {to}\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
+    );
+    let mut stream = TcpStream::connect(to).await.expect("the host listens");
+    stream
+        .write_all(request.as_bytes())
+        .await
+        .expect("it is taken");
+    let mut text = String::new();
+    let read = tokio::time::timeout(PATIENCE, stream.read_to_string(&mut text)).await;
+    read.expect("it answers in time").expect("it is text");
+    let (head, body) = text.split_once("\r\n\r\n").expect("it has a head");
+    let status = head.split(' ').nth(1).and_then(|it| it.parse().ok());
+    Answer {
+        status: status.expect("it has a status"),
+        head: head.to_lowercase(),
+        body: serde_json::from_str(body).unwrap_or_default(),
+    }
+}
+
+/// Registers a customer, and returns the header that proves the session.
+pub async fn register(shop: SocketAddr, name: &str, password: &str) -> String {
+    let answer = send(shop, "POST /users", "", Some(&form(name, password))).await;
+    let token = answer.body["token"].as_str();
+    let token = token.unwrap_or_else(|| panic!("{answer:?}"));
+    format!("Authorization: Bearer {token}\r\n")
+}
+
+/// What a customer types to register or log in.
+pub fn form(name: &str, password: &str) -> Value {
+    serde_json::json!({ "name": name, "contact": format!("{name}@example.com"), "password": password })
+}
+
+/// Checks an order out, and returns its identity.
+pub async fn place(shop: SocketAddr, headers: &str, order: &Value) -> String {
+    let answer = send(shop, "POST /checkout", headers, Some(order)).await;
+    let id = answer.body["orderId"].as_str();
+    id.unwrap_or_else(|| panic!("{answer:?}")).to_owned()
+}
+
+/// An order that is rejected.
+pub fn rejected_order() -> Value {
+    let mut order = crate::processes::good_order();
+    order["termsAccepted"] = false.into();
+    order
+}
