@@ -1,1 +1,18 @@
 //! Tests for the statements of docs/guarantees.md and docs/stores.md that no other module covers.
+//!
+//! tests/guarantees.txt maps every statement to its tests.
+
+mod bounds;
+mod clocks;
+mod overload;
+
+use crate::paths::guest;
+use crate::test_host::service;
+
+/// The section of a replicated service `bounds`; `more` has further keys.
+fn replicated_bounds(replicas: usize, more: &str) -> String {
+    let queries = ["query-time", "time-left", "kept"];
+    let queries = queries.map(|name| format!("fixture:bounds/bounds.{name}"));
+    let keys = format!("replicated = {{ replicas = {replicas}, queries = {queries:?} }}\n{more}");
+    service("bounds", &guest("fixture-bounds"), &keys)
+}

@@ -185,13 +185,17 @@ async fn hosts_whose_clocks_are_hours_apart_agree() {
     trio.launch_with("gamma", &["--clock-behind", "3h"]);
     trio.until_settled().await;
     let mut load = Load::start(&trio);
+    let mut first_leader = None;
     for _ in 0..3 {
         load.until_answers(50).await;
         let leader = trio.until_settled().await;
         // Another clock leads, and this one jumps.
         trio.kill(leader).await;
         load.until_answers(20).await;
-        trio.launch_with(leader, &["--clock-ahead", "26h"]);
+        // Only one clock is more than a day ahead: two would be the majority, and rightly expire answers.
+        let is_first = *first_leader.get_or_insert(leader) == leader;
+        let ahead = if is_first { "26h" } else { "1h" };
+        trio.launch_with(leader, &["--clock-ahead", ahead]);
     }
     trio.until_settled().await;
     let once = with_key("once");

@@ -1,7 +1,7 @@
 //! Stores under repeated requests, failing handlers, outages and operators' commands.
 
 use super::{ask, counting, done, leader};
-use crate::cluster::until;
+use crate::cluster::{is_everything_tried, until};
 use crate::durable_hosts::{Hosts, with_key};
 use crate::groups_scene::{HOSTS, operate, run};
 use crate::paths::guest;
@@ -171,4 +171,33 @@ async fn a_repeated_call_repeats_only_operations_that_differ() {
         assert_eq!(sum, Ok(vec![expected.to_owned()]));
     }
     host.stop().await;
+}
+
+/// It takes all cores for seconds, and would disturb the elections of other tests.
+#[tokio::test]
+async fn many_writers_of_large_values_cost_no_election() {
+    if !is_everything_tried() {
+        return;
+    }
+    let hosts = Hosts::start(&HOSTS, &counting(3, "")).await;
+    let term =
+        async || hosts.status("alpha").await.expect("it answers")["groups"][0]["term"].clone();
+    let value = || vec![b'x'; 256 << 10];
+    done(hosts.address("alpha").http, "set", "first", &value()).await;
+    let before = term().await;
+    let mut writers = tokio::task::JoinSet::new();
+    for (writer, host) in HOSTS.iter().cycle().take(64).enumerate() {
+        let at = hosts.address(host).http;
+        writers.spawn(async move {
+            for _ in 0..4 {
+                let answer = ask(at, "set", &writer.to_string(), &value()).await;
+                let (status, text) = answer.expect("the host answers");
+                assert!(status == 200 || text.contains("overloaded"), "{text}");
+            }
+        });
+    }
+    writers.join_all().await;
+    assert!(before.is_u64());
+    assert_eq!(term().await, before);
+    hosts.stop_all().await;
 }
