@@ -2,6 +2,7 @@
 
 mod coverage;
 mod folders;
+mod guarantees;
 mod layers;
 mod lengths;
 mod machine;
@@ -84,6 +85,7 @@ fn problems(tree: &Tree) -> Vec<Problem> {
     let rules = [
         coverage::check,
         folders::check,
+        guarantees::check,
         layers::check,
         lengths::check,
         machine::check,
