@@ -373,6 +373,7 @@ pub async fn transfer(
     let leader = leader_of(&group)?;
     let to = successor(&group, &leader, transfer.to)?;
     if to == leader {
+        admin.services.chosen.record(service, group.term);
         // No refusal: the caller cannot know who was elected, and goes on to the next partition.
         return Ok(json!({ "message": format!("{to} leads {service} already") }));
     }
@@ -416,6 +417,8 @@ async fn hand_over(admin: &Admin, service: &str, to: &str) -> Result<Value, Admi
     handed.map_err(|reason| {
         AdminError::Refused(format!("{service} is not handed over to {to}: {reason}"))
     })?;
+    let term = group.standing().borrow().term;
+    admin.services.chosen.record(service, term);
     Ok(json!({ "message": format!("{to} leads {service}") }))
 }
 

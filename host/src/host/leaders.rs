@@ -1,18 +1,23 @@
-//! Has each partition of a service led by a host of its own again, after the others have led what one could not: else a host that was away once would
-//! have nothing to do, and the others twice as much.
+//! Spreads the leaders of groups over the hosts. Elections favour the same host for every group, and a host that restarts leads nothing.
+//!
+//! A partition returns to its home host. Any other group moves to a host that leads at least two fewer such groups. Each host moves only what it leads itself.
 
-use crate::config::HostName;
+use crate::config::builtin::CONTROL;
+use crate::config::{GroupName, HostName};
+use crate::groups::replica_task::BEHIND_MAX;
 use crate::os::Os;
 use crate::os::clock::sleep;
+use crate::services::group::GroupHandle;
 use crate::services::{Services, Slot};
+use crate::telemetry::Log;
 use crate::transport::peers::{Health, Peers};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often it is looked who leads what.
+/// How often the leaders are checked.
 const LOOK: Duration = Duration::from_secs(1);
-/// How long a host has to be there before it is given anything back: one that comes and goes should lead nothing.
+/// How long a host must be up before it gets a group, and a leader in office before it moves. Neither a flapping host nor a fresh election causes a transfer.
 const STEADY: Duration = Duration::from_secs(10);
 
 /// The task's means.
@@ -21,51 +26,146 @@ pub struct Leaders {
     pub services: Arc<Services>,
     /// What is known of the other hosts.
     pub peers: Arc<Peers>,
+    /// Where to report.
+    pub log: Log,
     /// The outside.
     pub os: Os,
 }
 
+/// What the task remembers between two checks.
+#[derive(Default)]
+struct Seen {
+    now: Duration,
+    /// Since when each peer has been up.
+    up: BTreeMap<usize, Duration>,
+    /// For each group that this host has led: the term, and when the term began or a transfer was last tried.
+    led: BTreeMap<GroupName, (u64, Duration)>,
+}
+
 impl Leaders {
-    /// Looks after them for as long as the host runs.
+    /// Balances for as long as the host runs.
     pub async fn run(self) {
         let clock = self.os.clock.as_ref();
-        // Since when each of the other hosts has been there.
-        let mut since: BTreeMap<usize, Duration> = BTreeMap::new();
+        let mut seen = Seen::default();
         loop {
             sleep(clock, LOOK).await;
-            let now = clock.monotonic();
+            seen.now = clock.monotonic();
             for index in self.peers.indexes() {
                 if self.peers.get(index).view().health == Health::Up {
-                    since.entry(index).or_insert(now);
+                    seen.up.entry(index).or_insert(seen.now);
                 } else {
-                    since.remove(&index);
+                    seen.up.remove(&index);
                 }
             }
-            let is_steady = |index: &usize| {
-                let since = since.get(index);
-                since.is_some_and(|since| now.saturating_sub(*since) >= STEADY)
-            };
-            // A swap gathers the partitions on one host on purpose.
-            let is_spread = |slot: &&Slot| slot.groups.len() > 1 && !slot.is_swapping();
-            for slot in self.services.iter().filter(is_spread) {
+            // `control` has the least traffic, so it moves first.
+            let mut slots: Vec<&Slot> = self.services.iter().collect();
+            slots.sort_by_key(|slot| &*slot.service.name == CONTROL);
+            for slot in slots.into_iter().rev() {
                 for (name, group) in slot.service.config.groups().zip(&slot.groups) {
-                    let hosts = slot.service.config.hosts_of(&name);
-                    let home = hosts.first().and_then(|home| self.home(slot, home));
-                    if let Some(home) = home.filter(is_steady)
-                        && group.serves()
-                    {
-                        // Where it is refused, as to a host that was removed, it is tried again: it costs a look.
-                        let _ = group.transfer(self.peers.get(home).name.clone()).await;
-                    }
+                    self.balance(slot, name, group, &mut seen).await;
                 }
             }
         }
     }
 
-    /// The place of another host, if the service runs there.
-    fn home(&self, slot: &Slot, host: &HostName) -> Option<usize> {
-        let index = self.peers.find(host.as_str())?;
-        let may_serve = self.peers.get(index).may_serve(slot.service.id);
-        may_serve.then_some(index)
+    /// Hands one group to a better host, if this host leads it and there is one.
+    async fn balance(&self, slot: &Slot, name: GroupName, group: &GroupHandle, seen: &mut Seen) {
+        if !group.serves() {
+            return;
+        }
+        let (term, now) = (group.standing().borrow().term, seen.now);
+        let (known, since) = seen.led.entry(name.clone()).or_insert((term, now));
+        if *known != term {
+            (*known, *since) = (term, now);
+        }
+        let is_steady = |since: &Duration| now.saturating_sub(*since) >= STEADY;
+        let is_chosen = self.services.chosen.contains(&name.to_string(), term);
+        // A swap relies on the leaders staying where it has put them.
+        if !is_steady(since) || is_chosen || slot.is_swapping() {
+            return;
+        }
+        for host in self.better_hosts(slot, &name) {
+            let is_up = |index: usize| {
+                seen.up.get(&index).is_some_and(is_steady)
+                    && self.peers.get(index).may_serve(slot.service.id)
+            };
+            if self.peers.find(host.as_str()).is_some_and(is_up) && is_current(group, &host).await {
+                *since = now;
+                if group.transfer(host.clone()).await.is_ok() {
+                    let line = format!("{host} leads {name} now, to spread the leaders");
+                    self.log.info(Some(&slot.service.name), &line);
+                }
+                return;
+            }
+        }
+    }
+
+    /// The hosts that should lead a group instead of this one, the best first.
+    fn better_hosts(&self, slot: &Slot, name: &GroupName) -> Vec<HostName> {
+        let config = &slot.service.config;
+        if slot.partitions() > 1 {
+            return config.hosts_of(name).into_iter().take(1).collect();
+        }
+        let undivided = self.services.iter().filter(|slot| slot.partitions() == 1);
+        let leaders: Vec<HostName> = undivided.filter_map(|slot| self.leader(slot)).collect();
+        less_loaded(
+            &self.peers.get(self.peers.own()).name,
+            &config.hosts,
+            &leaders,
+        )
+    }
+
+    /// The leader of a service with one group.
+    fn leader(&self, slot: &Slot) -> Option<HostName> {
+        let own = slot
+            .group(0)
+            .and_then(|it| it.standing().borrow().leader.clone());
+        own.or_else(|| {
+            let heard = self.peers.lead(slot.service.id, 0).borrow().leader?;
+            Some(self.peers.get(heard).name.clone())
+        })
+    }
+}
+
+/// Those `hosts` that appear at least twice less often in `leaders` than `own` does, the least loaded first. A smaller difference would only change sides.
+fn less_loaded(own: &HostName, hosts: &[HostName], leaders: &[HostName]) -> Vec<HostName> {
+    let load = |host: &HostName| leaders.iter().filter(|it| *it == host).count();
+    let own = load(own);
+    let mut hosts: Vec<HostName> = hosts
+        .iter()
+        .filter(|it| load(it) + 2 <= own)
+        .cloned()
+        .collect();
+    hosts.sort_by_key(load);
+    hosts
+}
+
+/// Whether the replica on `host` can take over at once. Commands wait during a transfer, so none goes to a replica that has to catch up.
+async fn is_current(group: &GroupHandle, host: &HostName) -> bool {
+    let members = group.members().await.into_iter().flat_map(|it| it.members);
+    members.filter(|it| it.host == host.as_str()).any(|it| {
+        it.kind == "voter" && it.active == Some(true) && it.lag.is_some_and(|lag| lag <= BEHIND_MAX)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_move_until_no_host_leads_two_more_than_another() {
+        let hosts: Vec<HostName> = ["a", "b", "c"].map(|it| it.parse().expect("a name")).into();
+        let mut leaders = vec![hosts[0].clone(); 7];
+        let mut moves = 0;
+        for group in (0..leaders.len()).cycle().take(21) {
+            if let Some(better) = less_loaded(&leaders[group], &hosts, &leaders).first() {
+                leaders[group] = better.clone();
+                moves += 1;
+            }
+        }
+        let loads = hosts
+            .iter()
+            .map(|host| leaders.iter().filter(|it| *it == host).count());
+        assert_eq!((loads.collect::<Vec<_>>(), moves), (vec![3, 2, 2], 4));
     }
 }

@@ -21,6 +21,7 @@ pub mod address;
 pub mod admission;
 pub mod ahead;
 pub mod canary;
+mod chosen;
 pub mod daemon;
 pub mod group;
 pub mod handler;
@@ -37,6 +38,7 @@ pub mod version;
 pub mod waits;
 
 use canary::Canary;
+use chosen::ChosenTerms;
 use remote_types::Foreign;
 pub use types::{FunctionType, ServiceTypes};
 use waits::Waits;
@@ -228,6 +230,8 @@ pub struct Services {
     pub waits: Waits,
     /// Functions as callers on other hosts know them.
     pub foreign: Foreign,
+    /// Leaders that an operator chose.
+    pub chosen: ChosenTerms,
 }
 
 impl Services {
@@ -238,6 +242,7 @@ impl Services {
             slots,
             waits: Waits::default(),
             foreign: Foreign::default(),
+            chosen: ChosenTerms::default(),
         }
     }
 

@@ -58,6 +58,9 @@ pub struct Introduction {
     /// Who leads the groups that it has replicas of, as it knows, by their names.
     #[serde(default)]
     pub leads: BTreeMap<String, Led>,
+    /// For each group, the term whose leader an operator chose, if it knows of one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub chosen: BTreeMap<String, u64>,
 }
 
 /// What a host needs to introduce itself.
@@ -97,6 +100,7 @@ impl Introducer {
             is_restarting: intention == Intention::Restart,
             services: self.services.iter().map(state).collect(),
             leads: self.services.iter().flat_map(led).collect(),
+            chosen: self.services.chosen.all(),
         }
     }
 }
@@ -182,6 +186,7 @@ async fn probe(
     match answered {
         Ok(Ok(answer)) if answer.is_stopping => peers.leaves(index, answer.is_restarting),
         Ok(Ok(answer)) => {
+            introducer.services.learn_chosen(&answer.chosen);
             let round_trip = clock.monotonic().saturating_sub(sent);
             // Its clock was read half-way, as far as anybody can know (RFC 5905).
             let halfway = milliseconds(wall + round_trip / 2);
@@ -271,6 +276,7 @@ mod tests {
             is_restarting: false,
             services: (0..4096).map(|it| (name(it), "elsewhere".into())).collect(),
             leads: (0..4096).map(|it| (name(it), led.clone())).collect(),
+            chosen: (0..4096).map(|it| (name(it), u64::MAX)).collect(),
         };
         let bytes = serde_json::to_vec(&introduction).expect("it is JSON").len();
         assert!(bytes <= PROBE_BYTES_MAX, "{bytes}");

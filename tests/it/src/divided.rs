@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+mod spreading;
 mod swapping;
 
 const PARTITIONS: usize = 8;

@@ -94,6 +94,7 @@ pub fn start(
     let leaders = Leaders {
         services: Arc::clone(&loaded.services),
         peers: Arc::clone(&shared.peers),
+        log: opened.log.clone(),
         os: os.clone(),
     };
     let (services, clock) = (Arc::clone(&loaded.services), Arc::clone(&os.clock));
