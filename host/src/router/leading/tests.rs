@@ -305,17 +305,16 @@ fn a_command_whose_slice_moves_does_not_blame_the_leader() {
         scene
             .standing
             .send_replace(standing(1, Role::Leader, Some("alpha")));
-        let calling = scene.call(SOON, Reach::Cluster, None);
-        let refusing = async {
-            loop {
-                let moved = CallError::Redirected { to: "alpha".into() };
-                let _ = scene.command().await.reply.send(Err(moved));
-            }
+        let calling = task::spawn(scene.call(SOON, Reach::Cluster, None));
+        let command = scene.command().await;
+        // No second attempt is made, so the deadline ends while the call waits.
+        scene.standing.send_modify(|it| it.serves = false);
+        let moved = CallError::Redirected { to: "alpha".into() };
+        command.reply.send(Err(moved)).expect("somebody waits");
+        let Err(error) = calling.await.expect("no panic") else {
+            panic!("it was executed");
         };
-        let error = tokio::select! {
-            answer = calling => answer.err().expect("it fails").to_string(),
-            () = refusing => unreachable!("the loop has no end"),
-        };
+        let error = error.to_string();
         assert!(
             error.contains("its slice did not reach its next partition"),
             "{error}"

@@ -72,8 +72,13 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
         let log = hosts.log(host);
         assert!(!log.contains("does not wait any longer"), "{log}");
         for number in 0..ACCOUNTS {
-            let balance = call(host, "ledger.balance", json!([account(number)])).await;
-            assert_eq!(balance / BONUS, 1, "each account is migrated once");
+            // The former version answers queries until the leader has migrated the slice.
+            let migrations = until("the account is migrated", async || {
+                let balance = call(host, "ledger.balance", json!([account(number)])).await;
+                (balance >= BONUS).then_some(balance / BONUS)
+            })
+            .await;
+            assert_eq!(migrations, 1, "each account is migrated once");
         }
     }
     hosts.stop_all().await;
