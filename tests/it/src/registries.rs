@@ -215,6 +215,12 @@ async fn an_application_goes_through_a_registry_and_damage_is_noticed() {
         pinned
     );
     assert_eq!(bytes(&packed), bytes(&pulled));
+    let piped = registry
+        .program()
+        .args(["pull", &name, "-o", "-"])
+        .output()
+        .await;
+    assert!(piped.expect("the program starts").stdout == bytes(&packed));
 
     let digest = format!("sha256:{}", bookshop_host::component::digest(&bytes(&wasm)));
     let evil = bytes(&paths::guest("payment"));
@@ -235,4 +241,42 @@ async fn an_application_goes_through_a_registry_and_damage_is_noticed() {
         .await;
     assert_eq!(code, 1);
     assert!(errors.contains("it has no"), "{errors}");
+}
+
+#[tokio::test]
+async fn an_archive_with_private_files_is_not_pushed() {
+    let registry = Registry::start().await;
+    let wasm = paths::guest("fixture-program");
+    let section = format!("\n[service.program]\nwasm = {wasm:?}\nfiles = \"site\"\n");
+    let (file, _) = write_config_with(&["alpha"], KEYS, &section);
+    let (site, layout) = (file.with_file_name("site"), file.with_file_name("layout"));
+    std::fs::create_dir(&site).expect("made");
+    std::fs::write(site.join("placeholder"), "private").expect("written");
+    let archive = file.with_file_name("old.tar").display().to_string();
+    let tar = async |arguments: &[&str]| {
+        let mut tar = tokio::process::Command::new("tar");
+        let status = tar.args(arguments).current_dir(&layout).status().await;
+        assert!(status.expect("tar starts").success());
+    };
+    // Only released versions pack such names, so one of the same length is replaced in the manifest.
+    for private in ["admin-token", ".git/config"] {
+        registry
+            .run(&["pack", &file.display().to_string(), "-o", &archive])
+            .await;
+        std::fs::create_dir_all(&layout).expect("made");
+        tar(&["xf", &archive]).await;
+        let read = |name: &str| std::fs::read_to_string(layout.join(name)).expect("text");
+        let index = read("index.json");
+        let before = &index.split_once("sha256:").expect("it names one").1[..64];
+        let manifest = read(&format!("blobs/sha256/{before}")).replace("placeholder", private);
+        let after = bookshop_host::component::digest(manifest.as_bytes());
+        std::fs::write(layout.join("blobs/sha256").join(&after), manifest).expect("written");
+        std::fs::write(layout.join("index.json"), index.replace(before, &after)).expect("written");
+        tar(&["cf", &archive, "."]).await;
+        let (code, _, said) = registry
+            .run(&["push", &archive, &registry.name("old:1")])
+            .await;
+        assert!(code == 1 && said.contains(private), "{said}");
+    }
+    assert!(registry.kept.lock().expect("nobody panicked").is_empty());
 }

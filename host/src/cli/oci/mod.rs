@@ -4,8 +4,7 @@
 //! names.
 
 use crate::cli::failure::Failure;
-use crate::cli::output;
-use crate::cli::pack::{self, Image, Unusable, image};
+use crate::cli::pack::{self, Destination, Image, Unusable, image};
 use crate::component::depot::COMPONENT_BYTES_MAX;
 use crate::config::Artifact;
 use crate::os::{Os, console, trust};
@@ -46,7 +45,7 @@ pub struct Pull {
     /// What: HOST/NAME:TAG or HOST/NAME@sha256:DIGEST
     #[arg(value_name = "REFERENCE", value_parser = str::parse::<Artifact>)]
     from: Artifact,
-    /// The file to write; by default the last part of the name, with `.wasm` or `.tar`, in this folder
+    /// The file to write, or - for standard output; by default the last part of the name, with `.wasm` or `.tar`, in this folder
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
     /// If the registry is down and the output file is already there and intact, keep it and succeed
@@ -111,10 +110,15 @@ impl Push {
         if bytes.starts_with(b"\0asm") {
             return wasm::image(path, bytes.into()).map_err(unusable);
         }
-        match pack::is_archive(&bytes) {
-            true => Image::from_archive(&bytes.into()).map_err(|error| unusable(error.to_string())),
-            false => Ok(pack::image_of(path, &[], os).await?.1),
+        if !pack::is_archive(&bytes) {
+            return Ok(pack::image_of(path, &[], os).await?.1);
         }
+        let image = Image::from_archive(&bytes.into());
+        let image = image.map_err(|error| unusable(error.to_string()))?;
+        if let Ok(application) = image.application() {
+            pack::check_publishable(path, &application, os)?;
+        }
+        Ok(image)
     }
 }
 
@@ -149,10 +153,7 @@ impl Pull {
         let last = from.name.rsplit('/').next().unwrap_or_default();
         let output = self.output;
         let file = output.unwrap_or_else(|| PathBuf::from(format!("{last}.{ending}")));
-        let written = os.disk.write_atomic(&file, &content);
-        written.map_err(|error| {
-            Failure::failed(format!("cannot write {}: {error}", file.display()))
-        })?;
+        Destination::new(&file).write(&content, os)?;
         print(&from, digest, file, json)
     }
 }
@@ -208,11 +209,8 @@ fn report(artifact: &Artifact, file: PathBuf, json: bool) -> Result<(), Failure>
         reference: artifact.to_string(),
         file,
     };
-    match json {
-        true => output::json(&moved)?,
-        false => output::line(&format!("{}: {}", moved.file.display(), moved.reference))?,
-    }
-    Ok(())
+    let line = format!("{}: {}", moved.file.display(), moved.reference);
+    Destination::new(&moved.file).report(&line, json.then_some(&moved))
 }
 
 /// The component that a layer describes.

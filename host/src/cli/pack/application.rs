@@ -1,7 +1,6 @@
 //! What an application is once it is packed: its cluster file, and beside it one folder with everything that the file names.
 
 use super::Unusable;
-use crate::component::files::protected::private_name;
 use crate::config::{ClusterName, Config, ConfigError};
 use crate::os::Disk;
 use crate::os::disk::bulk::{Durability, write_files};
@@ -49,22 +48,6 @@ impl Application {
             }
         }
         Ok(Self { text, files })
-    }
-
-    /// Refuses an application with a key or token of a cluster in it, which released versions could pack.
-    ///
-    /// # Errors
-    /// The first such file.
-    pub fn check_publishable(&self) -> Result<(), Unusable> {
-        let exists = |path: &Path| path.to_str().is_some_and(|it| self.files.contains_key(it));
-        for name in self.files.keys().filter(|name| !name.ends_with('/')) {
-            if let Some(what) = private_name(Path::new(name), exists) {
-                return Err(Unusable::new(format!(
-                    "it has {name}, which is {what}; pack it again without that, and replace the key or token if others have had this file"
-                )));
-            }
-        }
-        Ok(())
     }
 
     /// Its cluster file as it is read in `folder`, where the application is or could be unpacked.

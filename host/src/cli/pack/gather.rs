@@ -2,11 +2,12 @@
 
 use super::Application;
 use super::application::PARTS;
+use super::given::Opened;
 use super::text::{Parts, packed};
 use crate::cli::build;
 use crate::cli::failure::Failure;
-use crate::component::files::protected::Protected;
-use crate::component::files::{ENTRY_BYTES, Folder, Given, Node};
+use crate::component::files::protected::{Protected, is_left_out};
+use crate::component::files::{ENTRY_BYTES, FilesError, Folder, Given, Node};
 use crate::component::{digest, short_digest};
 use crate::config::{Config, ServiceConfig, ServiceName};
 use crate::control::components::digests;
@@ -14,6 +15,7 @@ use crate::os::Os;
 use crate::values::error_chain::chain;
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 type Files = BTreeMap<String, Bytes>;
 
@@ -42,6 +44,33 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
     let text =
         text.map_err(|error| Failure::usage(format!("{}: {error}", config.path.display())))?;
     Application::new(text, files).map_err(|error| Failure::operation(&error))
+}
+
+/// Refuses an archive with files that `pack` refuses or leaves out. Released versions packed them.
+///
+/// # Errors
+/// It has such a file, or cannot be opened.
+pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Result<(), Failure> {
+    let refusal = |reason: &str| {
+        Failure::failed(format!(
+            "cannot push {}: {reason}\nPack it again, and replace the keys and secrets in it if others have had this file",
+            archive.display()
+        ))
+    };
+    let mut names = packed.files.keys();
+    if let Some(name) = names.find(|name| is_left_out(Path::new(name), Path::new(PARTS))) {
+        return Err(refusal(&format!("it has {name}")));
+    }
+    let opened = Opened::read(archive, os)?;
+    let (protected, disk) = (Protected::of(&opened.config), os.disk.as_ref());
+    for service in opened.config.own_services() {
+        let read = Given::read(&service.surroundings, u64::MAX, &protected, disk);
+        if let Err(FilesError::Private { path, what, .. }) = read {
+            let name = path.file_name().unwrap_or_default().display();
+            return Err(refusal(&format!("it has {name}, which is {what}")));
+        }
+    }
+    Ok(())
 }
 
 /// Where the component of a service is, or another file of it.

@@ -24,7 +24,7 @@ pub mod text;
 pub use application::{Application, CLUSTER_FILE};
 pub use archive::is_archive;
 pub use destination::Destination;
-pub use gather::part;
+pub use gather::{check_publishable, part};
 pub use image::Image;
 use text::placed;
 pub use text::{Parts, addressed, packed};

@@ -3,9 +3,10 @@
 //! They are recognized by the paths in the cluster file, by the names that hosts give them, and by content. Names find the files of other clusters
 //! and of `run --data`. Content finds copies and hard links.
 
-use crate::config::{Config, Secret, builtin};
-use crate::os::Disk;
+use crate::config::postgres::Address;
+use crate::config::{Config, Databases, Secret, builtin};
 use crate::os::disk::{Entry, resolved};
+use crate::os::{Disk, process};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -35,6 +36,8 @@ pub struct Protected {
     data: Option<PathBuf>,
     /// Files and folders, with a description of each.
     paths: Vec<(PathBuf, &'static str)>,
+    /// Their addresses can name a client key.
+    databases: Vec<Databases>,
 }
 
 impl Protected {
@@ -49,11 +52,19 @@ impl Protected {
         Self {
             data: Some(data.clone()),
             paths: folders.chain([certificates]).chain(secrets).collect(),
+            databases: config
+                .services
+                .iter()
+                .map(|it| it.databases.clone())
+                .collect(),
         }
     }
 
     /// Resolves links and reads the current keys, tokens and secrets.
     pub(super) fn guard<'a>(&self, disk: &'a dyn Disk) -> Guard<'a> {
+        let mut paths = self.paths.clone();
+        let keys = self.databases.iter().flat_map(|it| client_keys(it, disk));
+        paths.extend(keys.map(|key| (key, SECRET)));
         let mut contents = BTreeMap::new();
         let mut remember = |path: &Path, what| {
             let path = resolved(path);
@@ -64,7 +75,7 @@ impl Protected {
                 contents.insert(content.trim_ascii_end().to_vec(), what);
             }
         };
-        for (path, what) in &self.paths {
+        for (path, what) in &paths {
             remember(path, *what);
             let folders = [path.clone(), path.join(CLIENTS)];
             let files = folders.iter().flat_map(|it| disk.list(it)).flatten();
@@ -75,7 +86,7 @@ impl Protected {
             }
         }
         contents.remove([].as_slice());
-        let paths = self.paths.iter();
+        let paths = paths.iter();
         Guard {
             disk,
             data: self.data.as_deref().map(located),
@@ -139,8 +150,8 @@ pub fn is_left_out(path: &Path, root: &Path) -> bool {
     })
 }
 
-/// What the file at `path` is, if hosts keep a key or token under that name. `exists` tells whether another file is there.
-pub fn private_name(path: &Path, exists: impl Fn(&Path) -> bool) -> Option<&'static str> {
+/// Describes the file at `path` if hosts keep a key or token under that name.
+fn by_name(path: &Path, disk: &dyn Disk) -> Option<&'static str> {
     let name = path.file_name()?.to_str()?;
     if TOKENS.contains(&name) {
         return Some(TOKEN);
@@ -150,12 +161,9 @@ pub fn private_name(path: &Path, exists: impl Fn(&Path) -> bool) -> Option<&'sta
         true => folder.parent()?,
         false => folder,
     };
-    let is_issued = || name.ends_with(KEY_ENDING) && exists(&certificates.join(AUTHORITY));
+    let is_issued =
+        || name.ends_with(KEY_ENDING) && disk.entry(&certificates.join(AUTHORITY)).is_ok();
     (name == AUTHORITY_KEY || is_issued()).then_some(KEY)
-}
-
-fn by_name(path: &Path, disk: &dyn Disk) -> Option<&'static str> {
-    private_name(path, |path| disk.entry(path).is_ok())
 }
 
 fn secret_files(config: &Config) -> impl Iterator<Item = &Path> {
@@ -171,6 +179,20 @@ fn secret_files(config: &Config) -> impl Iterator<Item = &Path> {
         Secret::File(path) => Some(path.as_path()),
         Secret::Env(_) => None,
     })
+}
+
+/// The `sslkey` files of the addresses that can be read on this machine.
+fn client_keys(databases: &Databases, disk: &dyn Disk) -> Vec<PathBuf> {
+    let secret = databases
+        .secrets
+        .values()
+        .filter_map(|secret| match secret {
+            Secret::File(path) => String::from_utf8(disk.read(path).ok()?).ok(),
+            Secret::Env(name) => process::variable(name),
+        });
+    let addresses = databases.addresses.values().cloned().chain(secret);
+    let key = |address: String| Address::parse(address.trim()).ok()?.options.key_file;
+    addresses.filter_map(key).collect()
 }
 
 /// Where `path` is, or will be once it is created: links and `..` are resolved in the part that exists.

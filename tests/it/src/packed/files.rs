@@ -49,6 +49,12 @@ async fn keys_tokens_secrets_and_data_reach_no_component_and_no_archive() {
     fs::copy(&token, at("copied/b")).expect("copied");
     write(at("moved/authority-key.pem"), "of another cluster");
     write(at("app/secrets/token"), "of another cluster");
+    write(at("tls/client.key"), "of a database user");
+    let address = format!(
+        "postgres://db/shop?sslcert=c&sslkey={}",
+        text(&at("tls/client.key"))
+    );
+    write(at("secrets/database"), &address);
     fs::copy(&file, at("app/cluster.toml")).expect("copied");
     let (original, archive) = (fs::read_to_string(&file).expect("there"), at("out.tar"));
     for (key, said) in [
@@ -60,6 +66,10 @@ async fn keys_tokens_secrets_and_data_reach_no_component_and_no_archive() {
         ("files = \"copied\"", "a copy of an admin token"),
         ("files = \"moved\"", "a private key"),
         ("files = \"app\"", "a secret"),
+        (
+            "files = \"tls\"\npostgres = { db = { file = \"secrets/database\" } }",
+            "a secret",
+        ),
         ("stdin = \"secrets/token\"", "a secret"),
         ("stdin = \"data/alpha/read-token\"", "the data of a host"),
     ] {
