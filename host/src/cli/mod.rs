@@ -52,6 +52,10 @@ mod trace;
 mod vectors;
 mod wit;
 
+/// The reader of `store load`, for the fuzz target.
+#[doc(hidden)]
+pub use store::batches as read_store_file;
+
 /// Runs distributed applications made of WebAssembly components.
 #[derive(Debug, Parser)]
 #[command(

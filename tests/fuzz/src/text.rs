@@ -43,3 +43,14 @@ pub fn postgres_address(input: &[u8]) {
         Err(reason) => assert!(!reason.is_empty()),
     }
 }
+
+/// Reads a file as `store load` does.
+///
+/// # Panics
+/// An entry has no value, or a file is refused without a reason.
+pub fn store_file(input: &[u8]) {
+    match bookshop_host::cli::read_store_file(input.to_vec()) {
+        Ok(batches) => assert!(batches.iter().flatten().all(|entry| entry.value().is_ok())),
+        Err(reason) => assert!(!reason.is_empty()),
+    }
+}

@@ -15,6 +15,8 @@ use std::time::Duration;
 mod entries;
 mod json;
 
+pub use entries::batches;
+
 /// A host waits for an election.
 const WITHIN: Duration = Duration::from_secs(15);
 /// More than a value may have: the store says what is too much.
@@ -242,7 +244,7 @@ impl Delete {
 
 impl Load {
     async fn run(self, os: &Os) -> Result<(), Failure> {
-        let batches = entries::batches(read(&self.file, u64::MAX)?).map_err(|error| {
+        let batches = batches(read(&self.file, u64::MAX)?).map_err(|error| {
             Failure::usage(format!("{}: {error}; no key is set", self.file.display()))
         })?;
         let mut keys = 0;

@@ -167,6 +167,19 @@ fn whatever_a_cluster_file_says_it_is_refused_with_a_reason_or_read() {
 }
 
 #[test]
+fn whatever_a_store_file_says_it_is_refused_with_a_reason_or_read() {
+    const FILE: &str =
+        r#"{"a": [1.50, "ü\""], "data": [{"b": null}]} [{"key": "c", "base64": "Mg=="}]"#;
+    run("store file", 20_000, |random| {
+        let mut text = FILE.as_bytes().to_vec();
+        for _ in 0..=random.below(4) {
+            random.mutate(&mut text);
+        }
+        fuzz::store_file(&text);
+    });
+}
+
+#[test]
 fn whatever_a_database_address_says_it_is_refused_with_a_reason_or_read() {
     const ADDRESS: &str = "postgres://u:p%40ü@a:1,[::1]/db?sslmode=require&keepalives_idle=5&port=2,3&hostaddr=::1,::2";
     run("postgres address", 100_000, |random| {
