@@ -112,7 +112,10 @@ async fn pull_in_child(artifact: &Artifact, path: &Path, flag: &str) -> Result<(
     let ended = Program::new::<OsString>(program, arguments).run().await;
     let (status, said) = ended.map_err(|error| format!("cannot run `pull`: {error}"))?;
     if !status.success() {
-        return Err(said.trim().trim_start_matches("error: ").to_owned());
+        return Err(match said.trim().trim_start_matches("error: ") {
+            "" => format!("`pull` ended with {status}"),
+            said => said.to_owned(),
+        });
     }
     said.lines().for_each(console::line);
     Ok(())
