@@ -6,6 +6,7 @@ use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
 use crate::call::signature::Signature;
 use crate::config::ServiceConfig;
+use crate::telemetry::traces::Traces;
 use crate::values::interface::FunctionName;
 use crate::values::payload::Payload;
 use std::future::Future;
@@ -79,6 +80,11 @@ pub trait Dispatch: Send + Sync {
 
     /// Decides whether the trace that begins with a call of this service is recorded, if nobody has. Where nothing is recorded nobody does.
     fn choose(&self, _service: ServiceId, _envelope: &mut Envelope) {}
+
+    /// Where its calls are recorded, if anywhere.
+    fn traces(&self) -> Option<&Traces> {
+        None
+    }
 
     /// Finds the function of an interface as an import of `from` would, and checks its arguments, a JSON array. Where there are no services,
     /// none is found.

@@ -17,6 +17,8 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_millis(100);
 /// How much later than `cluster.drain-timeout` a daemon that does not finish may be ended: the turns that its thread takes.
 const DAEMONS_MARGIN: Duration = Duration::from_secs(1);
+/// How long a stopping host waits for the collector to take its last traces.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Host {
     /// Tells the others what comes after it, lets all finish within `cluster.drain-timeout`, then ends the rest. Returns how many calls were cut off.
@@ -64,6 +66,12 @@ impl Host {
                 None,
                 &format!("{cut_off} calls outlived cluster.drain-timeout and were cut off"),
             );
+        }
+        if let Some(traces) = self.dispatch.traces()
+            && timeout(clock, FLUSH_TIMEOUT, traces.flush()).await.is_err()
+        {
+            let line = "the collector did not take the last traces in time";
+            self.log.warn(None, line);
         }
         self.tasks.clear();
         if let Some(daemons) = self.daemons.take() {

@@ -21,7 +21,7 @@ use crate::services::group::GroupHandle;
 use crate::services::pool;
 use crate::services::version::Version;
 use crate::services::{Services, Slot, not_running};
-use crate::telemetry::traces::Recorder;
+use crate::telemetry::traces::{Recorder, Traces};
 use crate::transport::outgoing::{self, Outgoing};
 use crate::values::interface::FunctionName;
 use crate::values::partition::Slice;
@@ -66,6 +66,10 @@ impl Dispatch for Router {
             None => Box::pin(self.counted(invocation)),
             Some(recorded) => Box::pin(self.recorded(recorded, invocation)),
         }
+    }
+
+    fn traces(&self) -> Option<&Traces> {
+        Some(self.recorder.traces())
     }
 
     fn choose(&self, service: ServiceId, envelope: &mut Envelope) {

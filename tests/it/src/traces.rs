@@ -8,6 +8,8 @@ use crate::processes::good_order;
 use crate::test_host::{TestHost, cluster_file};
 use serde_json::{Value, json};
 
+mod export;
+
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
 /// The call of a function in a way.

@@ -187,6 +187,12 @@ impl Traces {
 }
 
 impl Recorder {
+    /// The traces that it records into.
+    #[must_use]
+    pub fn traces(&self) -> &Traces {
+        &self.traces
+    }
+
     /// Whether a trace that begins with a call of this service is recorded.
     #[must_use]
     pub fn chooses(&self, service: u32, now: Duration) -> bool {
