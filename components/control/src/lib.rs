@@ -11,13 +11,14 @@
 mod bindings;
 mod bounds;
 mod registry;
+mod removals;
 mod stored;
 mod turns;
 
 use bindings::bookshop::platform::context;
 use bindings::exports::bookshop::control::registry::{
-    Component, Guest, Outcome, Refusal, Revision, RevisionEntry, Standing, Turn, TurnRefusal,
-    Value, Withdrawal,
+    Component, Guest, LifecycleState, Outcome, Refusal, Revision, RevisionEntry, Standing, Turn,
+    TurnRefusal, Value, Withdrawal,
 };
 use keys::Storage;
 use registry::Registry;
@@ -99,6 +100,15 @@ impl Guest for Service {
 
     fn current_turn() -> Option<Turn> {
         Turns::new(&Storage).current(context::now_ms())
+    }
+
+    fn lifecycle() -> LifecycleState {
+        removals::lifecycle(&Storage, Registry::new(&Storage).revision())
+    }
+
+    fn settle(revision: u64, removed: Vec<String>) -> bool {
+        let active = Registry::new(&Storage).revision();
+        host().is_ok() && removals::settle(&Storage, active, revision, removed)
     }
 }
 

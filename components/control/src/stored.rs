@@ -67,7 +67,8 @@ fn read_versions<T>(
     }
 }
 
-fn write(write: impl FnOnce(&mut Writer)) -> Bytes {
+/// A value of the first version.
+pub fn write(write: impl FnOnce(&mut Writer)) -> Bytes {
     write_version(VERSION, write)
 }
 

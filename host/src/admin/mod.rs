@@ -9,6 +9,7 @@ use crate::admin::restart_request::Restart;
 use crate::call::dispatch::Dispatch;
 use crate::config::{Config, Host, HostName};
 use crate::control::rollout_status::RolloutStatus;
+use crate::groups::discovery;
 use crate::groups::snapshots::Pins;
 use crate::os::Os;
 use crate::services::Services;
@@ -30,6 +31,7 @@ pub mod chaos;
 pub mod client;
 pub mod console;
 pub mod control;
+pub mod data;
 mod door;
 pub mod groups;
 mod health;
@@ -74,6 +76,8 @@ pub struct Admin {
     pub chaos: Chaos,
     /// States that are kept for whoever reads them.
     pub pins: Pins,
+    /// What the host knows of its own replicas and of those on other hosts.
+    pub replicas: discovery::Registry,
     /// What its replicas write to their log.
     pub log_counters: Arc<LogCounters>,
     /// What calls of this host became.

@@ -2,11 +2,11 @@
 //!
 //! Any host answers for all: what is active is asked of the service `control`, wherever it is led.
 
-use crate::admin::{Admin, AdminError};
+use crate::admin::{Admin, AdminError, data};
 use crate::component::depot::{COMPONENT_BYTES_MAX, DepotError};
 use crate::component::{Digest, short_digest};
 use crate::config::Config;
-use crate::control::difference::{self, Losses, refusals};
+use crate::control::difference::{self, Losses, StoredService, refusals};
 use crate::control::registry::{
     Application, ApplyError, Component, Registry, RegistryError, RevisionEntry, Standing, Turn,
     Value,
@@ -21,6 +21,7 @@ use bytes::{Bytes, BytesMut};
 use http_body::Body;
 use http_body_util::{BodyExt, Limited};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -170,19 +171,50 @@ pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
     };
     let data = resolved(&admin.config.cluster.data);
     let text = &application.config;
-    let problems = refusals(&before, &config, text, losses, Some(&data));
+    // A swap keeps the file, and must not wait for hosts that do not answer.
+    let stored = match current.as_ref().is_some_and(|value| value.config == *text) {
+        true => Vec::new(),
+        false => data::show(admin).await.services,
+    };
+    let problems = refusals(&before, &config, text, losses, Some(&data), &stored);
     if !problems.is_empty() {
         let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
         return Err(AdminError::Refused(lines.join("\n")));
     }
     put_on_majority(spread(admin)?, &application.components).await?;
     match registry.apply(application).await {
-        Ok(revision) => Ok(Done { revision }),
+        Ok(revision) => {
+            remove_at_once(&registry, revision, &stored, &config).await?;
+            Ok(Done { revision })
+        }
         Err(error @ (ApplyError::Invalid(_) | ApplyError::TooLarge { .. })) => {
             Err(AdminError::Invalid(error.to_string()))
         }
         Err(error) => Err(AdminError::Refused(chain(&error))),
     }
+}
+
+/// Makes removals final that cannot wait until the hosts run `revision`: no earlier revision records them, or another kind of service takes the name.
+async fn remove_at_once(
+    registry: &Registry,
+    revision: u64,
+    stored: &[StoredService],
+    config: &Config,
+) -> Result<(), AdminError> {
+    let lost: BTreeSet<String> = stored
+        .iter()
+        .filter(|it| it.heir(config).is_none())
+        .map(|it| it.name.clone())
+        .collect();
+    let is_replaced = |name: &String| {
+        config
+            .service(name)
+            .is_some_and(|it| it.replicated.is_some())
+    };
+    if lost.iter().any(|name| revision == 1 || is_replaced(name)) {
+        registry.settle(revision, &lost).await.map_err(refused)?;
+    }
+    Ok(())
 }
 
 /// A revision with its file.
@@ -325,7 +357,7 @@ fn spread(admin: &Admin) -> Result<&Spread, AdminError> {
     spread.ok_or_else(|| refused(RegistryError::Off))
 }
 
-fn registry(admin: &Admin) -> Registry {
+pub(super) fn registry(admin: &Admin) -> Registry {
     Registry::new(
         admin.config.cluster.hops_max,
         Arc::clone(&admin.services),

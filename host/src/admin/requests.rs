@@ -6,8 +6,8 @@ use crate::admin::control::Change;
 use crate::admin::groups::changes::Verb;
 use crate::admin::parent::HostRequest;
 use crate::admin::{
-    Admin, AdminError, chaos, console, control, groups, logs, registry, restart, rollback, status,
-    stores, traces,
+    Admin, AdminError, chaos, console, control, data, groups, logs, registry, restart, rollback,
+    status, stores, traces,
 };
 use crate::os::clock::{Elapsed, timeout};
 use http::{Method, Request, header};
@@ -68,6 +68,7 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
                 control::everywhere(admin, name, change(verb)).await
             }
         }
+        (&Method::GET, ["v1", "data"]) => Ok(json!(data::show(admin).await)),
         (&Method::GET, ["v1", "control"]) => Ok(json!(registry::show(admin).await?)),
         (&Method::GET, ["v1", "control", "revisions", revision]) => {
             Ok(json!(registry::at(admin, revision).await?))

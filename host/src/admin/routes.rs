@@ -71,6 +71,7 @@ const ROUTES: &[Route] = &[
     ask("/v1/control/components/missing"),
     ask("/v1/control/fits"),
     change("/v1/control/apply"),
+    get("/v1/data"),
     get("/v1/groups/{group}"),
     get("/v1/groups/{group}/members"),
     change("/v1/groups/{group}/add"),

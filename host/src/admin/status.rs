@@ -5,6 +5,7 @@ use crate::admin::groups::{self, ReplicaPart};
 use crate::admin::parent::HostStatus;
 use crate::admin::{Admin, chaos, client};
 use crate::control::rollout_status::RolloutStatus;
+use crate::groups::discovery::LocalReplica;
 use crate::os::task::{self, Task};
 use crate::os::{Os, process};
 use crate::services::canary::Canary;
@@ -41,6 +42,9 @@ pub struct HostPart {
     /// What was written to the log of its replicas since it started.
     #[serde(default)]
     pub(super) log: LogSnapshot,
+    /// All of its replicas, also those of services that its file lacks. Earlier versions do not list them.
+    #[serde(default)]
+    pub(super) replicas: Option<Vec<LocalReplica>>,
     /// Its groups that have not been founded.
     #[serde(default)]
     unfounded: Vec<String>,
@@ -249,6 +253,7 @@ pub fn own(admin: &Admin) -> HostPart {
             .flat_map(|slot| groups::own(slot, &admin.host))
             .collect(),
         waits: readiness::starting(admin),
+        replicas: Some(admin.replicas.replicas()),
         unfounded: readiness::unfounded(admin),
         rollout: admin.rollout.borrow().clone(),
         log: admin.log_counters.snapshot(),

@@ -16,6 +16,7 @@ use std::path::PathBuf;
 pub mod copies;
 pub mod edited;
 mod proposal;
+mod removed;
 mod storage;
 mod taking;
 
@@ -78,6 +79,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         Losses::Refused
     };
     let state = cluster_state::state(admin, os).await?;
+    let proposal = proposal.with_data(admin, os).await;
     let current = state.current.as_ref();
     let base = current.map_or(0, |value| value.revision);
     let changes = match current {
@@ -149,6 +151,9 @@ pub async fn settle(
     let until = os.clock.monotonic() + waiting.patience();
     waiting.wait(config, revision, admin, os).await?;
     let before = before.and_then(|value| Config::parse(&config.path, &value.config).ok());
+    if let Some(before) = &before {
+        removed::wait(before, config, os).await;
+    }
     let grown = before.map_or_else(Vec::new, |before| copies::grown(&before, config));
     copies::wait(grown, until, config, admin, os).await
 }

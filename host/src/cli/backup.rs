@@ -1,5 +1,6 @@
 //! `bookshop-host backup`: the state of replicated services into one file, or to standard output, while they serve.
 
+use crate::admin::data::Data;
 use crate::admin::groups::GroupPart;
 use crate::admin::groups::snapshots::{ChunkAsked, ChunkPart, Kept};
 use crate::admin::groups::unsettled;
@@ -12,10 +13,12 @@ use crate::config::{GroupName, ServiceName};
 use crate::groups::backup::{BackupError, FORMAT, Header, Pairs, Section, Total, Writer};
 use crate::os::clock::sleep;
 use crate::os::{Os, console, stream};
+use crate::values::partition::SLICES;
 use bytes::Bytes;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -78,17 +81,23 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             "a backup is nothing to read on a terminal; name a file, or hand it on: bookshop-host backup - | gzip > shop.backup.gz",
         ));
     }
-    let status = settled(arguments, os).await?;
+    let (status, unfounded) = settled(arguments, os).await?;
+    let owners = owners(arguments, &status);
     // The cluster's own state is the file that its hosts are started with, with the secrets of its services: only who asks for it gets it.
     let is_own = |name: &String| status.control && name == CONTROL;
     let known = status.groups.into_iter().map(|group| group.service);
     let known: Vec<String> = known.collect();
-    let services: Vec<String> = if arguments.services.is_empty() {
+    let mut services: Vec<String> = if arguments.services.is_empty() {
         known.into_iter().filter(|name| !is_own(name)).collect()
     } else {
         let named = arguments.services.iter();
         named.flat_map(|name| groups_of(name, &known)).collect()
     };
+    for group in services.extract_if(.., |group| unfounded.contains(group)) {
+        console::line(&format!(
+            "{group} is left out: it has not been founded, so it has no data"
+        ));
+    }
     if services.is_empty() {
         return Err(Failure::failed(
             "no service of the cluster keeps a replicated state",
@@ -108,7 +117,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     };
     if is_stream {
         let writer = Writer::stream(stream::output(), "standard output", &header)?;
-        let (bytes, written) = write_all(writer, &header, arguments, os).await?;
+        let (bytes, written) = write_all(writer, &header, &owners, arguments, os).await?;
         console::line(&summary(arguments, &header, bytes, &written));
         return Ok(());
     }
@@ -117,7 +126,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     // What is left of one that was broken off.
     let _ = os.blocks.remove(&part);
     let writer = Writer::create(os.blocks.as_ref(), &part, &header)?;
-    let written = write_all(writer, &header, arguments, os).await;
+    let written = write_all(writer, &header, &owners, arguments, os).await;
     let (bytes, written) = written.inspect_err(|_| {
         let _ = os.blocks.remove(&part);
     })?;
@@ -131,18 +140,51 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(output::line(&summary(arguments, &header, bytes, &written))?)
 }
 
-/// The status, once no slice is moving. Partitions are read one after another, so one that moves could be in two of them, or in none.
-async fn settled(arguments: &Arguments, os: &Os) -> Result<Status, Failure> {
+/// How many slices each partition serves, by service.
+type Owners = BTreeMap<String, BTreeMap<String, usize>>;
+
+/// The owners of the services in the backup. Slices only move to later partitions, so equal counts mean that none has moved.
+fn owners(arguments: &Arguments, status: &Status) -> Owners {
+    let mut owners = Owners::new();
+    for group in &status.groups {
+        let (service, named) = (GroupName::service_of(&group.service), &arguments.services);
+        let is_wanted = named.is_empty() || named.iter().any(|it| it.as_str() == service);
+        if let Some(slices) = group.slices.filter(|_| is_wanted) {
+            let owned = (slices.owned > 0).then(|| (group.service.clone(), slices.owned));
+            owners.entry(service.to_owned()).or_default().extend(owned);
+        }
+    }
+    owners
+}
+
+/// The status once no slice is moving, and the groups that were never founded. Partitions are read one after another, so a moving slice could be in two of
+/// them, or in none.
+async fn settled(arguments: &Arguments, os: &Os) -> Result<(Status, Vec<String>), Failure> {
     let mut tries = 0;
     loop {
         let status: Status = arguments.admin.get(os, "/v1/status", WITHIN).await?;
-        let named = &arguments.services;
-        let is_wanted = |name: &str| named.is_empty() || named.iter().any(|it| it.as_str() == name);
-        let moving = unsettled(&status.groups)
-            .into_iter()
-            .find(|(service, _)| is_wanted(service));
+        let unfounded = unfounded(arguments, &status, os).await;
+        let owners = owners(arguments, &status);
+        // Slices cannot move while a host of the service is down or a partition is not founded.
+        let is_paused = |service: &str| {
+            let groups = status
+                .groups
+                .iter()
+                .filter(|it| GroupName::service_of(&it.service) == service);
+            let mut replicas = groups.flat_map(|group| &group.replicas);
+            replicas.any(|it| it.applied.is_none())
+                && owners[service].values().sum::<usize>() == usize::from(SLICES)
+        };
+        let moving = unsettled(&status.groups).into_iter().find(|(service, _)| {
+            let is_empty = status
+                .groups
+                .iter()
+                .filter(|it| GroupName::service_of(&it.service) == *service)
+                .all(|it| unfounded.contains(&it.service));
+            owners.contains_key(*service) && !is_empty && !is_paused(service)
+        });
         match moving {
-            None => return Ok(status),
+            None => return Ok((status, unfounded)),
             Some((service, progress)) if tries >= TRIES_MAX => {
                 return Err(Failure::failed(format!(
                     "{service}: {progress}; write the backup when `bookshop-host status` no longer says so, or name other services"
@@ -154,25 +196,33 @@ async fn settled(arguments: &Arguments, os: &Os) -> Result<Status, Failure> {
     }
 }
 
-/// Fails if a service got more partitions while it was read.
-async fn check_whole(header: &Header, arguments: &Arguments, os: &Os) -> Result<(), Failure> {
-    let names = header.services.iter().filter_map(|it| it.parse().ok());
-    let divided: Vec<GroupName> = names
-        .filter(|name: &GroupName| name.partition == Some(0))
-        .collect();
-    if divided.is_empty() {
+/// The groups that exist on no host. Earlier versions of the host do not report them.
+async fn unfounded(arguments: &Arguments, status: &Status, os: &Os) -> Vec<String> {
+    let leaderless = status.groups.iter().filter(|group| group.leader.is_none());
+    let mut groups: Vec<String> = leaderless.map(|group| group.service.clone()).collect();
+    if groups.is_empty() {
+        return groups;
+    }
+    let Ok(data) = arguments.admin.get::<Data>(os, "/v1/data", WITHIN).await else {
+        return Vec::new();
+    };
+    groups.retain(|group| !data.services.iter().any(|it| it.groups.contains_key(group)));
+    groups
+}
+
+/// Fails if slices moved while their service was read.
+async fn check_whole(before: &Owners, arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+    if before.is_empty() {
         return Ok(());
     }
-    let groups = settled(arguments, os).await?.groups.into_iter();
-    let known: Vec<String> = groups.map(|group| group.service).collect();
-    for GroupName { service, .. } in divided {
-        if groups_of(&service, &known) != groups_of(&service, &header.services) {
-            return Err(Failure::failed(format!(
-                "{service} got more partitions meanwhile; write the backup again"
-            )));
-        }
+    let after = owners(arguments, &settled(arguments, os).await?.0);
+    let mut founded = before.iter().filter(|(_, owners)| !owners.is_empty());
+    match founded.find(|(service, owners)| after.get(*service) != Some(*owners)) {
+        Some((service, _)) => Err(Failure::failed(format!(
+            "{service} got more partitions meanwhile; write the backup again"
+        ))),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// The groups of a service among those that are `known`. One that nobody knows is asked for all the same: the host says what is wrong.
@@ -215,6 +265,7 @@ fn part_of(file: &Path) -> PathBuf {
 async fn write_all(
     mut writer: Writer,
     header: &Header,
+    owners: &Owners,
     arguments: &Arguments,
     os: &Os,
 ) -> Result<(u64, Vec<Written>), Failure> {
@@ -228,7 +279,7 @@ async fn write_all(
         ));
         written.push(one);
     }
-    check_whole(header, arguments, os).await?;
+    check_whole(owners, arguments, os).await?;
     Ok((writer.finish()?, written))
 }
 

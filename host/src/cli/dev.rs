@@ -225,6 +225,7 @@ impl<'a> Watcher<'a> {
             console::line("built; the components are the same as before");
             return Ok(());
         }
+        let proposal = proposal.with_data(&admin, self.os).await;
         let changes = proposal.changes(&current, Losses::Refused, kept_in)?;
         let shown = lines(
             &changes,

@@ -67,11 +67,12 @@ pub const STORE_INTERFACE: &str = "bookshop:store/keys@0.1";
 const STORE_QUERIES: [&str; 3] = ["get", "scan", "size"];
 
 /// Functions of `control` that only read.
-const QUERIES: [&str; 6] = [
+const QUERIES: [&str; 7] = [
     "at",
     "current",
     "current-turn",
     "history",
+    "lifecycle",
     "revisions",
     "standings",
 ];

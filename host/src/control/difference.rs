@@ -10,8 +10,12 @@ use std::fmt;
 
 mod keys;
 mod refusal;
+mod stored;
 
 pub use refusal::{Losses, refusals};
+pub use stored::StoredService;
+
+const BEGINS_EMPTY: &str = "it begins empty";
 
 /// A file with the components that it names.
 #[derive(Debug, Clone, Copy)]
@@ -121,6 +125,16 @@ pub fn difference(before: Side<'_>, after: Side<'_>) -> Vec<Change> {
     hosts(before.config, after.config, &mut changes);
     services(before, after, &mut changes);
     changes
+}
+
+/// Corrects the changes that promise an empty start to a service whose state hosts still have.
+pub fn note_kept_state(changes: &mut [Change], is_kept: impl Fn(&str) -> bool) {
+    for change in changes {
+        let name = change.section.rsplit(' ').next().unwrap_or_default();
+        if change.effect.as_deref() == Some(BEGINS_EMPTY) && is_kept(name) {
+            change.effect = Some("it continues with the data that hosts still have".into());
+        }
+    }
 }
 
 /// A short text for the history: the lines of the changes, as far as they fit into so many bytes.
@@ -239,7 +253,7 @@ fn services(before: Side<'_>, after: Side<'_>, changes: &mut Vec<Change>) {
         let effect = |key: &str| match key {
             keys::HOSTS => moves(service, other),
             keys::REPLICAS if other.replicated.is_none() => Some(keeps_nothing(service)),
-            keys::REPLICAS if service.replicated.is_none() => Some("it begins empty".into()),
+            keys::REPLICAS if service.replicated.is_none() => Some(BEGINS_EMPTY.into()),
             _ => None,
         };
         let (was, is) = (keys::service(before, service), keys::service(after, other));
@@ -252,10 +266,7 @@ fn services(before: Side<'_>, after: Side<'_>, changes: &mut Vec<Change>) {
             key: None,
             before: None,
             after: Some(placed(service)),
-            effect: service
-                .replicated
-                .as_ref()
-                .map(|_| "it begins empty".to_owned()),
+            effect: service.replicated.as_ref().map(|_| BEGINS_EMPTY.to_owned()),
         });
     }
 }

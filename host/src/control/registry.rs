@@ -20,10 +20,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 mod answer;
+mod lifecycle;
 mod withdrawal;
 
 use answer::{Answer, Refusal, TurnRefusal};
 pub use answer::{ApplyError, TurnError};
+pub use lifecycle::Lifecycle;
 pub use withdrawal::Withdrawal;
 
 /// What the names of hosts begin with that apply something themselves: a canary's next share, or what was before something bad. No user is called so.

@@ -1,8 +1,4 @@
-//! How a replica comes into being.
-//!
-//! A group must begin once. If hosts with empty disks simply began, one that lost its disk would begin a second group, or would take part under a number whose promises
-//! it has forgotten. So the first members get ready first ([`Birth::Prepared`]), when each has heard of every other that it has nothing, and take part only when each has heard
-//! that every other is ready. A host that has nothing although others take part has lost its disk, or is new: it asks the leader for a new number.
+//! Brings a replica into its group before it runs: asks the other hosts, and carries out each [`Decision`].
 
 use super::discovery::{Question, Reply};
 use super::journal::Order;
@@ -11,7 +7,9 @@ use crate::call::call_error::CallError;
 use crate::config::HostName;
 use crate::os::clock::{sleep, timeout};
 use crate::os::task;
-use crate::replica::discovery::{Born, ReplicaReport};
+use crate::replica::discovery::{Born, Survey};
+use crate::replica::founding::decision::{Decision, Peer, Situation};
+use crate::replica::founding::{self, Founding, Lineage};
 use crate::replica::group;
 use crate::replica::identity::{Birth, Identity};
 use crate::replica::member::{Boot, MemberError, Record, Timing};
@@ -21,37 +19,41 @@ use crate::services::group::Request;
 use crate::storage::state::View;
 use crate::values::error_chain::chain;
 use bytes::Bytes;
-use std::task::Poll;
+use futures_util::future::join_all;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// How often the others are asked. A start of three hosts takes a few rounds.
+/// How often the other hosts are asked at first. A start of three hosts takes a few rounds.
 const ROUND: Duration = Duration::from_millis(30);
-/// After so many rounds the operator is told what is missing, and again after as many.
-const ROUNDS_SILENT: u32 = 100;
-
-/// How often one that was removed asks to be taken in again.
+/// After this many rounds the replica logs what it waits for, and asks less often.
+const QUICK_ROUNDS: u32 = 100;
+const SLOW_ROUND: Duration = Duration::from_millis(200);
+/// How often a removed replica asks to be added again.
 const REMOVED_ROUND: Duration = Duration::from_secs(1);
-/// How long a start waits for others to say that this replica is no member any more. They answer in some milliseconds; one that cannot be reached must not keep a
-/// majority from going on.
-const LOST_TIMEOUT: Duration = Duration::from_millis(300);
+/// How long a member waits for other hosts at a start. An unreachable host must not delay a majority.
+const MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
+/// How long every other replica waits for them. A sole voter serves at once, so it needs their answers more than a member does.
+const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What a replica begins with, or whom it begins with.
 pub struct Origin {
     /// Its own record, if it has one.
     pub identity: Option<Identity>,
+    /// The members that it knew when it last ran.
+    pub roster: Roster,
     /// The hosts that are to have replicas.
     pub hosts: Vec<HostName>,
-    /// Other hosts that are to have one, or have one although they are not to.
-    pub partners: Vec<HostName>,
+    /// All other hosts of the cluster file.
+    pub peers: Vec<HostName>,
+    /// Hosts that have a replica of another founding. Their messages are dropped.
+    pub foreign: BTreeSet<HostName>,
     /// As of which entry the state store has its state.
     pub applied: u64,
     /// What it has of the log.
     pub records: Vec<Record>,
     /// Whether neither the log nor the state store has anything of it.
     pub is_empty: bool,
-    /// Why it was not taken in, as far as that was said.
-    pub refusal: String,
     /// Whether the configuration has the service, and says where its replicas are to be.
     pub is_configured: bool,
     /// The service's options.
@@ -60,67 +62,15 @@ pub struct Origin {
     pub timing: Timing,
 }
 
+/// The host stops.
+struct Stopped;
+
 /// Brings a replica into being, however long that takes. None if the host stops meanwhile.
 pub async fn boot(parts: &mut Parts) -> Result<Option<Boot>, MemberError> {
-    let mut rounds = 0;
-    let identity = loop {
-        let known = parts.origin.identity.clone();
-        if let Some(identity) = &known {
-            parts.discovery.is_born(&parts.name, identity);
-        }
-        let is_removed = known
-            .as_ref()
-            .is_some_and(|it| matches!(it.birth, Birth::Removed | Birth::Void));
-        match known {
-            Some(identity) if identity.birth == Birth::Started => {
-                if !has_lost(parts, &identity).await {
-                    break identity;
-                }
-                let identity = Identity {
-                    birth: Birth::Removed,
-                    ..identity
-                };
-                if !record(parts, &identity).await {
-                    return Ok(None);
-                }
-                parts.origin.identity = Some(identity);
-                continue;
-            }
-            known => {
-                if let Some(identity) = next(parts, known).await {
-                    if !parts.origin.is_empty && is_removed && !give_up(parts).await {
-                        return Ok(None);
-                    }
-                    if !record(parts, &identity).await {
-                        return Ok(None);
-                    }
-                    parts.origin.identity = Some(identity);
-                    continue;
-                }
-            }
-        }
-        if is_removed {
-            parts.standing.send_replace(Standing {
-                role: Role::Removed,
-                has_others: true,
-                ..Standing::default()
-            });
-        }
-        rounds += 1;
-        if !pause(parts, is_removed).await {
-            return Ok(None);
-        }
-        if rounds % ROUNDS_SILENT == 0 && !is_removed {
-            let name = &parts.name;
-            let hosts: Vec<&str> = parts.origin.hosts.iter().map(HostName::as_str).collect();
-            let line = format!(
-                "{name} has no state here yet, and waits for all of its hosts ({}) to answer, or for a leader among them",
-                hosts.join(", ")
-            );
-            parts.log.warn(None, &line);
-        }
+    let Ok(identity) = until_member(parts).await else {
+        return Ok(None);
     };
-    // Not earlier: as long as somebody sees a state, the store uses no pages again.
+    // Not earlier: the store reuses no pages while a view of it exists.
     let view = View::new(parts.store.base(parts.id)?);
     let origin = &mut parts.origin;
     Ok(Some(Boot {
@@ -134,92 +84,181 @@ pub async fn boot(parts: &mut Parts) -> Result<Option<Boot>, MemberError> {
     }))
 }
 
-/// What the replica is next, if the others let it be something.
-async fn next(parts: &mut Parts, known: Option<Identity>) -> Option<Identity> {
-    if !parts.origin.hosts.contains(&parts.host) {
-        // It is not to have a replica, and the file may say otherwise one day.
-        return None;
-    }
-    let others = parts.origin.hosts.iter().filter(|it| **it != parts.host);
-    let others: Vec<HostName> = others.cloned().collect();
-    let mut answers = Vec::new();
-    for other in &others {
-        answers.push(ask(parts, other).await);
-    }
-    let all = |accepts: fn(&ReplicaReport) -> bool| {
-        answers
-            .iter()
-            .all(|answer| answer.as_ref().is_some_and(accepts))
-    };
-    let is_taking_part =
-        |told: &ReplicaReport| matches!(told.birth, Some(Born::Started | Born::Removed));
-    match known {
-        Some(identity) if identity.birth == Birth::Prepared => all(|told| told.birth.is_some())
-            .then_some(Identity {
-                birth: Birth::Started,
-                ..identity
-            }),
-        None if !answers.iter().flatten().any(is_taking_part) && all(|_| true) => {
-            let roster = Roster::first(&parts.origin.hosts);
-            let id = roster.id_of(&parts.host)?;
-            let birth = if others.is_empty() {
-                Birth::Started
-            } else {
-                Birth::Prepared
-            };
-            Some(Identity::first(&parts.name, id, roster, birth))
+async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
+    let (mut rounds, mut logged) = (0_u32, None);
+    loop {
+        let origin = &parts.origin;
+        parts
+            .discovery
+            .show(&parts.name, origin.identity.as_ref(), &origin.roster);
+        let situation = survey(parts).await;
+        let is_removed = situation.own.birth == Some(Born::Removed);
+        let decision = match situation.decide() {
+            // A replica that gave way to another founding must not take over while that host restarts.
+            Decision::Run => held_by(parts, &situation),
+            decision => decision,
+        };
+        let reason = match (decision, parts.origin.identity.clone()) {
+            (Decision::Run, Some(identity)) => {
+                parts.discovery.set_waiting(&parts.name, None);
+                return Ok(identity);
+            }
+            (Decision::Retire, Some(identity)) => {
+                let birth = Birth::Removed;
+                record(parts, Identity { birth, ..identity }).await?;
+                continue;
+            }
+            (Decision::Start, Some(identity)) => {
+                let birth = Birth::Started;
+                record(parts, Identity { birth, ..identity }).await?;
+                continue;
+            }
+            (Decision::Delete(reason), _) => {
+                delete(parts, reason).await?;
+                continue;
+            }
+            (Decision::Prepare(founding, lineage), _) => {
+                prepare(parts, founding, lineage).await?;
+                continue;
+            }
+            (Decision::Join(leader, founding, lineage), _) => {
+                match join(parts, &leader, founding).await {
+                    Ok(id) => {
+                        let added = Identity::added(&parts.name, id);
+                        replace(parts, Identity { lineage, ..added }).await?;
+                        continue;
+                    }
+                    Err(reason) => Some(reason),
+                }
+            }
+            (Decision::Conflict(host), _) => {
+                step_aside(parts);
+                note_conflict(parts, &host, true);
+                Some(format!("{host} has a replica of another founding"))
+            }
+            (Decision::Wait(reason), _) => Some(reason),
+            (Decision::Idle | Decision::Run | Decision::Retire | Decision::Start, _) => None,
+        };
+        if is_removed {
+            step_aside(parts);
         }
-        None | Some(_) => {
-            // Of a group that went on without some of its members both may lead for a moment.
-            let leads = |told: &&ReplicaReport| {
-                told.leader
-                    .as_ref()
-                    .is_some_and(|leader| others.iter().any(|other| other.as_str() == leader))
-            };
-            let newest = answers
-                .iter()
-                .flatten()
-                .filter(leads)
-                .max_by_key(|told| told.next_id)?;
-            let is_leader = |other: &&HostName| newest.leader.as_deref() == Some(other.as_str());
-            let leader = others.iter().find(is_leader)?.clone();
-            let id = join(parts, &leader).await?;
-            parts.log.info(
-                None,
-                &format!(
-                    "{} joins its group as replica {id}, and is brought up to date by {leader}",
-                    parts.name
-                ),
-            );
-            Some(Identity::added(&parts.name, id))
+        rounds = rounds.saturating_add(1);
+        let is_slow = is_removed || rounds >= QUICK_ROUNDS;
+        if let Some(reason) = reason.as_ref().filter(|_| is_slow && reason != logged) {
+            let line = format!("the replica of {} waits: {reason}", parts.name);
+            parts.log.warn(None, &line);
+            logged = Some(reason.clone());
         }
+        parts.discovery.set_waiting(&parts.name, reason);
+        let round = match (is_removed, is_slow) {
+            (true, _) => REMOVED_ROUND,
+            (false, true) => SLOW_ROUND,
+            (false, false) => ROUND,
+        };
+        pause(parts, round).await?;
     }
 }
 
-async fn ask(parts: &Parts, host: &HostName) -> Option<ReplicaReport> {
-    match question(parts, host, &Question::Hello).await? {
-        Reply::Known(known) => Some(known.get(&*parts.name).cloned().unwrap_or_default()),
+/// Keeps a waiting replica from running while a host with another founding does not answer.
+fn held_by(parts: &Parts, situation: &Situation) -> Decision {
+    let mut rivals = situation
+        .peers
+        .iter()
+        .filter(|peer| parts.origin.foreign.contains(&peer.host));
+    match rivals.find(|peer| peer.survey.is_none()) {
+        Some(peer) if parts.standing.borrow().role == Role::Removed => {
+            Decision::Conflict(peer.host.clone())
+        }
+        Some(_) | None => Decision::Run,
+    }
+}
+
+/// Asks all other hosts about the group.
+async fn survey(parts: &mut Parts) -> Situation {
+    let origin = &parts.origin;
+    let is_member = origin.identity.as_ref().is_some_and(|identity| {
+        identity.birth == Birth::Started && !origin.roster.is_alone(identity.id)
+    });
+    let within = if is_member {
+        MEMBER_TIMEOUT
+    } else {
+        SURVEY_TIMEOUT
+    };
+    let is_idle =
+        origin.identity.is_none() && !(origin.is_configured && origin.hosts.contains(&parts.host));
+    let shared: &Parts = parts;
+    let asked = origin
+        .peers
+        .iter()
+        .filter(|_| !is_idle)
+        .map(|host| async move {
+            let answer = timeout(shared.os.clock.as_ref(), within, ask(shared, host)).await;
+            Peer {
+                host: host.clone(),
+                survey: answer.ok().flatten(),
+                is_connected: shared
+                    .network
+                    .as_ref()
+                    .is_some_and(|it| it.is_connected(host)),
+            }
+        });
+    let peers = join_all(asked).await;
+    let (own, facts) = parts.discovery.describe(&parts.name);
+    for peer in &peers {
+        if let Some(survey) = &peer.survey {
+            note_conflict(parts, &peer.host, own.conflicts_with(&survey.replica));
+        }
+    }
+    Situation {
+        host: parts.host.clone(),
+        own,
+        facts,
+        control: parts.discovery.control(&parts.name),
+        peers,
+        drawn: Founding::draw(parts.os.entropy.next()),
+    }
+}
+
+/// Records whether `host` has a replica of another founding.
+pub(super) fn note_conflict(parts: &mut Parts, host: &HostName, is_foreign: bool) {
+    let foreign = &mut parts.origin.foreign;
+    let has_changed = match is_foreign {
+        true => foreign.insert(host.clone()),
+        false => foreign.remove(host),
+    };
+    if has_changed {
+        parts.discovery.set_conflicts(&parts.name, foreign);
+    }
+}
+
+async fn ask(parts: &Parts, host: &HostName) -> Option<Survey> {
+    match question(parts, host, &Question::Survey(parts.name.to_string())).await? {
+        Reply::Surveyed(survey) => Some(*survey),
+        // A host of an earlier version answers every unknown question with all of its replicas.
+        Reply::Known(mut known) => Some(Survey {
+            replica: known.remove(&*parts.name).unwrap_or_default(),
+            host: None,
+        }),
         Reply::Joined(_) => None,
     }
 }
 
-async fn join(parts: &mut Parts, leader: &HostName) -> Option<u64> {
-    let question_ = Question::Join(parts.name.to_string());
-    match question(parts, leader, &question_).await? {
-        Reply::Joined(Ok(id)) => Some(id),
-        Reply::Joined(Err(reason)) => {
+/// The ID that `leader` gives this host, or why it gives none.
+async fn join(parts: &Parts, leader: &HostName, founding: Founding) -> Result<u64, String> {
+    match question(parts, leader, &Question::Join(parts.name.to_string())).await {
+        Some(Reply::Joined(Ok(id))) if Founding::of(id).fits(founding) => {
+            let (name, number) = (&parts.name, founding::number(id));
             let line = format!(
-                "{leader} does not add a replica of {}: {reason}",
-                parts.name
+                "{name} joins its group as replica {number}, and is brought up to date by {leader}"
             );
-            // It is asked again and again.
-            if parts.origin.refusal != line {
-                parts.log.info(None, &line);
-                parts.origin.refusal = line;
-            }
-            None
+            parts.log.info(None, &line);
+            Ok(id)
         }
-        Reply::Known(_) => None,
+        Some(Reply::Joined(Err(reason))) => Err(format!(
+            "{leader} does not add a replica of {}: {reason}",
+            parts.name
+        )),
+        Some(_) | None => Err(format!("there is no answer from its leader {leader}")),
     }
 }
 
@@ -230,105 +269,126 @@ async fn question(parts: &Parts, host: &HostName, question: &Question) -> Option
     serde_json::from_slice(&answer).ok()
 }
 
-/// Whether another host can show that this replica, which takes part as far as it knows, is no member any more: its disk was away while the group gave its place to
-/// another one, or went on without it. One that finds out later has nothing to say either, since the others ignore it; but several such could take themselves for a majority.
-async fn has_lost(parts: &Parts, identity: &Identity) -> bool {
-    let others = parts.origin.partners.iter();
-    let mut asked: Vec<_> = others.map(|other| Box::pin(ask(parts, other))).collect();
-    let mut is_lost = false;
-    let found = std::future::poll_fn(|context| {
-        asked.retain_mut(|question| match question.as_mut().poll(context) {
-            Poll::Ready(told) => {
-                is_lost |= told.is_some_and(|told| told.has_lost(identity.id));
-                false
-            }
-            Poll::Pending => true,
-        });
-        if is_lost || asked.is_empty() {
-            Poll::Ready(is_lost)
-        } else {
-            Poll::Pending
-        }
-    });
-    let found = timeout(parts.os.clock.as_ref(), LOST_TIMEOUT, found).await;
-    found == Ok(true)
+async fn prepare(
+    parts: &mut Parts,
+    founding: Founding,
+    lineage: Option<Lineage>,
+) -> Result<(), Stopped> {
+    let roster = Roster::from_number(founding.id(1), &parts.origin.hosts);
+    let id = roster
+        .id_of(&parts.host)
+        .expect("only a host of the group founds it");
+    let birth = if roster.is_alone(id) {
+        Birth::Started
+    } else {
+        Birth::Prepared
+    };
+    let first = Identity::first(&parts.name, id, roster, birth);
+    replace(parts, Identity { lineage, ..first }).await
 }
 
-/// Gives up what the replica has, on the disk too. False if the host stops.
-async fn give_up(parts: &mut Parts) -> bool {
-    let Some(identity) = parts.origin.identity.clone() else {
-        return true;
-    };
-    let identity = Identity {
-        birth: Birth::Void,
-        ..identity
-    };
-    // From here on a start finishes what is begun.
-    if !record(parts, &identity).await {
-        return false;
+/// Gives up the host's former replica, if it has one, and records a new one.
+async fn replace(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
+    if let Some(former) = parts
+        .origin
+        .identity
+        .clone()
+        .filter(|_| !parts.origin.is_empty)
+    {
+        let birth = Birth::Void;
+        erase(parts, Identity { birth, ..former }).await?;
     }
+    parts.origin.roster = identity.first.clone();
+    record(parts, identity).await
+}
+
+/// Deletes the replica and frees its space. The host then has none.
+async fn delete(parts: &mut Parts, reason: &str) -> Result<(), Stopped> {
+    let known = parts.origin.identity.as_ref();
+    let had_state = known.is_some_and(|it| it.birth != Birth::Prepared);
+    let deleted = Identity::deleted(&parts.name);
+    erase(parts, deleted).await?;
+    parts.origin.identity = None;
+    parts.origin.roster = Roster::empty();
+    if had_state {
+        step_aside(parts);
+        let line = format!("deleted the replica of {}: {reason}", parts.name);
+        parts.log.info(None, &line);
+        // A checkpoint frees the deleted pages. If the queue is full, one is about to run anyway.
+        let _ = parts.checkpoints.try_send(oneshot::channel().0);
+    }
+    Ok(())
+}
+
+/// Erases the replica's state and log, and leaves the record `void` in their place.
+async fn erase(parts: &mut Parts, void: Identity) -> Result<(), Stopped> {
+    let bytes = void.to_bytes();
+    // After a crash, the next start finishes the work.
+    record(parts, void).await?;
     let (reply, forgotten) = oneshot::channel();
     let (store, id) = (parts.store.clone(), parts.id);
     let thread = task::thread("forget", move || {
         // Nobody waits any more if the host stops.
         let _ = reply.send(store.forget(id));
     });
-    let failed = |reason: String| parts.fatal.report(&format!("the state store: {reason}"));
-    if let Err(error) = thread {
-        failed(format!("cannot start a thread: {error}"));
-        return false;
-    }
-    match forgotten.await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => {
-            failed(chain(&error));
-            return false;
-        }
-        Err(_) => {
-            failed("the thread that gives up a state ended".into());
-            return false;
-        }
+    let forgotten = match thread {
+        Err(error) => Err(format!("cannot start a thread: {error}")),
+        Ok(_) => match forgotten.await {
+            Ok(forgotten) => forgotten.map_err(|error| chain(&error)),
+            Err(_) => Err("the thread that gives up a state ended".into()),
+        },
+    };
+    if let Err(reason) = forgotten {
+        parts.fatal.report(&format!("the state store: {reason}"));
+        return Err(Stopped);
     }
     let (done, noted) = oneshot::channel();
-    let order = Order::Forget(parts.id, identity.to_bytes(), done);
-    parts.journal.order(order);
-    if noted.await.is_err() {
-        return false;
-    }
-    // What it was found to be before is said until there is something else.
+    parts.journal.order(Order::Forget(parts.id, bytes, done));
+    noted.await.map_err(|_| Stopped)?;
+    // Snapshots are found by index, and the next founding uses the same indexes.
+    parts.pins.clear(&parts.name);
+    // The divergence stays visible until the new replica has a state.
     parts.compared.send_modify(|compared| compared.hash = None);
     let origin = &mut parts.origin;
-    origin.identity = Some(identity);
     origin.applied = 0;
     origin.records = Vec::new();
     origin.is_empty = true;
-    true
+    Ok(())
 }
 
-/// Puts the replica's record on the disk. False if the host stops.
-async fn record(parts: &Parts, identity: &Identity) -> bool {
+/// Makes the replica's record durable.
+async fn record(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
     let (done, recorded) = oneshot::channel();
-    parts
-        .journal
-        .order(Order::Record(parts.id, identity.to_bytes(), done));
-    recorded.await.is_ok()
+    let order = Order::Record(parts.id, identity.to_bytes(), done);
+    parts.journal.order(order);
+    recorded.await.map_err(|_| Stopped)?;
+    parts.origin.identity = Some(identity);
+    Ok(())
 }
 
-/// Waits for the next round, and turns away those who come too early. False if the host stops.
-async fn pause(parts: &mut Parts, is_removed: bool) -> bool {
+/// Sends this host's calls to the replicas on other hosts.
+fn step_aside(parts: &Parts) {
+    parts.standing.send_replace(Standing {
+        role: Role::Removed,
+        has_others: true,
+        ..Standing::default()
+    });
+}
+
+/// Waits for the next round, and refuses the requests that arrive meanwhile.
+async fn pause(parts: &mut Parts, round: Duration) -> Result<(), Stopped> {
     let clock = std::sync::Arc::clone(&parts.os.clock);
-    let round = if is_removed { REMOVED_ROUND } else { ROUND };
+    let is_removed = parts.standing.borrow().role == Role::Removed;
     let mut over = std::pin::pin!(sleep(clock.as_ref(), round));
     loop {
         tokio::select! {
             biased;
-            () = &mut over => return true,
-            // Others have the state; whoever waits here would wait for ever.
+            () = &mut over => return Ok(()),
+            // Other hosts have the state, so these readers would wait for ever.
             () = parts.readers.wait(), if is_removed => drop(parts.readers.take()),
-            request = parts.requests.recv() => match request {
-                Some(request) => turn_away(parts, request),
-                None => return false,
-            },
+            // Unread messages count against the sender's buffer, which all groups share.
+            Some(_) = parts.incoming.recv() => {}
+            request = parts.requests.recv() => turn_away(parts, request.ok_or(Stopped)?),
         }
     }
 }

@@ -1,18 +1,21 @@
 //! What hosts with replicas of the same services tell one another before these replicas can talk: who exists already, and which number a new one gets.
 
-use crate::config::HostName;
+use crate::config::builtin::CONTROL;
+use crate::config::{Config, GroupName, HostName};
 use crate::os::Os;
 use crate::os::clock::sleep;
-use crate::replica::discovery::ReplicaReport;
+use crate::replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use crate::replica::founding::decision::Control;
 use crate::replica::identity::Identity;
 use crate::replica::network::{Answering, HelloSource, ReplicaRequests};
 use crate::replica::roster::Roster;
 use crate::replica::standing::Standing;
 use crate::services::group::Request;
 use bytes::Bytes;
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
@@ -28,6 +31,8 @@ pub enum Question {
     Hello,
     /// To be a member of a service's group: the host has no replica of it, or none any more.
     Join(String),
+    /// What it knows of one group, and of the cluster file.
+    Survey(String),
 }
 
 /// What it answers.
@@ -37,34 +42,185 @@ pub enum Reply {
     Known(BTreeMap<String, ReplicaReport>),
     /// To [`Question::Join`]: the number of the new replica, or why there is none.
     Joined(Result<u64, String>),
+    /// To [`Question::Survey`].
+    Surveyed(Box<Survey>),
+}
+
+/// The last response of the service `control`.
+#[derive(Debug, Clone)]
+pub struct ActiveRevision {
+    /// Its number, or 0 if there is none.
+    pub revision: u64,
+    /// Its cluster file.
+    pub config: Arc<Config>,
+    /// The revision that last removed each service.
+    pub removals: BTreeMap<String, u64>,
+}
+
+/// A replica of this host in the status, whether or not the cluster file has its service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LocalReplica {
+    /// The group.
+    pub group: String,
+    /// The identity of its founding; none if the group has not started on this host.
+    pub founding: Option<String>,
+    /// Whether it is a member that has the group's state.
+    pub has_state: bool,
+    /// Why it does not run yet.
+    pub waiting: Option<String>,
+    /// Hosts that have a replica of another founding.
+    pub conflicts: Vec<String>,
+}
+
+impl LocalReplica {
+    fn of(group: &str, report: &ReplicaReport) -> Self {
+        let has_started = matches!(report.birth, Some(Born::Started | Born::Removed));
+        Self {
+            group: group.to_owned(),
+            founding: has_started.then(|| report.founding().to_string()),
+            has_state: report.birth == Some(Born::Started) && !report.hosts.is_empty(),
+            ..Self::default()
+        }
+    }
 }
 
 /// What this host tells others, and where their questions go. Clones share it.
-#[derive(Clone, Default)]
-pub struct Registry(Arc<Mutex<BTreeMap<String, Entry>>>);
+#[derive(Clone)]
+pub struct Registry {
+    config: Arc<Config>,
+    revision: u64,
+    is_new: bool,
+    shared: Arc<Mutex<Shared>>,
+}
+
+#[derive(Default)]
+struct Shared {
+    entries: BTreeMap<String, Entry>,
+    active: Option<ActiveRevision>,
+    /// The replicas of each host that answered in the last round.
+    elsewhere: BTreeMap<String, Vec<LocalReplica>>,
+}
 
 #[derive(Default)]
 struct Entry {
     told: ReplicaReport,
+    waiting: Option<String>,
+    conflicts: Vec<String>,
     requests: Option<mpsc::WeakSender<Request>>,
 }
 
 impl Registry {
+    /// The registry of a host that runs `config` as `revision`. A new host started with an empty data directory.
+    #[must_use]
+    pub fn new(config: Arc<Config>, revision: u64, is_new: bool) -> Self {
+        Self {
+            config,
+            revision,
+            is_new,
+            shared: Arc::default(),
+        }
+    }
+
     /// A service whose replica is asked by `requests`.
     pub fn add(&self, service: &str, requests: mpsc::WeakSender<Request>) {
         self.with(service, |entry| entry.requests = Some(requests));
     }
 
-    /// How far a replica is.
-    pub fn is_born(&self, service: &str, identity: &Identity) {
-        self.with(service, |entry| {
-            entry.told = ReplicaReport {
-                birth: Some(identity.birth.into()),
-                hosts: names(&identity.first),
-                id: identity.id,
-                ..ReplicaReport::default()
-            };
+    /// Shows a replica that is not running, with the members that it last knew.
+    pub fn show(&self, service: &str, identity: Option<&Identity>, roster: &Roster) {
+        let report = identity.map(|identity| ReplicaReport {
+            birth: Some(identity.birth.into()),
+            hosts: names(roster),
+            id: identity.id,
+            next_id: roster.next_id,
+            lineage: identity.lineage.clone(),
+            ..ReplicaReport::default()
         });
+        self.with(service, |entry| entry.told = report.unwrap_or_default());
+    }
+
+    /// Records why a replica does not run yet.
+    pub fn set_waiting(&self, service: &str, reason: Option<String>) {
+        self.with(service, |entry| entry.waiting = reason);
+    }
+
+    /// Records which hosts have a replica of another founding.
+    pub fn set_conflicts(&self, service: &str, hosts: &BTreeSet<HostName>) {
+        let hosts = hosts.iter().map(ToString::to_string).collect();
+        self.with(service, |entry| entry.conflicts = hosts);
+    }
+
+    /// Records the answer of `control`. Replicas of removed services then delete themselves.
+    pub fn set_active(&self, active: ActiveRevision) {
+        self.shared().active = Some(active);
+    }
+
+    /// The last answer of `control`.
+    #[must_use]
+    pub fn active(&self) -> Option<ActiveRevision> {
+        self.shared().active.clone()
+    }
+
+    /// The state of a group according to `control`.
+    #[must_use]
+    pub fn control(&self, group: &str) -> Control {
+        if !self.config.cluster.control || group == CONTROL {
+            return Control::Off;
+        }
+        let known = |active: &ActiveRevision| Control::Known {
+            revision: active.revision,
+            layout: Layout::of(&active.config, group),
+            removed_in: active.removals.get(GroupName::service_of(group)).copied(),
+        };
+        self.shared()
+            .active
+            .as_ref()
+            .map_or(Control::Unknown, known)
+    }
+
+    /// Whether this host still has a replica of a founding that was removed.
+    #[must_use]
+    pub fn is_removed(&self, group: &str) -> bool {
+        let service = GroupName::service_of(group);
+        let is_listed = |active: &ActiveRevision| active.removals.contains_key(service);
+        // Every replica asks ten times a second, and few services were ever removed.
+        let is_listed = self.shared().active.as_ref().is_some_and(is_listed);
+        is_listed && self.control(group).has_removed(&self.describe(group).0)
+    }
+
+    /// This host's replica of a group, and the layout in its cluster file.
+    #[must_use]
+    pub fn describe(&self, group: &str) -> (ReplicaReport, HostFacts) {
+        let shared = self.shared();
+        let seen = shared.active.as_ref().map_or(0, |active| active.revision);
+        let facts = HostFacts {
+            layout: Layout::of(&self.config, group),
+            revision: self.revision.max(seen),
+            is_new: self.is_new,
+        };
+        let replica = shared.entries.get(group).map(|entry| entry.told.clone());
+        (replica.unwrap_or_default(), facts)
+    }
+
+    /// All replicas that this host has or waits for.
+    #[must_use]
+    pub fn replicas(&self) -> Vec<LocalReplica> {
+        let replica = |(group, entry): (&String, &Entry)| LocalReplica {
+            waiting: entry.waiting.clone(),
+            conflicts: entry.conflicts.clone(),
+            ..LocalReplica::of(group, &entry.told)
+        };
+        let shared = self.shared();
+        let replicas = shared.entries.iter().map(replica);
+        replicas
+            .filter(|it| it.founding.is_some() || it.waiting.is_some())
+            .collect()
+    }
+
+    /// The replicas of the other hosts, as they reported them within the last second.
+    #[must_use]
+    pub fn elsewhere(&self) -> BTreeMap<String, Vec<LocalReplica>> {
+        self.shared().elsewhere.clone()
     }
 
     /// Who its members are.
@@ -89,8 +245,8 @@ impl Registry {
 
     /// Whoever is interested in what other hosts say of a service.
     fn interested(&self, service: &str) -> Option<mpsc::Sender<Request>> {
-        let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        entries.get(service)?.requests.as_ref()?.upgrade()
+        let shared = self.shared();
+        shared.entries.get(service)?.requests.as_ref()?.upgrade()
     }
 
     /// Its part in its group.
@@ -101,14 +257,17 @@ impl Registry {
         });
     }
 
+    fn shared(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn with(&self, service: &str, change: impl FnOnce(&mut Entry)) {
-        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        change(entries.entry(service.to_owned()).or_default());
+        change(self.shared().entries.entry(service.to_owned()).or_default());
     }
 
     fn known(&self) -> BTreeMap<String, ReplicaReport> {
-        let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let told = entries.iter();
+        let shared = self.shared();
+        let told = shared.entries.iter();
         told.map(|(service, entry)| (service.clone(), entry.told.clone()))
             .collect()
     }
@@ -125,6 +284,11 @@ impl Registry {
     async fn answer(&self, from: HostName, question: Bytes) -> Bytes {
         let reply = match serde_json::from_slice(&question) {
             Ok(Question::Join(service)) => Reply::Joined(self.join(from, &service).await),
+            Ok(Question::Survey(group)) => {
+                let (replica, facts) = self.describe(&group);
+                let host = Some(facts);
+                Reply::Surveyed(Box::new(Survey { replica, host }))
+            }
             // A question of a newer host is answered as well as this one can.
             Ok(Question::Hello) | Err(_) => Reply::Known(self.known()),
         };
@@ -150,21 +314,43 @@ pub async fn run(
     };
     let question = Bytes::from(question);
     loop {
-        for other in &others {
-            let Ok(answer) = asking.hello(other, question.clone()).await else {
-                continue;
-            };
-            let Ok(Reply::Known(known)) = serde_json::from_slice(&answer) else {
-                continue;
-            };
-            for (service, told) in known {
-                if let Some(requests) = registry.interested(&service) {
-                    // It may have ended.
-                    let _ = requests.send(Request::Heard(other.clone(), told)).await;
-                }
-            }
-        }
+        let rounds = others
+            .iter()
+            .map(|other| listen(&registry, other, asking.as_ref(), question.clone()));
+        join_all(rounds).await;
         sleep(os.clock.as_ref(), ROUND).await;
+    }
+}
+
+/// Asks one host, and passes its answer on.
+async fn listen(
+    registry: &Registry,
+    other: &HostName,
+    asking: &dyn ReplicaRequests,
+    question: Bytes,
+) {
+    let answer = asking.hello(other, question).await.ok();
+    let Some(Reply::Known(mut known)) = answer.and_then(|it| serde_json::from_slice(&it).ok())
+    else {
+        registry.shared().elsewhere.remove(other.as_str());
+        return;
+    };
+    let replicas = known
+        .iter()
+        .map(|(group, it)| LocalReplica::of(group, it))
+        .collect();
+    registry
+        .shared()
+        .elsewhere
+        .insert(other.to_string(), replicas);
+    let groups: Vec<String> = registry.shared().entries.keys().cloned().collect();
+    for group in groups {
+        // An empty report ends a conflict with a host that has deleted its replica.
+        let told = known.remove(&group).unwrap_or_default();
+        if let Some(requests) = registry.interested(&group) {
+            // It may have ended.
+            let _ = requests.send(Request::Heard(other.clone(), told)).await;
+        }
     }
 }
 
@@ -175,6 +361,7 @@ fn names(roster: &Roster) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replica::founding::{Founding, Lineage, PREDECESSORS_MAX};
     use crate::replica::identity::Birth;
     use crate::replica::network::HELLO_BYTES_MAX;
 
@@ -186,12 +373,18 @@ mod tests {
         let hosts: Vec<HostName> = (0..14)
             .map(|number| format!("h{number:062}").parse().expect("a name"))
             .collect();
-        let roster = Roster::from_number(7_000_001, &hosts);
-        let registry = Registry::default();
+        let founding = Founding::draw(u64::MAX);
+        let lineage = (0..PREDECESSORS_MAX).fold(Lineage::default(), |it, _| it.after(founding));
+        let roster = Roster::from_number(founding.id(7_000_001), &hosts);
+        let file = "[cluster]\nname = \"shop\"\n[[host]]\nname = \"alpha\"\nhttp = \"127.0.0.1:1\"\npeer = \"127.0.0.1:2\"\napi = \"127.0.0.1:3\"\nadmin = \"127.0.0.1:4\"\n";
+        let config = Config::parse("shop.toml".as_ref(), file).expect("a valid file");
+        let registry = Registry::new(Arc::new(config), 0, false);
         for group in 0..GROUPS {
             let service = format!("s{group:062}");
-            let identity = Identity::first(&service, 7_000_001, roster.clone(), Birth::Started);
-            registry.is_born(&service, &identity);
+            let mut identity =
+                Identity::first(&service, roster.next_id, roster.clone(), Birth::Started);
+            identity.lineage = Some(lineage.clone());
+            registry.show(&service, Some(&identity), &roster);
             registry.has_members(&service, &roster);
             for index in 0..HASHES_MAX as u64 {
                 registry.has_hash(&service, u64::MAX - index, &"f".repeat(32));

@@ -3,8 +3,9 @@
 use super::backup::{Item, Pairs, Reader, Section, Total};
 use super::recovery::opening::Files;
 use super::recovery::{LOG_FOLDER, RecoveryError, STATE_FOLDER};
-use crate::config::HostName;
+use crate::config::{GroupName, HostName};
 use crate::os::Os;
+use crate::replica::founding::{Founding, Lineage, number};
 use crate::replica::group::{self, Group, GroupError};
 use crate::replica::identity::{Birth, Identity, Position, next_generation};
 use crate::replica::keyspace::ROSTER;
@@ -200,14 +201,16 @@ impl Survivor {
             .collect()
     }
 
-    /// Makes it the only member of its group, with all that it has. After a crash amid this it can be done again.
+    /// Makes it the only member of a new founding, with all that it has. After a crash amid this it can be done again.
     ///
     /// # Errors
     /// See [`OfflineError`].
-    pub fn force(mut self) -> Result<Forced, OfflineError> {
+    pub fn force(mut self, founding: Founding) -> Result<Forced, OfflineError> {
         let (_, _, last) = self.state.committed();
         let was = self.identity.id;
-        let id = next_generation(self.roster.next_id.max(was));
+        let id = next_generation(founding, number(self.roster.next_id).max(number(was)));
+        let lineage = self.identity.lineage.take().unwrap_or_default();
+        let lineage = lineage.after(Founding::of_replica(was, self.roster.next_id));
         let known = self.identity.hard.commit.min(last);
         let hosts: Vec<HostName> = self.roster.hosts.values().cloned().collect();
         let identity = Identity {
@@ -219,6 +222,7 @@ impl Survivor {
                 commit: last,
             },
             installing: None,
+            lineage: Some(lineage),
             ..self.identity
         };
         let roster = Roster::from_number(id, [&self.host]);
@@ -247,14 +251,58 @@ impl Survivor {
             .collect();
         self.store.fold(&folds)?;
         Ok(Forced {
-            was,
-            id,
+            was: number(was),
+            id: number(id),
             known,
             last,
             term: self.term,
             hosts,
         })
     }
+}
+
+/// Deletes the replicas of a service, or of one partition, on a host that is not running. Returns the names of their groups.
+///
+/// # Errors
+/// See [`OfflineError`].
+pub fn discard(
+    folder: &Path,
+    host: &HostName,
+    name: &GroupName,
+    os: &Os,
+) -> Result<Vec<String>, OfflineError> {
+    let open = || {
+        let opened = files(folder, os).open(&[]);
+        opened.map_err(|source| OfflineError::Recovery {
+            host: host.clone(),
+            source,
+        })
+    };
+    let log_error = |reason: String| OfflineError::Log {
+        host: host.clone(),
+        reason,
+    };
+    let mut opened = open()?;
+    let mut discarded = Vec::new();
+    for found in &opened.groups {
+        let is_named = match name.partition {
+            Some(_) => found.name == name.to_string(),
+            None => GroupName::service_of(&found.name) == name.service.as_str(),
+        };
+        if is_named && found.identity.as_ref().is_some_and(|it| !it.is_deleted()) {
+            let record = Identity::deleted(&found.name).to_bytes();
+            let set = opened.log.set_state(found.id.0, &record);
+            set.map_err(|error| log_error(error.to_string()))?;
+            discarded.push(found.name.clone());
+        }
+    }
+    let synced = opened.log.sync();
+    synced.map_err(|error| log_error(error.to_string()))?;
+    drop(opened);
+    // Opening erases the state of every deleted replica.
+    let store = open()?.store;
+    while store.sweep()? {}
+    Ok(discarded)
 }
 
 /// A host that begins from a backup.
@@ -324,7 +372,8 @@ pub fn restore(
             Item::Section(section) => {
                 let is_for = |host: &Filling<'_>| host.beginner.services.contains(&section.service);
                 let is_wanted = hosts.iter().any(is_for);
-                let total = restore_service(&mut backup, &section, &mut hosts)?;
+                let founding = Founding::draw(os.entropy.next());
+                let total = restore_service(&mut backup, &section, founding, &mut hosts)?;
                 if is_wanted {
                     told(&section, &total);
                 }
@@ -339,6 +388,7 @@ pub fn restore(
 fn restore_service(
     backup: &mut Reader,
     section: &Section,
+    founding: Founding,
     hosts: &mut [Filling<'_>],
 ) -> Result<Total, OfflineError> {
     let has_it = |host: &&mut Filling<'_>| host.beginner.services.contains(&section.service);
@@ -347,19 +397,21 @@ fn restore_service(
     for host in &filled {
         stagings.push(host.store.stage(host.store.register(&section.service)?));
     }
-    // The numbers of another generation: a disk that was not there, and comes back, is told from them.
     let members: Vec<HostName> = filled
         .iter()
         .map(|host| host.beginner.host.clone())
         .collect();
-    let mut roster = Roster::from_number(next_generation(0), &members);
+    let mut roster = Roster::from_number(next_generation(founding, 0), &members);
+    let mut lineage = Lineage::default();
     let total = loop {
         match backup.item()? {
             Item::Pairs(mut pairs) => {
                 let before = pairs.iter().find(|(key, _)| key == ROSTER);
                 if let Some((_, before)) = before {
                     let before = Roster::from_bytes(before.clone()).map_err(MemberError::from)?;
-                    roster = Roster::from_number(next_generation(before.next_id), &members);
+                    roster =
+                        Roster::from_number(next_generation(founding, before.next_id), &members);
+                    lineage = lineage.after(before.founding());
                 }
                 give_roster(&mut pairs, &roster);
                 for staging in &mut stagings {
@@ -390,6 +442,7 @@ fn restore_service(
                 index: section.index,
                 term: section.term.max(1),
             },
+            lineage: Some(lineage.clone()),
             ..Identity::first(&section.service, id, roster.clone(), Birth::Started)
         };
         let log = &mut host.log;

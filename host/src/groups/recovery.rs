@@ -9,6 +9,7 @@ use crate::os::{Os, task};
 use crate::replica::group;
 use crate::replica::member::{self, Timing};
 use crate::replica::published::Published;
+use crate::replica::roster::Roster;
 use crate::replica::sessions::Bounds;
 use crate::replica::wit::EntryKind;
 use crate::services::group::fatal::Fatal;
@@ -43,6 +44,10 @@ pub struct Options {
     pub config: Arc<Config>,
     /// The host this is.
     pub host: HostName,
+    /// The revision that the host runs, or 0.
+    pub revision: u64,
+    /// Whether the host starts with an empty data directory.
+    pub is_new: bool,
     /// Where to report.
     pub log: telemetry::Log,
     /// The outside.
@@ -116,7 +121,7 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
     let Opened {
         store,
         log,
-        groups,
+        mut groups,
         cut,
     } = opened;
     if let Some(cut) = cut {
@@ -127,6 +132,10 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
         );
         options.log.info(None, &message);
     }
+    for found in &mut groups {
+        found.identity.take_if(|identity| identity.is_deleted());
+    }
+    groups.retain(|found| found.identity.is_some() || placed.contains(&found.name));
     let mut recovered = Recovered::nothing(options);
     let configured = recovered.options.config.cluster.state_threads;
     recovered.threads = threads::count(configured, task::cores(), groups.len());
@@ -150,12 +159,25 @@ impl Recovered {
             replicas: Vec::new(),
             handles: BTreeMap::new(),
             pins: Pins::new(options.os.clone()),
-            registry: Registry::default(),
+            registry: Registry::new(
+                Arc::clone(&options.config),
+                options.revision,
+                options.is_new,
+            ),
             log_counters: Arc::default(),
             fatal: Fatal::default(),
             threads: 1,
             options,
         }
+    }
+
+    /// All other hosts of the cluster file.
+    fn peers(&self) -> Vec<HostName> {
+        let hosts = self.options.config.hosts.iter().map(|host| &host.name);
+        hosts
+            .filter(|it| **it != self.options.host)
+            .cloned()
+            .collect()
     }
 
     fn add(&mut self, store: &Store, found: opening::Found) -> Result<(), RecoveryError> {
@@ -213,12 +235,16 @@ impl Recovered {
             .filter(is_other)
             .cloned()
             .collect();
-        self.partners.extend(partners.iter().cloned());
+        self.partners.extend(partners);
+        let roster = members.unwrap_or_else(Roster::empty);
+        // Other hosts may ask before the replica's task runs, and must not hear that there is no replica.
+        self.registry.show(&name, identity.as_ref(), &roster);
         let origin = Origin {
             is_empty: is_void || identity.is_none(),
-            refusal: String::new(),
+            roster,
+            foreign: BTreeSet::new(),
             is_configured: replicated.is_some(),
-            partners: partners.into_iter().collect(),
+            peers: self.peers(),
             identity,
             hosts,
             applied,

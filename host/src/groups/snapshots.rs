@@ -71,6 +71,11 @@ impl Pins {
         let_go(pins, false, OFFERED_MAX);
     }
 
+    /// Drops all states of a service.
+    pub fn clear(&self, service: &str) {
+        self.kept().remove(service);
+    }
+
     /// Lets go of what nobody has asked for lately.
     pub fn expire(&self, now: Duration) {
         for pins in self.kept().values_mut() {

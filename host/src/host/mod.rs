@@ -27,6 +27,7 @@ mod drain;
 mod error;
 mod exporter;
 mod leaders;
+mod lifecycle;
 mod listening;
 mod migration;
 mod parts;

@@ -12,6 +12,7 @@ use crate::control::host_revision::{Before, RevisionFile, effective};
 use crate::control::registry::{Component, Outcome, Registry, Value};
 use crate::control::rollout_status::RolloutStatus;
 use crate::host::Restart;
+use crate::host::lifecycle::Follower;
 use crate::os::Os;
 use crate::services::Services;
 use crate::services::supervisor::Supervisor;
@@ -63,6 +64,8 @@ pub struct Rollout {
     pub taken: RevisionFile,
     /// The cluster's state.
     pub registry: Registry,
+    /// Deletes the replicas of removed services.
+    pub lifecycle: Follower,
     /// The components of all hosts.
     pub spread: Spread,
     /// Makes compiled code.
@@ -298,6 +301,7 @@ impl Rollout {
         let (revision, is_restart) = (value.revision, step == Step::Restart);
         if is_restart {
             progress.is_withdrawn.clear();
+            self.lifecycle.finish_removals().await?;
         }
         let services = Arc::clone(&self.services);
         self.registry

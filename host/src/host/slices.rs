@@ -1,7 +1,7 @@
 //! Shows the partitions that this host leads how far the others are, until the slices of their service are divided among all of them.
 
 use crate::call::dispatch::ServiceId;
-use crate::control::registry::{Outcome, Registry};
+use crate::control::registry::{Outcome, Registry, RegistryError};
 use crate::os::Os;
 use crate::os::clock::sleep;
 use crate::replica::draft::DraftError;
@@ -10,6 +10,7 @@ use crate::replica::slices::moves::Siblings;
 use crate::services::group::GroupHandle;
 use crate::services::{Services, Slot};
 use crate::values::error_chain::chain;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -88,11 +89,24 @@ impl Mover {
         let Some(registry) = &self.registry else {
             return true;
         };
-        let hosts = &slot.service.config.hosts;
-        registry.standings().await.is_ok_and(|standings| {
-            let standings = standings.iter();
-            let mut own = standings.filter(|it| hosts.iter().any(|host| host.as_str() == it.host));
-            own.all(|standing| standing.outcome == Outcome::Running)
-        })
+        let (hosts, name) = (&slot.service.config.hosts, &*slot.service.name);
+        let is_adopted = async {
+            let standings = registry.standings().await?;
+            let mut own = standings
+                .iter()
+                .filter(|it| hosts.iter().any(|host| host.as_str() == it.host));
+            if !own.all(|standing| standing.outcome == Outcome::Running) {
+                return Ok(false);
+            }
+            // A newer revision may have lowered the number again, while the new partitions were not founded.
+            let active = registry
+                .config_at(registry.lifecycle().await?.revision, Path::new(""))
+                .await?;
+            let service = active.as_ref().and_then(|config| config.service(name));
+            Ok::<_, RegistryError>(
+                service.is_none_or(|it| it.groups().count() >= slot.groups.len()),
+            )
+        };
+        is_adopted.await.unwrap_or(false)
     }
 }

@@ -96,6 +96,11 @@ pub(super) fn check(config: &Config, host: &Host, os: &Os) -> Result<(), StartEr
     Ok(())
 }
 
+/// Whether no host has run in this folder before.
+pub(super) fn is_new(folder: &Path, os: &Os) -> bool {
+    os.disk.read(&folder.join(FILE)).is_err() && !keeps_something(folder, os)
+}
+
 fn keeps_something(folder: &Path, os: &Os) -> bool {
     let has_files = |name: &str| {
         let files = os.disk.list(&folder.join(name));

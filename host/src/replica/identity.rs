@@ -3,21 +3,23 @@
 //! It is one small record, written whole together with what it speaks of, and the log keeps the last one.
 
 use super::bytes::{Reader, Unreadable, Writer};
+use super::founding::{Founding, Lineage, PREDECESSORS_MAX};
 use super::roster::Roster;
 use super::wit::HardState;
 use bytes::Bytes;
 
-/// The format that this program writes, and the only one it reads. Format 1 was of a time without replicas.
-pub const FORMAT: u8 = 2;
+/// The format of a record without a lineage, which earlier versions read too. Format 1 had no replicas.
+const FORMAT: u8 = 2;
+/// Format 2, followed by the lineage.
+const FORMAT_WITH_LINEAGE: u8 = 3;
 
-/// Numbers of replicas in one generation of a group. A group that goes on from a part of it, or from a backup, takes the numbers of the next generation: so a replica that was not
-/// there is told from its number, whatever it takes itself for.
+/// Replica numbers in one generation. A restored or recovered group uses the next generation, so no number appears twice in its logs.
 pub const GENERATION: u64 = 1_000_000;
 
-/// The first number of the generation after that of `next_id`.
+/// The first ID of `founding`, which replaces a group whose next ID is `next_id`.
 #[must_use]
-pub fn next_generation(next_id: u64) -> u64 {
-    (next_id / GENERATION + 1) * GENERATION + 1
+pub fn next_generation(founding: Founding, next_id: u64) -> u64 {
+    founding.id((next_id / GENERATION + 1) * GENERATION + 1)
 }
 
 /// The index and the term of an entry.
@@ -59,6 +61,8 @@ pub struct Identity {
     pub start: Position,
     /// A snapshot that is being put in place; whether it was, the state store knows.
     pub installing: Option<Position>,
+    /// Where its founding comes from; none if a host of an earlier version created the replica or founded the group.
+    pub lineage: Option<Lineage>,
 }
 
 impl Identity {
@@ -77,6 +81,7 @@ impl Identity {
             },
             start: Position { index: 1, term: 1 },
             installing: None,
+            lineage: None,
         }
     }
 
@@ -95,14 +100,33 @@ impl Identity {
             },
             start: Position::default(),
             installing: None,
+            lineage: None,
         }
+    }
+
+    /// The record that remains of a deleted replica.
+    #[must_use]
+    pub fn deleted(service: &str) -> Self {
+        Self {
+            birth: Birth::Void,
+            ..Self::added(service, 0)
+        }
+    }
+
+    /// Whether the host has no replica of the group.
+    #[must_use]
+    pub fn is_deleted(&self) -> bool {
+        self.birth == Birth::Void && self.id == 0
     }
 
     /// As it is kept.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let mut writer = Writer::with_capacity(128);
-        writer.byte(FORMAT);
+        writer.byte(match self.lineage {
+            Some(_) => FORMAT_WITH_LINEAGE,
+            None => FORMAT,
+        });
         writer.text(&self.service);
         writer.number(self.id);
         writer.byte(match self.birth {
@@ -124,6 +148,13 @@ impl Identity {
         let installing = self.installing.unwrap_or_default();
         writer.number(installing.index);
         writer.number(installing.term);
+        if let Some(lineage) = &self.lineage {
+            writer.number(lineage.revision);
+            writer.number(lineage.predecessors.len() as u64);
+            for founding in &lineage.predecessors {
+                writer.number(founding.id(0));
+            }
+        }
         writer.finish()
     }
 
@@ -133,7 +164,8 @@ impl Identity {
     /// [`Unreadable`]: something else did.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
-        if reader.byte()? != FORMAT {
+        let format = reader.byte()?;
+        if !matches!(format, FORMAT | FORMAT_WITH_LINEAGE) {
             return Err(Unreadable);
         }
         let service = reader.text()?;
@@ -160,6 +192,8 @@ impl Identity {
             })
         };
         let (start, installing) = (position()?, position()?);
+        let lineage = (format == FORMAT_WITH_LINEAGE).then(|| read_lineage(&mut reader));
+        let lineage = lineage.transpose()?;
         if !reader.is_at_end() {
             return Err(Unreadable);
         }
@@ -171,8 +205,21 @@ impl Identity {
             hard,
             start,
             installing: Some(installing).filter(|position| position.index > 0),
+            lineage,
         })
     }
+}
+
+fn read_lineage(reader: &mut Reader) -> Result<Lineage, Unreadable> {
+    let (revision, count) = (reader.number()?, reader.number()?);
+    if count > PREDECESSORS_MAX as u64 {
+        return Err(Unreadable);
+    }
+    let predecessors = (0..count).map(|_| reader.number().map(Founding::of));
+    Ok(Lineage {
+        revision,
+        predecessors: predecessors.collect::<Result<_, _>>()?,
+    })
 }
 
 /// Through which entry the state store may have what the log never had, by the record of a replica: what is being put in place, or, at the very beginning, what all
@@ -198,14 +245,14 @@ mod tests {
         let roster = Roster::first([&"alpha".parse().unwrap(), &"beta".parse().unwrap()]);
         let mut identity = Identity::first("orders", 2, roster, Birth::Prepared);
         identity.installing = Some(Position { index: 9, term: 3 });
-        let bytes = identity.to_bytes();
-        assert_eq!(Identity::from_bytes(bytes.clone()), Ok(identity));
-        for length in 0..bytes.len() {
-            assert_eq!(
-                Identity::from_bytes(bytes.slice(..length)),
-                Err(Unreadable),
-                "{length}"
-            );
+        for lineage in [None, Some(Lineage::default().after(Founding::draw(7)))] {
+            identity.lineage = lineage;
+            let bytes = identity.to_bytes();
+            assert_eq!(Identity::from_bytes(bytes.clone()).as_ref(), Ok(&identity));
+            for length in 0..bytes.len() {
+                let cut = Identity::from_bytes(bytes.slice(..length));
+                assert_eq!(cut, Err(Unreadable), "{length}");
+            }
         }
     }
 }

@@ -10,6 +10,7 @@ pub mod discovery;
 pub mod draft;
 pub mod entry;
 pub mod event;
+pub mod founding;
 pub mod group;
 pub mod identity;
 pub mod keyspace;

@@ -3,6 +3,7 @@
 //! A replica's number is never used again: a host that lost its disk comes back under a new one, since what it promised under the old one is gone.
 
 use super::bytes::{Reader, Unreadable, Writer};
+use super::founding::Founding;
 use super::wit::Members;
 use crate::config::HostName;
 use bytes::Bytes;
@@ -62,6 +63,12 @@ impl Roster {
             roster.next_id += 1;
         }
         roster
+    }
+
+    /// The identity of the group.
+    #[must_use]
+    pub fn founding(&self) -> Founding {
+        Founding::of(self.next_id)
     }
 
     /// The number of a host's replica; of several the newest.

@@ -5,6 +5,7 @@ use super::events::{Local, SimEvent};
 use super::host::SimHost;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World};
+use crate::replica::founding::Founding;
 use crate::replica::identity::{Birth, Identity};
 use crate::replica::member::{Change, Input};
 use crate::storage::state::{GroupId, StoreError};
@@ -117,6 +118,15 @@ impl World<'_> {
         let Some(leader) = self.leader_of(group) else {
             return Ok(());
         };
+        // Simulated groups start without an identity, like those of earlier versions.
+        let replica = self.hosts[leader].replica(group);
+        if replica.is_some_and(|it| !it.member.roster().founding().is_assigned()) {
+            self.tell_of(leader, || format!("gives group {} its identity", group.0));
+            let change = Change::Identify(Founding::draw_migrated(self.random.next()));
+            return self.elsewhere(leader, |world| {
+                world.step(leader, group, Input::Change(change))
+            });
+        }
         let name = self.names[host].clone();
         self.tell_of(leader, || {
             format!("removes the replica of {name} from group {}", group.0)

@@ -115,6 +115,13 @@ impl Peers {
         &self.peers[index]
     }
 
+    /// Whether `host` is a peer that does not answer probes.
+    #[must_use]
+    pub fn is_down(&self, host: &HostName) -> bool {
+        let view = self.find(host.as_str()).map(|index| self.get(index).view());
+        view.is_some_and(|view| matches!(view.health, Health::Down { .. }))
+    }
+
     /// The place of a peer by its name; none for this host and for strangers.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<usize> {

@@ -1,5 +1,6 @@
 //! What other hosts send to replicas: `replica::message`, `replica::network` and the frames around them.
 
+use bookshop_host::replica::identity::Identity;
 use bookshop_host::replica::message::{self, CONTEXT_BYTES_MAX, ENTRIES_MAX};
 use bookshop_host::replica::network::{CHUNK_BYTES_MAX, ChunkRequest};
 use bookshop_host::transport::replicas::frame;
@@ -18,6 +19,13 @@ pub fn replica(input: &[u8]) -> bool {
     if let Ok(request) = ChunkRequest::from_bytes(bytes.clone()) {
         assert!(request.bytes_max <= CHUNK_BYTES_MAX);
         assert_eq!(ChunkRequest::from_bytes(request.to_bytes()), Ok(request));
+    }
+    if let Ok(identity) = Identity::from_bytes(bytes.clone()) {
+        let written = identity.to_bytes();
+        assert_eq!(
+            Identity::from_bytes(written).map(|it| it.lineage),
+            Ok(identity.lineage)
+        );
     }
     let Ok(read) = message::decode(bytes) else {
         return false;

@@ -87,6 +87,7 @@ mod hostile_reach;
 mod in_place;
 mod keyvalue;
 mod languages;
+mod lifecycle;
 mod limits;
 mod linking;
 mod postgres;

@@ -15,6 +15,8 @@ const PORTS: Range<u16> = 10_000..30_000;
 /// # Panics
 /// The file cannot be written, or there are not so many.
 pub fn free_ports(file: &Path, count: usize) -> Vec<u16> {
+    let directory = file.parent().expect("the file is in a directory");
+    std::fs::create_dir_all(directory).expect("the directory is writable");
     let file = File::options()
         .read(true)
         .write(true)

@@ -143,6 +143,7 @@ async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) ->
         restart: crate::host::Restart::refused(),
         peers: Arc::new(Peers::new(config, host, log.clone(), os.clone())),
         chaos: crate::transport::chaos::Chaos::new(config, host, log.clone(), os.clone()),
+        replicas: crate::groups::discovery::Registry::new(Arc::clone(config), 0, true),
         pins: crate::groups::snapshots::Pins::new(os.clone()),
         log_counters: Arc::default(),
         traces: crate::telemetry::traces::Traces::nothing(Arc::clone(&os.clock)),

@@ -46,6 +46,7 @@ async fn compare(path: &Path, admin: Admin, os: &Os) -> Result<Option<String>, F
         }
     }
     let kept_in = state.data.as_deref();
+    let proposal = proposal.with_data(&admin, os).await;
     let changes = proposal.changes(&current, Losses::Refused, kept_in)?;
     let shown = lines(
         &changes,

@@ -1,5 +1,6 @@
 //! A cluster file with its components, which may take the place of what is active.
 
+use crate::admin::data::Data;
 use crate::admin::registry::{Apply, Candidate, ControlPart, Done, Fits, Kept, Missing, Wanted};
 use crate::cli::admin::Admin;
 use crate::cli::build;
@@ -10,7 +11,9 @@ use crate::cli::pack::given::Opened;
 use crate::component::Digest;
 use crate::config::Config;
 use crate::control::components::digests;
-use crate::control::difference::{Change, Losses, Side, difference, refusals, summary};
+use crate::control::difference::{
+    Change, Losses, Side, StoredService, difference, note_kept_state, refusals, summary,
+};
 use crate::control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
 use crate::os::{Os, console, process};
 use bytes::Bytes;
@@ -36,6 +39,8 @@ pub struct Proposal {
     files: BTreeMap<Digest, PathBuf>,
     /// What it was read from, which may have unpacked them there.
     opened: Option<Opened>,
+    /// The state that hosts have, if it was requested.
+    data: Option<Data>,
 }
 
 impl Proposal {
@@ -61,6 +66,7 @@ impl Proposal {
             components,
             files,
             opened: Some(opened),
+            data: None,
         })
     }
 
@@ -76,6 +82,7 @@ impl Proposal {
             components: value.components,
             files: BTreeMap::new(),
             opened: None,
+            data: None,
         })
     }
 
@@ -95,6 +102,12 @@ impl Proposal {
             *before = component;
         }
         Ok(proposal)
+    }
+
+    /// Makes [`changes`](Self::changes) compare with the actual state. Earlier versions of the host do not report it.
+    pub async fn with_data(self, admin: &Admin, os: &Os) -> Self {
+        let data = admin.get(os, "/v1/data", WITHIN).await.ok();
+        Self { data, ..self }
     }
 
     /// Whether this says the same as what is active, or was.
@@ -127,7 +140,11 @@ impl Proposal {
             // What people have, and not where it was unpacked for this.
             after.path.clone_from(&opened.path);
         }
-        let problems = refusals(&before, &after, &self.text, losses, kept_in);
+        let data = self.data.clone().unwrap_or_else(|| Data {
+            services: StoredService::assumed(&before),
+            ..Data::default()
+        });
+        let problems = refusals(&before, &after, &self.text, losses, kept_in, &data.services);
         if !problems.is_empty() {
             let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
             return Err(Failure::usage(lines.join("\n")));
@@ -140,7 +157,12 @@ impl Proposal {
             config: &after,
             components: &self.components,
         };
-        Ok(difference(before, after))
+        let mut changes = difference(before, after);
+        note_kept_state(&mut changes, |name| {
+            let mut stored = data.services.iter().filter(|it| it.name == name);
+            data.unlisted.contains(name) || stored.any(|it| it.heir(after.config).is_some())
+        });
+        Ok(changes)
     }
 
     /// Hands a host the components that it lacks; it passes them on.

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 
+mod discard;
 pub(super) mod recover;
 
 /// The host asks all others, or waits for an election.
@@ -49,6 +50,11 @@ pub enum Command {
         after_help = "The last resort. The host must not run: stop it first (`bookshop-host stop-host NAME`). Its replica becomes the only member of a new group with all that it has; after its start the others,\nalso those that come back with their disks, give up what they have and join it. Choose the host that has most: `storage check` shows it. Refused while a majority answers.\n\nExample:\n  bookshop-host group recover database config/cluster.toml --host beta --accept-data-loss"
     )]
     Recover(recover::Arguments),
+    /// Delete the replica of a service on one stopped host
+    #[command(
+        after_help = "Resolves a conflict between two foundings of a group: discard the replicas of the founding that you do not want. At its next start, the host joins the other one.\nIt also frees the space of a service that was taken out of a cluster file without `apply`.\n\nExample:\n  bookshop-host group discard database config/cluster.toml --host gamma --accept-data-loss"
+    )]
+    Discard(discard::Arguments),
     /// Let another replica of a service lead
     #[command(
         after_help = "Examples:\n  bookshop-host group transfer database\n  bookshop-host group transfer database --to gamma"
@@ -166,6 +172,7 @@ pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
             }
         }
         Command::Recover(arguments) => recover::run(&arguments, os).await,
+        Command::Discard(arguments) => discard::run(&arguments, os),
         Command::Transfer(Transfer {
             service,
             to,

@@ -8,6 +8,7 @@ use crate::config::{Config, GroupName, HostName};
 use crate::groups::offline::{Forced, Survivor};
 use crate::os::Os;
 use crate::os::disk::FolderLock;
+use crate::replica::founding::Founding;
 use clap::Args;
 use serde_json::{Value, json};
 use std::io;
@@ -99,7 +100,7 @@ async fn force(
             answering.join(", ")
         )));
     }
-    survivor.force().map_err(|error| Failure::operation(&error))
+    Ok(survivor.force(Founding::draw(os.entropy.next()))?)
 }
 
 /// Locks the folder of a host, so that it cannot start meanwhile.

@@ -6,6 +6,7 @@ use crate::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
 use crate::os::Os;
 use crate::os::disk::FolderLock;
 use crate::replica::group::{self, Group};
+use crate::replica::identity::Identity;
 use crate::replica::member;
 use crate::replica::sessions::Bounds;
 use crate::replica::wit::EntryKind;
@@ -14,7 +15,7 @@ use crate::storage::wal::{self, Dumped, Stored};
 use crate::values::error_chain::chain;
 use bytes::Bytes;
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -118,7 +119,7 @@ impl Folder {
             .iter()
             .map(|group| (group.id.0, if also_old { 0 } else { group.applied }))
             .collect();
-        let mut entries = self.log(&keep_from, &mut found)?;
+        let (mut entries, deleted) = self.log(&keep_from, &mut found)?;
         if found.log.is_some() && store.is_some() {
             self.compare(&known, &mut found);
         }
@@ -127,6 +128,9 @@ impl Folder {
         };
         for group in known {
             let entries = entries.remove(&group.id.0).unwrap_or_default();
+            if deleted.contains(&group.id.0) {
+                continue;
+            }
             match recover(&store, &group, entries) {
                 Ok(service) => found.services.push(service),
                 Err(what) => found.problems.push(Problem {
@@ -180,8 +184,12 @@ impl Folder {
         }
     }
 
-    /// Checks the log and reads its entries after those indexes.
-    fn log(&self, keep_from: &BTreeMap<u32, u64>, found: &mut Found) -> Result<Entries, Failure> {
+    /// Checks the log and reads its entries after those indexes. Also returns the groups whose replicas were deleted.
+    fn log(
+        &self,
+        keep_from: &BTreeMap<u32, u64>,
+        found: &mut Found,
+    ) -> Result<(Entries, BTreeSet<u32>), Failure> {
         let (disk, folder) = (&self.os.blocks, self.path.join(LOG_FOLDER));
         let failed = |error: wal::OpenError| Failure::operation(&error);
         let report = wal::check(disk, &folder).map_err(failed)?;
@@ -193,14 +201,21 @@ impl Folder {
             });
         }
         found.log = Some(report);
-        let mut entries = Entries::new();
+        let (mut entries, mut deleted) = (Entries::new(), BTreeSet::new());
         wal::dump(disk, &folder, &mut |dumped| {
             if let Dumped::Record(record) = dumped {
+                if let Stored::State { group, bytes } = record {
+                    let identity = Identity::from_bytes(Bytes::copy_from_slice(bytes));
+                    match identity.is_ok_and(|it| it.is_deleted()) {
+                        true => deleted.insert(group),
+                        false => deleted.remove(&group),
+                    };
+                }
                 take(record, keep_from, &mut entries);
             }
         })
         .map_err(failed)?;
-        Ok(entries)
+        Ok((entries, deleted))
     }
 
     /// Whether log and state store belong together.

@@ -1,5 +1,7 @@
 //! What a new cluster file must not change while the cluster runs, with the place in the file.
 
+use super::StoredService;
+use crate::config::builtin::CONTROL;
 use crate::config::{Config, Problem, ServiceConfig};
 use crate::os::disk::resolved;
 use std::path::Path;
@@ -15,7 +17,7 @@ pub enum Losses {
 }
 
 /// What of the change from `before` to `after`, whose text is `text`, cannot be done; nothing if all of it can. `kept_in` is the folder in which the hosts
-/// keep their data, whatever `before` says, if that is known.
+/// keep their data, whatever `before` says, if that is known. `stored` is the state that they have.
 #[must_use]
 pub fn refusals(
     before: &Config,
@@ -23,6 +25,7 @@ pub fn refusals(
     text: &str,
     losses: Losses,
     kept_in: Option<&Path>,
+    stored: &[StoredService],
 ) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut refuse = |path: &[&str], message: String| {
@@ -51,62 +54,52 @@ pub fn refusals(
             "a cluster that keeps its own state goes on to; write control = true".into(),
         );
     }
-    for service in before.services.iter().filter(|it| it.replicated.is_some()) {
-        let (noun, name) = (service.noun(), service.name.as_str());
-        match after.service(name) {
-            // Said above: `control`, which is in no file.
-            None if before.is_builtin(service) && service.store.is_none() => {}
-            Some(other) if other.replicated.is_some() && other.noun() == noun => {
-                if let Some(message) = stranded(service, other) {
-                    refuse(&[noun, name, "hosts"], message);
-                }
-                if let Some(message) = divided(service, other, after) {
-                    refuse(&["service", name, "replicated", "partitions"], message);
-                }
+    for service in stored {
+        let (noun, name) = (service.kind.as_str(), service.name.as_str());
+        if let Some(heir) = service.heir(after) {
+            if let Some(message) = stranded(service, heir) {
+                refuse(&[noun, name, "hosts"], message);
             }
-            other => {
-                if losses == Losses::Refused {
-                    let what = match other {
-                        None => "is not in the file any more",
-                        Some(other) if other.noun() != noun => "is something else now",
-                        Some(_) => "is not replicated any more",
-                    };
-                    let message = format!(
-                        "{what}, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
-                    );
-                    refuse(&[noun, name], message);
-                }
+            if let Some(message) = divided(service, heir, after) {
+                refuse(&["service", name, "replicated", "partitions"], message);
             }
+            continue;
+        }
+        // The loss of `control`, which is in no file, is refused above.
+        let is_control = was.control && name == CONTROL;
+        if losses == Losses::Refused && !service.is_being_removed && !is_control {
+            let what = match after.service(name) {
+                None => "is not in the file any more",
+                Some(other) if other.noun() != noun => "is something else now",
+                Some(_) => "is not replicated any more",
+            };
+            let message = format!(
+                "{what}, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
+            );
+            refuse(&[noun, name], message);
         }
     }
     problems
 }
 
-/// Partitions can only become more, and the argument that divides stays.
-fn divided(before: &ServiceConfig, after: &ServiceConfig, file: &Config) -> Option<String> {
-    let groups: Vec<String> = before.groups().map(|group| group.to_string()).collect();
-    if let Some((_, reason)) = file
-        .misdivided(groups.iter().map(String::as_str))
-        .pop_first()
-    {
+/// Founded partitions stay, and so does the argument that divides.
+fn divided(stored: &StoredService, after: &ServiceConfig, file: &Config) -> Option<String> {
+    let groups = stored.groups.keys().map(String::as_str);
+    if let Some((_, reason)) = file.misdivided(groups).pop_first() {
         return Some(reason);
     }
-    let (before, after) = (before.partitions()?, after.partitions()?);
-    (before.by != after.by).then(|| {
-        format!(
-            "calls would look for what is kept in other partitions than where it is; write by = \"{}\"",
-            before.by
-        )
+    let by = stored.by.as_ref()?;
+    (*by != after.partitions()?.by).then(|| {
+        format!("calls would look for what is kept in other partitions than where it is; write by = \"{by}\"")
     })
 }
 
-/// A group moves from host to host as long as one of the old ones has its state.
-fn stranded(before: &ServiceConfig, after: &ServiceConfig) -> Option<String> {
-    let stays = |host| after.hosts.contains(host);
-    if before.hosts.iter().any(stays) {
-        return None;
-    }
-    let hosts: Vec<String> = before.hosts.iter().map(ToString::to_string).collect();
+/// A group moves from host to host as long as one of the new ones has its state.
+fn stranded(stored: &StoredService, after: &ServiceConfig) -> Option<String> {
+    let stays = |host: &String| after.hosts.iter().any(|it| it.as_str() == host);
+    let mut holders = stored.groups.values();
+    let holders = holders.find(|hosts| !hosts.is_empty() && !hosts.iter().any(stays))?;
+    let hosts: Vec<&str> = holders.iter().map(String::as_str).collect();
     Some(format!(
         "none of the hosts that have its state ({}) stays; change the hosts in two steps, with one of them in both",
         hosts.join(", ")

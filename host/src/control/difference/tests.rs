@@ -237,7 +237,8 @@ fn a_summary_has_as_many_lines_as_fit() {
 
 #[track_caller]
 fn check_refused(before: &str, after: &str, losses: Losses, expected: Expect) {
-    let problems = refusals(&read(before), &read(after), after, losses, None);
+    let stored = StoredService::assumed(&read(before));
+    let problems = refusals(&read(before), &read(after), after, losses, None, &stored);
     let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
     expected.assert_eq(&lines.join("\n"));
 }
@@ -281,7 +282,14 @@ fn a_data_folder_that_was_moved_is_where_the_new_file_says() {
     let (before, after) = (read(&one), read(&moved));
     let refused = |kept_in: &str| {
         let kept_in = std::path::absolute(kept_in).expect("there is a current folder");
-        let problems = refusals(&before, &after, &moved, Losses::Refused, Some(&kept_in));
+        let problems = refusals(
+            &before,
+            &after,
+            &moved,
+            Losses::Refused,
+            Some(&kept_in),
+            &[],
+        );
         !problems.is_empty()
     };
     assert!(refused("config/bookshop-data"));

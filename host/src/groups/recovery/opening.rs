@@ -229,7 +229,7 @@ impl Files<'_> {
             )));
         }
         if identity.birth == Birth::Void {
-            return self.give_up(id, name, identity, store, log);
+            return self.give_up((id, name, applied), identity, store, log);
         }
         if let Some(installing) = identity.installing.take()
             && applied >= installing.index
@@ -271,16 +271,18 @@ impl Files<'_> {
     /// The host ended while a replica gave up what it had, or before it got anything new.
     fn give_up(
         &self,
-        id: GroupId,
-        name: String,
+        (id, name, applied): (GroupId, String, u64),
         identity: Identity,
         store: &Store,
         log: &mut Log,
     ) -> Result<Found, RecoveryError> {
-        store.forget(id).map_err(|source| RecoveryError::Store {
-            folder: self.state.clone(),
-            source,
-        })?;
+        // The record of a deleted replica stays, and must not cost a commit at every start.
+        if applied > 0 {
+            store.forget(id).map_err(|source| RecoveryError::Store {
+                folder: self.state.clone(),
+                source,
+            })?;
+        }
         log.restart(id.0, 0)
             .map_err(|error| self.not_appended(&error))?;
         Ok(Found {

@@ -35,7 +35,7 @@ pub struct Network {
 pub struct Surroundings {
     /// Carry out calls, one for each thread of the groups.
     pub dispatches: Vec<Arc<dyn Dispatch>>,
-    /// Connects to other hosts, on the first of these threads; none if there are none with replicas of the same services.
+    /// Connects to other hosts, on the first of these threads; none if the cluster has no other host.
     pub connect: Option<Box<dyn FnOnce(Receive) -> Network + Send>>,
     /// Makes consensus engines.
     pub start_engine: StartEngine,
@@ -150,7 +150,7 @@ impl Recovered {
         let discovering = shared.network.as_ref().map(|network| {
             task::spawn(discovery::run(
                 self.registry.clone(),
-                self.partners.iter().cloned().collect(),
+                self.peers(),
                 Arc::clone(&network.asking),
                 self.options.os.clone(),
             ))
@@ -221,6 +221,7 @@ impl Recovered {
             progress: replica.progress,
             journal: shared.journal.clone(),
             store: shared.store.clone(),
+            checkpoints: self.asking.clone(),
             start_engine: Arc::clone(&shared.start_engine),
             network: network.map(|it| Arc::clone(&it.messages)),
             asking: network.map(|it| Arc::clone(&it.asking)),

@@ -3,6 +3,7 @@
 
 use super::ReplicaTask;
 use crate::config::HostName;
+use crate::groups::bootstrap::note_conflict;
 use crate::replica::discovery::ReplicaReport;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,12 +65,32 @@ fn judge(hashes: &BTreeMap<u64, String>, own: u64, members: &[u64], voters: &[u6
 impl ReplicaTask {
     /// Another host has said something of its replica.
     pub(super) fn heard(&mut self, host: &HostName, told: ReplicaReport) {
-        if told.has_lost(self.member.id()) {
+        let (own, _) = self.parts.discovery.describe(&self.parts.name);
+        let is_removed = self
+            .parts
+            .discovery
+            .control(&self.parts.name)
+            .has_removed(&told);
+        let is_foreign = !is_removed && own.conflicts_with(&told);
+        if is_foreign && !self.parts.origin.foreign.contains(host) {
+            let line = format!(
+                "CONFLICT: {host} has a replica of {} from another founding ({}, not {}); the two never mix, and `bookshop-host status` says how to choose one",
+                self.parts.name,
+                told.founding(),
+                own.founding()
+            );
+            self.parts.log.error(None, &line);
+        }
+        note_conflict(&mut self.parts, host, is_foreign);
+        if !is_removed && told.has_lost(&own) {
             self.leaves(&format!(
                 "{host} shows that it is no member of the group any more"
             ));
             // Whom it leads may be no members either.
             self.was_asked_to_hand_over = true;
+            return;
+        }
+        if !told.founding().fits(own.founding()) {
             return;
         }
         for (index, hash) in told.hashes {

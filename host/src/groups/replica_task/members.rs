@@ -2,6 +2,7 @@
 
 use super::ReplicaTask;
 use crate::config::HostName;
+use crate::replica::founding::{Founding, number};
 use crate::replica::member::{Change, ChangeError, Input, MemberError};
 use crate::replica::roster::Roster;
 use crate::replica::wit;
@@ -41,10 +42,15 @@ impl ReplicaTask {
                 "the configuration of {} does not place {name} on {host}; change the file there, and start that host again, first",
                 self.parts.host
             )),
-            Change::Add(host) => roster
-                .id_of(host)
-                .map(|id| format!("{host} has a replica of {name} already, number {id}")),
-            Change::Promote(_) | Change::Remove(_) | Change::KeepOut(_) => None,
+            Change::Add(host) => roster.id_of(host).map(|id| {
+                format!(
+                    "{host} has a replica of {name} already, number {}",
+                    number(id)
+                )
+            }),
+            Change::Promote(_) | Change::Remove(_) | Change::KeepOut(_) | Change::Identify(_) => {
+                None
+            }
         };
         if let Some(refusal) = refusal {
             // The caller may have gone.
@@ -69,6 +75,7 @@ impl ReplicaTask {
             let is_done = match (&changing.change, changing.id) {
                 (_, None) => false,
                 (Change::Add(host), Some(id)) => roster.id_of(host) == Some(id),
+                (Change::Identify(_), Some(_)) => roster.founding().is_assigned(),
                 (Change::Promote(host), Some(_)) => {
                     let id = roster.id_of(host);
                     id.is_some_and(|id| roster.members.voters.contains(&id))
@@ -206,7 +213,12 @@ impl ReplicaTask {
         if !self.member.group().leads() {
             return Ok(());
         }
-        if self.leads_elsewhere(roster) {
+        if !roster.founding().is_assigned() {
+            let change = Change::Identify(Founding::draw_migrated(self.parts.os.entropy.next()));
+            return self.step(Input::Change(change));
+        }
+        // If no configured host votes yet, one of them has to be promoted first.
+        if self.leads_elsewhere(roster) && self.has_configured_voter(roster) {
             return self.hand_to_configured();
         }
         if roster.members.learners.is_empty() {
@@ -237,7 +249,16 @@ impl ReplicaTask {
         origin.is_configured && !roster.is_joint() && !origin.hosts.contains(&self.parts.host)
     }
 
-    /// Lets a host lead on which the configuration places the service. Hosts that are to get a replica ask only those, and have no way to this one.
+    fn has_configured_voter(&self, roster: &Roster) -> bool {
+        let mut hosts = roster
+            .members
+            .voters
+            .iter()
+            .filter_map(|id| roster.hosts.get(id));
+        hosts.any(|host| self.parts.origin.hosts.contains(host))
+    }
+
+    /// Lets a host lead on which the configuration places the service. New replicas may have no connection to this host.
     fn hand_to_configured(&mut self) -> Result<(), MemberError> {
         let Ok(status) = self.member.status() else {
             return Ok(());
@@ -303,6 +324,11 @@ impl ReplicaTask {
         if roster.has_lost(self.member.id()) && !self.is_leaving {
             self.leaves("it was removed from the group");
         }
+        if self.parts.discovery.is_removed(&self.parts.name) {
+            self.leaves("its service was removed from the cluster");
+            // The other replicas leave too.
+            self.was_asked_to_hand_over = true;
+        }
     }
 
     pub(super) fn membership(&mut self) -> Membership {
@@ -322,7 +348,7 @@ impl ReplicaTask {
                 "leaving"
             };
             MemberPart {
-                id: *id,
+                id: number(*id),
                 host: host.to_string(),
                 kind: kind.into(),
                 matched: progress.map(|(it, _)| it.matched),

@@ -15,7 +15,7 @@ use crate::services::Services;
 use crate::services::group::fatal::Fatal;
 use crate::services::group::fetching::Fetching;
 use crate::services::group::read_barrier::Readers;
-use crate::services::group::{Compared, Request};
+use crate::services::group::{CheckpointAsked, Compared, Request};
 use crate::storage::state::{GroupId, Store};
 use crate::telemetry::Log;
 use std::sync::Arc;
@@ -46,6 +46,8 @@ pub struct Parts {
     pub journal: Journal,
     /// The state store.
     pub store: Store,
+    /// Asks for a checkpoint.
+    pub checkpoints: mpsc::Sender<CheckpointAsked>,
     /// Makes engines.
     pub start_engine: StartEngine,
     /// The ways to other replicas; none if there are no other hosts.

@@ -3,6 +3,7 @@
 use super::{Ended, ReplicaTask};
 use crate::call::call_error::CallError;
 use crate::groups::journal::Order;
+use crate::replica::founding;
 use crate::replica::identity::{Birth, Identity};
 use crate::replica::member::MemberError;
 use crate::services::group::Request;
@@ -18,7 +19,7 @@ impl ReplicaTask {
         let line = format!(
             "the replica of {} on this host, number {}, takes part no more: {reason}",
             self.parts.name,
-            self.member.id()
+            founding::number(self.member.id())
         );
         self.parts.log.warn(None, &line);
     }
@@ -47,6 +48,7 @@ impl ReplicaTask {
             return self.log_ended();
         }
         self.parts.origin.identity = Some(identity);
+        self.parts.origin.roster = self.member.roster().clone();
         self.running = None;
         // Nobody is to see it, and the state store uses no page again as long as somebody could.
         self.parts.published.clear();

@@ -37,6 +37,8 @@ impl ReplicaTask {
 
     pub(super) fn on_message(&mut self, incoming: Incoming) -> Result<(), MemberError> {
         match incoming {
+            // The first members of a migrated group have IDs that another founding may use too.
+            Incoming::Message { from, .. } if self.parts.origin.foreign.contains(&from) => Ok(()),
             Incoming::Message { from, body, .. } => match message::decode(body) {
                 Ok(message) => self.step(Input::Message(from, message)),
                 Err(error) => {

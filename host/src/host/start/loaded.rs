@@ -52,6 +52,8 @@ impl Loaded {
         let recovered = groups::recovery::recover(groups::Options {
             config: Arc::clone(config),
             host: host.clone(),
+            revision: opened.revision,
+            is_new: opened.is_new,
             log: log.clone(),
             os: os.clone(),
         })?;

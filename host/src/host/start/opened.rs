@@ -4,7 +4,6 @@ use super::super::{parts, private, whose};
 use crate::admin::Door;
 use crate::admin::client::TOKEN_FILE;
 use crate::config::{Config, HostName};
-use crate::control::code;
 use crate::control::host_revision::{RevisionFile, effective};
 use crate::host::StartError;
 use crate::os::Os;
@@ -26,6 +25,10 @@ pub struct Opened {
     pub host: HostName,
     /// Its folder.
     pub folder: PathBuf,
+    /// The revision that it runs, or 0.
+    pub revision: u64,
+    /// Whether no host has run in its folder before.
+    pub is_new: bool,
     /// How many files it may have open.
     pub open_files: u64,
     /// Its log.
@@ -76,14 +79,16 @@ impl Opened {
             None => Arc::clone(file),
         };
         let host = parts::host(&config, name)?;
+        let is_new = whose::is_new(&folder, os);
         whose::note(&config, host, os)?;
-        code::write(&config, os)?;
         let clock = HostClock::new(Arc::clone(&os.clock), config.hosts.len() - 1);
         let opened = Self {
             host: host.name.clone(),
             config,
             file: Arc::clone(file),
             folder,
+            revision: taken.as_ref().map_or(0, |file| file.taken.revision()),
+            is_new,
             open_files,
             log,
             lock,

@@ -2,6 +2,7 @@
 
 use super::super::exporter::Exporter;
 use super::super::leaders::Leaders;
+use super::super::lifecycle::Follower;
 use super::super::migration::Migrator;
 use super::super::rollout::Rollout;
 use super::super::slices::Mover;
@@ -66,6 +67,7 @@ pub fn start(
         peers: Arc::clone(&shared.peers),
         chaos: shared.chaos.clone(),
         pins: wired.pins.clone(),
+        replicas: wired.replicas.clone(),
         log_counters: Arc::clone(&wired.log_counters),
         traces: Arc::clone(&shared.traces),
         console: admin::console::Console::default(),
@@ -118,6 +120,7 @@ pub fn start(
     tasks.extend(exporter.map(|exporter| task::spawn(exporter.run())));
     if let (Some(taken), Some(spread)) = (taken, spread) {
         let rollout = rollout(opened, loaded, wired, taken, spread, restart, status);
+        tasks.push(task::spawn(rollout.lifecycle.clone().run()));
         tasks.push(task::spawn(rollout.run()));
     }
     Tended {
@@ -155,6 +158,14 @@ fn rollout(
         host: opened.host.clone(),
         taken,
         registry: registry(opened, loaded, wired),
+        lifecycle: Follower {
+            config: Arc::clone(config),
+            host: opened.host.clone(),
+            registry: registry(opened, loaded, wired),
+            replicas: wired.replicas.clone(),
+            peers: Arc::clone(&wired.shared.peers),
+            os: os.clone(),
+        },
         spread,
         compiler: loaded.compiler.clone(),
         services: Arc::clone(&loaded.services),

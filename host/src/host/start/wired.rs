@@ -14,6 +14,7 @@ use crate::component::linker::HTTP_INTERFACE;
 use crate::config::Config;
 use crate::groups;
 use crate::groups::consensus::Engines;
+use crate::groups::discovery::Registry;
 use crate::groups::recovery::{Network, Recovered, Surroundings};
 use crate::groups::snapshots::Pins;
 use crate::os::network::Accepted;
@@ -45,6 +46,8 @@ pub struct Wired {
     pub fatal: Fatal,
     /// States of replicas that others fetch.
     pub pins: Pins,
+    /// What is known of them.
+    pub replicas: Registry,
     /// What they write to their log.
     pub log_counters: Arc<LogCounters>,
     /// Its daemons.
@@ -79,6 +82,7 @@ impl Wired {
         let (intention, intended) = watch::channel(Intention::Stay);
         let shared = shared(opened, bound, loaded, &recovered, intended);
         let (fatal, pins) = (recovered.fatal.clone(), recovered.pins.clone());
+        let replicas = recovered.registry.clone();
         let log_counters = Arc::clone(&recovered.log_counters);
         let surroundings = surroundings(&shared, &recovered, accepted, &loaded.compiler);
         let groups = recovered.start(&loaded.services, surroundings)?;
@@ -103,6 +107,7 @@ impl Wired {
             groups,
             fatal,
             pins,
+            replicas,
             log_counters,
             daemons,
             threads,
@@ -174,7 +179,7 @@ fn surroundings(
 ) -> Surroundings {
     let (wire, dispatch) = shared.router();
     let replicas = shared.replicas(wire, accepted, recovered.partners.clone());
-    let has_partners = !replicas.partners.is_empty();
+    let has_peers = shared.config.hosts.len() > 1;
     let connect = move |receive| {
         let replicas = Replicas::start(replicas, receive);
         Network {
@@ -186,7 +191,7 @@ fn surroundings(
     let engines = compiler.clone();
     Surroundings {
         dispatches: [dispatch].into_iter().chain(others).collect(),
-        connect: has_partners.then_some(Box::new(connect)),
+        connect: has_peers.then_some(Box::new(connect)),
         start_engine: Arc::new(move |window, boot| {
             let (instance, output) = Engines::kept(&engines)?.start(window, boot)?;
             Ok((Box::new(instance), output))

@@ -3,6 +3,7 @@
 use super::{Member, MemberError, Output};
 use crate::config::HostName;
 use crate::replica::consensus::Consensus;
+use crate::replica::founding::Founding;
 use crate::replica::keyspace::ROSTER;
 use crate::replica::roster;
 use crate::replica::time::Now;
@@ -20,6 +21,8 @@ pub enum Change {
     Remove(HostName),
     /// The same, and the host does not join again until it is added.
     KeepOut(HostName),
+    /// Gives a group of an earlier version its identity. The members stay as they are.
+    Identify(Founding),
 }
 
 /// A change is not begun.
@@ -96,6 +99,14 @@ impl<C: Consensus> Member<C> {
                 let id = self.roster.next_id;
                 changes.push(to(ChangeKind::AddLearner)(id));
                 Ok((changes, Some((id, host.clone()))))
+            }
+            Change::Identify(founding) => {
+                // Every version raises the next ID past an ID in the context, and forgets the host of an ID that is no member.
+                let host = self.roster.hosts.get(&self.id());
+                let host = host.filter(|_| !self.roster.founding().is_assigned());
+                let last = founding.id(self.roster.next_id - 1);
+                let context = (last, host.ok_or(ChangeError::Unknown)?.clone());
+                Ok((vec![to(ChangeKind::AddVoter)(self.id())], Some(context)))
             }
             Change::Promote(host) => {
                 let ids = of(host);

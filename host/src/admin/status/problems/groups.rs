@@ -2,18 +2,26 @@
 
 use super::{Facts, Problem, critical, warning};
 use crate::admin::groups::{GroupPart, Replica, unsettled};
+use crate::groups::discovery::LocalReplica;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Changes that a copy may lack without being a problem: what a busy service writes in a second, about.
 const LAG_MAX: u64 = 1_000;
 
+const CONFLICT: &str = "founding-conflict";
+
 pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
-    let mut problems = Vec::new();
+    let mut problems = conflicts(facts);
     for group in &facts.groups {
         if let Some(waiting) = unfounded(facts, group) {
             problems.push(waiting);
             continue;
         }
         problems.extend(leaderless(facts, group));
+        let is_in_conflict = |it: &Problem| it.kind == CONFLICT && it.about == group.service;
+        if problems.iter().any(is_in_conflict) {
+            continue;
+        }
         let newest = group.newest();
         // A host that does not answer is a problem of its own.
         let answers = |it: &&Replica| facts.part(&it.host).is_some();
@@ -25,6 +33,51 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
         problems.push(warning("slices-moving", service, message, remedy));
     }
     problems
+}
+
+/// The replicas of all hosts that answered.
+fn replicas<'a>(facts: &'a Facts<'_>) -> impl Iterator<Item = (&'a str, &'a LocalReplica)> {
+    facts.parts.iter().flat_map(|part| {
+        let replicas = part.replicas.iter().flatten();
+        replicas.map(|replica| (part.host.name.as_str(), replica))
+    })
+}
+
+/// Why a replica of the group does not run yet.
+fn waiting_reason<'a>(facts: &'a Facts<'_>, group: &GroupPart) -> Option<&'a str> {
+    let mut own = replicas(facts).filter(|(_, it)| it.group == group.service);
+    own.find_map(|(_, it)| it.waiting.as_deref())
+}
+
+/// Groups that exist in two foundings.
+fn conflicts(facts: &Facts<'_>) -> Vec<Problem> {
+    let mut involved: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for (host, replica) in replicas(facts).filter(|(_, it)| !it.conflicts.is_empty()) {
+        let others = replica.conflicts.iter().map(String::as_str);
+        involved
+            .entry(&replica.group)
+            .or_default()
+            .extend(others.chain([host]));
+    }
+    let problem = |(group, hosts): (&str, BTreeSet<&str>)| {
+        let describe = |host: &str| {
+            let own = replicas(facts).find(|(name, it)| *name == host && it.group == group);
+            match own.and_then(|(_, it)| it.founding.as_ref()) {
+                Some(founding) => format!("{host} ({founding})"),
+                None => host.to_owned(),
+            }
+        };
+        let hosts: Vec<String> = hosts.into_iter().map(describe).collect();
+        let message = format!(
+            "its replicas belong to different foundings, with different data: {}",
+            hosts.join(", ")
+        );
+        let remedy = format!(
+            "stop the hosts whose data you do not want, and run `bookshop-host group discard {group} FILE --host HOST --accept-data-loss` for each"
+        );
+        critical(CONFLICT, group, message, remedy)
+    };
+    involved.into_iter().map(problem).collect()
 }
 
 /// A new group that waits for its hosts. It has no data, so nothing is lost.
@@ -39,9 +92,10 @@ fn unfounded(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
     }
     let missing = hosts().filter(|host| !waits(host) && !facts.is_unreported(host));
     let missing: Vec<&str> = missing.collect();
-    let message = match missing.as_slice() {
-        [] => "it is new and has not started yet".to_owned(),
-        hosts => format!(
+    let message = match (waiting_reason(facts, group), missing.as_slice()) {
+        (Some(reason), _) => format!("it has not started yet: {reason}"),
+        (None, []) => "it is new and has not started yet".to_owned(),
+        (None, hosts) => format!(
             "it is new and has not started yet: it waits for {}",
             hosts.join(", ")
         ),
@@ -62,7 +116,11 @@ fn leaderless(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
     if group.leader.is_some() || is_unknown {
         return None;
     }
-    let message = format!("it has no leader and takes no writes; {here} of its {of} copies answer");
+    let mut message =
+        format!("it has no leader and takes no writes; {here} of its {of} copies answer");
+    if let Some(reason) = waiting_reason(facts, group) {
+        message += &format!("; {reason}");
+    }
     let remedy = format!(
         "start the hosts of the others: more than half have to answer; `bookshop-host group members {}` lists them",
         group.service

@@ -1,0 +1,46 @@
+//! Waits until the hosts have deleted the services that a revision removes.
+
+use crate::admin::data::Data;
+use crate::cli::admin::Admin;
+use crate::config::Config;
+use crate::control::difference::StoredService;
+use crate::os::clock::sleep;
+use crate::os::{Os, console};
+use std::time::Duration;
+
+const POLL: Duration = Duration::from_millis(100);
+/// Deleting takes a few syncs. It takes longer only while a host of an earlier version leads `control`.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// Returns when no reachable host has a replica of a service that `before` has and `after` lacks, or says that some still do.
+pub async fn wait(before: &Config, after: &Config, os: &Os) {
+    let mut removed = StoredService::assumed(before);
+    removed.retain(|it| {
+        after
+            .service(&it.name)
+            .is_none_or(|it| it.replicated.is_none())
+    });
+    let mut left: Vec<String> = removed.into_iter().map(|it| it.name).collect();
+    let until = os.clock.monotonic() + PATIENCE;
+    for host in after.hosts.iter().cycle() {
+        if left.is_empty() {
+            return;
+        }
+        if os.clock.monotonic() >= until {
+            break;
+        }
+        if let Ok(data) = Admin::of(after, host)
+            .get::<Data>(os, "/v1/data", PATIENCE)
+            .await
+        {
+            left.retain(|name| {
+                data.deleting.contains(name) || data.services.iter().any(|it| it.name == *name)
+            });
+        }
+        sleep(os.clock.as_ref(), POLL).await;
+    }
+    console::line(&format!(
+        "the data of {} is not deleted yet; hosts delete it once all reachable hosts run this revision and this version of the program",
+        left.join(", ")
+    ));
+}

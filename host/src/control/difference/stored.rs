@@ -1,0 +1,50 @@
+//! The replicated state that hosts really have. A new cluster file is compared with this, not with a file that no host may have run.
+
+use crate::config::{Config, ServiceConfig};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A service or store that has state.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredService {
+    /// Its name.
+    pub name: String,
+    /// `service` or `store`.
+    pub kind: String,
+    /// The argument that partitions it.
+    pub by: Option<String>,
+    /// Its founded groups, each with the hosts that have or may have the state.
+    pub groups: BTreeMap<String, BTreeSet<String>>,
+    /// Whether an operator has accepted its removal, which is not final yet.
+    pub is_being_removed: bool,
+}
+
+impl StoredService {
+    /// The state that hosts have if they all run `config`.
+    #[must_use]
+    pub fn assumed(config: &Config) -> Vec<Self> {
+        let replicated = config.services.iter().filter(|it| it.replicated.is_some());
+        replicated.map(Self::of).collect()
+    }
+
+    fn of(service: &ServiceConfig) -> Self {
+        let hosts: BTreeSet<String> = service.hosts.iter().map(ToString::to_string).collect();
+        Self {
+            name: service.name.to_string(),
+            kind: service.noun().into(),
+            by: service.partitions().map(|it| it.by.clone()),
+            groups: service
+                .groups()
+                .map(|it| (it.to_string(), hosts.clone()))
+                .collect(),
+            is_being_removed: false,
+        }
+    }
+
+    /// The section of `config` that inherits this state.
+    #[must_use]
+    pub fn heir<'a>(&self, config: &'a Config) -> Option<&'a ServiceConfig> {
+        let service = config.service(&self.name);
+        service.filter(|it| it.replicated.is_some() && it.noun() == self.kind)
+    }
+}

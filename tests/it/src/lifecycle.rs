@@ -1,0 +1,159 @@
+//! Services and stores that are added, removed and added again while hosts run.
+
+mod foundings;
+mod operator;
+mod sequences;
+
+use crate::groups_scene::{HOSTS, run};
+use crate::paths;
+use operator::{LEDGER, Layout, Operator, Section, on, until};
+
+const LOSE: &[&str] = &["--accept-data-loss"];
+
+fn ledger(partitions: usize) -> Section {
+    Section {
+        partitions,
+        ..on(&HOSTS)
+    }
+}
+
+#[tokio::test]
+async fn a_store_that_is_removed_added_elsewhere_and_grown_has_one_leader_and_only_new_keys() {
+    let carts = |hosts: &[&'static str]| Layout::from([("carts", on(hosts))]);
+    let operator = Operator::start(&carts(&["alpha"])).await;
+    operator.write("alpha", "carts", "old").await;
+    let first = operator.foundings("alpha").await.remove("carts");
+    operator.apply(&Layout::new(), LOSE).await;
+    assert!(!operator.foundings("alpha").await.contains_key("carts"));
+    let said = operator.apply(&carts(&["beta"]), &[]).await;
+    assert!(said.contains("it begins empty"), "{said}");
+    operator.write("alpha", "carts", "new").await;
+    operator.apply(&carts(&HOSTS), &[]).await;
+    operator.expect_keys("carts", &["new"]).await;
+    operator.until_one_leader("carts").await;
+    assert_ne!(operator.foundings("alpha").await.remove("carts"), first);
+    operator.hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn a_host_that_was_down_deletes_what_was_removed_meanwhile() {
+    let before = Layout::from([
+        ("carts", on(&["gamma"])),
+        ("gone", on(&HOSTS)),
+        (LEDGER, ledger(3)),
+    ]);
+    let mut operator = Operator::start(&before).await;
+    for name in before.keys() {
+        operator.write("alpha", name, "old").await;
+    }
+    operator.hosts.kill("gamma").await;
+    operator.apply(&Layout::new(), LOSE).await;
+    let after = Layout::from([("carts", on(&["alpha"])), (LEDGER, ledger(1))]);
+    operator.apply(&after, &[]).await;
+    operator.launch("gamma", &before);
+    // The first write that gamma acknowledges must not go into its old replica.
+    for name in after.keys() {
+        operator.write("gamma", name, "new").await;
+    }
+    operator.until_current().await;
+    for name in after.keys() {
+        operator.expect_keys(name, &["new"]).await;
+    }
+    operator.hosts.stop("gamma").await;
+    let file = operator.file(&after, "");
+    let (code, kept, said) = run(&[
+        "storage",
+        "check",
+        file.to_str().expect("text"),
+        "--host",
+        "gamma",
+    ])
+    .await;
+    assert_eq!(code, 0, "{said}");
+    let is_listed = |group: &str| kept.contains(group);
+    assert!(
+        is_listed("ledger:1") && !["carts", "gone", "ledger:3"].into_iter().any(is_listed),
+        "{kept}"
+    );
+    operator.hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn a_revision_that_no_host_can_run_deletes_nothing() {
+    let layout = Layout::from([("carts", on(&HOSTS))]);
+    let operator = Operator::start(&layout).await;
+    operator.write("alpha", "carts", "kept").await;
+    // It imports services that the file does not have.
+    let broken = format!(
+        "\n[service.broken]\nwasm = {:?}\n",
+        paths::guest("orchestrator")
+    );
+    let file = operator.file(&Layout::from([("never", on(&HOSTS))]), &broken);
+    let words = ["apply", file.to_str().expect("text"), "--yes", LOSE[0]];
+    let (code, said) = operator.command(&words).await;
+    assert!(
+        code == 1 && said.contains("cannot run revision 2"),
+        "{said}"
+    );
+    // The state of the hosts counts, not the active file: `never` has nothing to lose.
+    let said = operator.apply(&layout, &[]).await;
+    assert!(said.contains("continues with the data"), "{said}");
+    operator.expect_keys("carts", &["kept"]).await;
+    operator.hosts.stop_all().await;
+}
+
+#[tokio::test]
+async fn groups_that_cannot_be_founded_stop_neither_a_backup_nor_the_way_back() {
+    let before = Layout::from([("carts", on(&["gamma"])), (LEDGER, ledger(1))]);
+    let mut operator = Operator::start(&before).await;
+    operator.write("alpha", "carts", "only-on-gamma").await;
+    operator.write("alpha", LEDGER, "ann").await;
+    operator.hosts.kill("gamma").await;
+    let grown = Layout::from([
+        ("carts", on(&HOSTS)),
+        ("unused", on(&HOSTS)),
+        (LEDGER, ledger(2)),
+    ]);
+    operator.apply(&grown, &[]).await;
+    operator
+        .until_problem("alpha", "no answer from gamma")
+        .await;
+    let backup = operator.path("backup");
+    let backup = backup.to_str().expect("text");
+    let (code, said) = operator
+        .command(&["backup", backup, LEDGER, "unused"])
+        .await;
+    assert!(
+        code == 0 && said.contains("unused is left out") && said.contains("has ledger:1 in"),
+        "{said}"
+    );
+    // Two of the three hosts of `carts` have no replica, but the third has its data.
+    let (code, said) = operator
+        .try_apply(&Layout::from([(LEDGER, ledger(1))]), &[])
+        .await;
+    assert!(
+        code == 2 && said.contains("store.carts") && !said.contains("unused"),
+        "{said}"
+    );
+    let stranded = Layout::from([("carts", on(&["alpha"])), (LEDGER, ledger(1))]);
+    let (code, said) = operator.try_apply(&stranded, &[]).await;
+    assert!(
+        code == 2 && said.contains("that have its state (gamma)"),
+        "{said}"
+    );
+    let back = Layout::from([("carts", on(&HOSTS)), (LEDGER, ledger(1))]);
+    operator.apply(&back, &[]).await;
+    operator.launch("gamma", &before);
+    operator.until_current().await;
+    operator.expect_keys("carts", &["only-on-gamma"]).await;
+    operator.expect_keys(LEDGER, &["ann"]).await;
+    // A replica that has moved away frees its space.
+    operator.until_complete(&back).await;
+    operator.apply(&stranded, &[]).await;
+    until("gamma deletes its replica", async || {
+        (!operator.foundings("gamma").await.contains_key("carts")).then_some(())
+    })
+    .await;
+    operator.expect_keys("carts", &["only-on-gamma"]).await;
+    operator.hosts.stop_all().await;
+}
