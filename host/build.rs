@@ -1,10 +1,13 @@
-//! Builds the components that are part of this program, for WebAssembly: the consensus engine, what keeps the state of a cluster, what keeps stores, and with
-//! the feature `demo` the shop and the applications of the courses.
+//! Builds the WebAssembly components embedded in the binary: the consensus component, the cluster
+//! state service, the store service and, with the `demo` feature, the shop and the course
+//! applications.
 //!
-//! The package as it is published has them instead of their sources: `cargo xtask package` puts them into the folder `built`.
+//! The published package contains the built components instead of their sources:
+//! `cargo xtask package` puts them in the `built` directory.
 //!
-//! It runs another cargo, in a target folder of its own: the one that runs this script holds the lock of the usual one. What the outer cargo says
-//! about the program (flags, wrappers, its target) must not reach a component, whose bytes should depend on its source alone.
+//! This script runs a nested cargo with a separate target directory, because the outer cargo holds
+//! the lock on the usual one. The outer cargo's settings for the binary (flags, wrappers, target)
+//! must not affect a component, whose bytes should depend only on its source.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -12,15 +15,15 @@ use std::process::Command;
 
 const PROFILE: &str = "component";
 
-/// A component of this program.
+/// An embedded component.
 struct Embedded {
-    /// Its package.
+    /// The package name.
     package: &'static str,
-    /// What it is compiled to.
+    /// The compilation target.
     target: &'static str,
-    /// What cargo writes.
+    /// The file name that cargo produces.
     file: &'static str,
-    /// What it is made of, from the root of the workspace, beside [`SHARED`].
+    /// Source paths relative to the workspace root, in addition to [`SHARED`].
     sources: &'static [&'static str],
 }
 
@@ -67,24 +70,24 @@ const EMBEDDED: [Embedded; 3] = [
     },
 ];
 
-/// A file that only the repository has.
+/// A file that exists only in the repository.
 const SHOP: &str = "config/cluster.toml";
-/// The files of `config` that the feature `demo` puts into the program, with their components.
+/// The files in `config` that the `demo` feature embeds in the binary, along with their components.
 const DEMOS: [&str; 5] = ["cluster", "lab1", "lab1-postgres", "sockets", "day1"];
-/// A program that goes with them.
+/// A client program embedded with the demos.
 const CLIENT: &str = "socket-client";
-/// What all that is made from.
+/// Source paths of the demos.
 const DEMO_SOURCES: [&str; 3] = ["config", "components", "wit"];
-/// How a cluster file names the package of a component.
+/// The text around a component's package name in a cluster file.
 const PACKAGE: (&str, &str) = ("build = { cargo = \"", "\" }");
 
-/// Components that were built before, in the package as it is published.
+/// Directory of prebuilt components in the published package.
 const BUILT: &str = "built";
 
-/// What all of them depend on.
+/// Files that all components depend on.
 const SHARED: [&str; 2] = ["Cargo.toml", "Cargo.lock"];
 
-/// Variables of the outer cargo, or their beginnings, that mean something to an inner one.
+/// Names or prefixes of the outer cargo's environment variables that would affect a nested one.
 const OUTER: [&str; 9] = [
     "CARGO_BUILD_",
     "CARGO_CFG_",
@@ -116,7 +119,8 @@ fn main() {
     }
     let has_demos = std::env::var_os("CARGO_FEATURE_DEMO").is_some();
     let demo_sources = DEMO_SOURCES.iter().filter(|_| has_demos);
-    // From the package's own folder, so that a copy of the repository with its target folder sees its own changes.
+    // Use paths relative to the package, so that a copy of the repository with its target directory
+    // tracks its own changes.
     let sources = EMBEDDED.iter().flat_map(|it| it.sources);
     for source in sources.chain(&SHARED).chain(demo_sources) {
         println!("cargo:rerun-if-changed=../{source}");
@@ -135,7 +139,7 @@ fn main() {
     }
 }
 
-/// Copies the files of a folder.
+/// Copies the files of a directory.
 #[allow(
     clippy::disallowed_methods,
     reason = "a build script runs on no host: it writes its output itself"
@@ -157,14 +161,15 @@ fn copy(from: &Path, to: &Path) {
 struct Builder {
     rustc: PathBuf,
     cargo: PathBuf,
-    /// Of the workspace.
+    /// The workspace root.
     root: PathBuf,
-    /// Where the components are put.
+    /// Output directory for the components.
     output: PathBuf,
 }
 
 impl Builder {
-    /// The components of the demos, and `demos.rs`, which has them and their cluster files as constants.
+    /// Builds the demo components, and generates `demos.rs`, which embeds them and their cluster
+    /// files as constants.
     #[allow(
         clippy::disallowed_methods,
         reason = "a build script runs on no host: it writes its output itself"
@@ -175,7 +180,7 @@ impl Builder {
             Some(name.to_owned())
         };
         let mut constants = "pub const CLUSTERS: &[(&str, &str)] = &[\n".to_owned();
-        // Two services may run the same.
+        // Two services may use the same package.
         let mut packages = BTreeSet::from([CLIENT.to_owned()]);
         for demo in DEMOS {
             let text = std::fs::read_to_string(self.root.join(format!("config/{demo}.toml")));
@@ -193,14 +198,16 @@ impl Builder {
             .expect("it can be written");
     }
 
-    /// One after the other, in one folder: what all of them need of the compiler's own machine is compiled once.
+    /// Builds one component. All are built sequentially in one directory, so their native build
+    /// dependencies are compiled once.
     #[allow(
         clippy::disallowed_methods,
         reason = "a build script runs on no host: it starts a compiler and writes its output itself"
     )]
     fn build(&self, package: &str, target: &str, file: &str) {
         add_target(&self.rustc, target, &self.root);
-        // Beside the output folders: clippy and each set of features have one of their own, and would compile the same again.
+        // Use a sibling of the output directories. Clippy and each feature set get a separate
+        // output directory, and would otherwise repeat the build.
         let folder = self.output.join("../../bookshop-embedded");
         let mut cargo = Command::new(&self.cargo);
         for (name, _) in std::env::vars_os() {
@@ -227,7 +234,8 @@ impl Builder {
     }
 }
 
-/// Adds the target to the toolchain if it is not there. What goes wrong here goes wrong again, and is reported, when it is used.
+/// Adds the target to the toolchain if it is missing. Errors are ignored here, because they recur
+/// and are reported when the target is used.
 #[allow(
     clippy::disallowed_methods,
     reason = "a build script runs on no host: it asks the compiler and rustup"
@@ -247,7 +255,7 @@ fn add_target(rustc: &Path, target: &str, root: &Path) {
     }
 }
 
-/// Without the names of this machine's folders, equal sources give equal bytes.
+/// Returns flags that remap local paths, so that identical sources give identical bytes.
 #[allow(
     clippy::disallowed_methods,
     reason = "cargo says in variables where its folder is; a build script runs on no host"

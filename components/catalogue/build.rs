@@ -1,11 +1,11 @@
-//! Turns the two data files into tables, so that a component reads no file and parses nothing.
+//! Generates tables from the two data files, so that components need no file access or parsing.
 //!
-//! A mistake in them ends the build with the file and the line.
+//! An error in a data file fails the build and reports the file and line.
 
 use std::fmt::Write;
 use unicode_normalization::UnicodeNormalization;
 
-/// A book's place in its file is its place in the table.
+/// A book's table index is its position in the file.
 struct Catalogue<'a> {
     ids: Vec<&'a str>,
 }
@@ -30,11 +30,11 @@ fn main() {
     .expect("the folder for output can be written");
 }
 
-/// `BOOKS`: the books in the order of the file.
+/// Generates `BOOKS`: the books in file order.
 fn books_table(text: &str) -> (Catalogue<'_>, String) {
     let mut catalogue = Catalogue { ids: Vec::new() };
     let mut table = "static BOOKS: &[Book] = &[\n".to_owned();
-    // The first line names the columns.
+    // Skip the header line.
     for (line, text) in (1..).zip(text.lines()).skip(1) {
         let [id, title, author, genre, price_cents, stock] =
             text.split(';').collect::<Vec<_>>()[..]
@@ -60,7 +60,8 @@ fn books_table(text: &str) -> (Catalogue<'_>, String) {
     (catalogue, table + "];\n")
 }
 
-/// `LETTERS`: a letter, an accent, and both as one character, in their order: those of all European languages in Latin script.
+/// Generates `LETTERS`: sorted triples of letter, accent and composed character for all European
+/// languages in Latin script.
 fn letters_table() -> String {
     let mut letters: Vec<(char, char, char)> = ('\u{c0}'..='\u{24f}')
         .filter_map(
@@ -74,7 +75,8 @@ fn letters_table() -> String {
     format!("static LETTERS: &[(char, char, char)] = &{letters:?};\n")
 }
 
-/// `PAIRS`: for each book in the order of the file, the books that were in one basket with it and how often, the most frequent first.
+/// Generates `PAIRS`: for each book in file order, the books that shared a basket with it and how
+/// often, most frequent first.
 fn pairs_table(catalogue: &Catalogue, text: &str) -> String {
     let count = catalogue.ids.len();
     let mut together = vec![vec![0_u32; count]; count];

@@ -1,4 +1,4 @@
-//! Gives the component a small stack: its memory starts smaller, so a fresh instance is ready sooner.
+//! Links the component with a small stack. A smaller initial memory speeds up instantiation.
 
 #[allow(
     clippy::disallowed_methods,

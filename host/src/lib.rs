@@ -1,9 +1,11 @@
 //! `bookshop-host` runs distributed applications made of WebAssembly components.
 //!
-//! docs/architecture.md has the map. The folders are the layers, here in the order in which a request passes them: each uses those below it.
+//! See docs/architecture.md for an overview. The modules are layers, listed here in the order in
+//! which a request passes through them. Each uses only those below it.
 //!
-//! [`client`] is for programs outside the cluster, and keeps working with later versions, as does what its signatures name ([`os::Os`],
-//! [`call_error`], [`codec`]). Everything else is internal and may change with any version.
+//! [`client`] is for applications outside the cluster. It stays compatible in later versions, as do
+//! the types in its signatures ([`os::Os`], [`call_error`], [`codec`]). Everything else is internal
+//! and may change in any version.
 
 pub mod simulation;
 

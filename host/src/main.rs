@@ -1,9 +1,10 @@
-//! The program `bookshop-host`. Everything it does is in the library, where tests can reach it.
+//! The `bookshop-host` binary. All logic is in the library, where tests can reach it.
 
 use mimalloc::MiMalloc;
 use std::process::ExitCode;
 
-// Every call makes its values twice, in its caller and in its callee: with the allocator of libc, allocating and copying were 23 % of a profile.
+// Every call builds its values twice, in the caller and in the callee. With libc's allocator,
+// allocation and copying take 23% of a profile.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

@@ -1,22 +1,25 @@
-//! Whose account it is: an e-mail address, however it is written.
+//! Account identity, derived from the normalized e-mail address.
 
 use crate::unicode;
 use sha2::{Digest, Sha256};
 
-/// What an account is kept under: the beginning of its address's SHA-256, in hexadecimal digits. It says nothing of the address, so it may be a part of tokens.
+/// Storage key of an account: a hex-encoded prefix of the SHA-256 of its address. The key does not
+/// reveal the address, so tokens may contain it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AccountKey(String);
 
-/// Its bytes. As many as those of a random UUID.
+/// Key length in bytes, the same as for a random UUID.
 const BYTES: usize = 16;
 
 impl AccountKey {
-    /// That of an address, without regard to the case of letters, their Unicode form, and space around it.
+    /// Returns the key for an address, ignoring case, Unicode normalization form and surrounding
+    /// whitespace.
     pub fn of(address: &str) -> Self {
         Self::as_typed(&unicode::normalized(address))
     }
 
-    /// The keys that the account of an address may have, including those that earlier versions made.
+    /// Returns every key that the address's account may have, including keys created by earlier
+    /// versions.
     pub fn candidates(address: &str) -> Vec<Self> {
         unicode::forms(address)
             .iter()
@@ -29,29 +32,30 @@ impl AccountKey {
         Self(hex::encode(&hash[..BYTES]))
     }
 
-    /// Reads what [`AccountKey::as_str`] has.
+    /// Parses the output of [`AccountKey::as_str`].
     pub fn parse(text: &str) -> Option<Self> {
         let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
         let is_key = text.len() == 2 * BYTES && text.bytes().all(is_digit);
         is_key.then(|| Self(text.into()))
     }
 
-    /// Its digits.
+    /// Returns the hex digits.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Where the database has the account.
+    /// Returns the database key of the account.
     pub fn account(&self) -> String {
         format!("account/{}", self.0)
     }
 
-    /// Where it has the wrong passwords for this address if there is no account. Addresses share these places, so that nobody fills the database with them.
+    /// Returns the database key that counts failed logins if the address has no account. Addresses
+    /// share these buckets, so that an attacker cannot fill the database with them.
     pub fn place(&self, digits: usize) -> String {
         format!("account/none/{}", &self.0[..digits])
     }
 
-    /// What the keys of its purchases begin with.
+    /// Returns the key prefix of the account's purchases.
     pub fn purchases(&self) -> String {
         format!("purchase/{}/", self.0)
     }

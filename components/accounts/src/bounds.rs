@@ -1,27 +1,30 @@
-//! How much accounts may keep in the database, derived from its `limits.storage`, so that customers cannot take the room that orders need.
+//! Storage quotas for accounts, derived from the database's `limits.storage`, so that customers
+//! cannot use up the capacity needed for orders.
 
-/// What an account takes with all its sessions, about. Accounts may take a quarter of the database.
+/// Approximate size of an account with all its sessions. Accounts may use a quarter of the
+/// database.
 const ACCOUNT_BYTES: u64 = 1_024;
 
-/// What a purchase takes. The purchases of one account may take a sixteenth of the database.
+/// Size of a purchase. One account's purchases may use a sixteenth of the database.
 const PURCHASE_BYTES: u64 = 192;
 
-/// What the wrong passwords of unknown addresses take in one place. All places may take a sixteenth of the database.
+/// Size of one failed-login bucket for unknown addresses. All buckets together may use a sixteenth
+/// of the database.
 const PLACE_BYTES: u64 = 256;
 
-/// The bounds for one size of the database.
+/// Quotas for a given database size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// The most accounts.
+    /// Maximum number of accounts.
     pub accounts: u64,
-    /// The most purchases of one account.
+    /// Maximum number of purchases per account.
     pub purchases: usize,
-    /// Hexadecimal digits that tell the places of unknown addresses apart.
+    /// Number of hex digits that select the bucket of an unknown address.
     pub place_digits: usize,
 }
 
 impl Bounds {
-    /// Those for a database that may store `bytes_max`.
+    /// Returns the quotas for a database with a capacity of `bytes_max`.
     pub fn of(bytes_max: u64) -> Self {
         let places = (bytes_max / 16 / PLACE_BYTES).max(1);
         Self {

@@ -14,22 +14,23 @@ use checkout::bindings::bookshop::platform::call_error::{CallError, Overload, Un
 use checkout::bytes::Unreadable;
 use checkout::refusal;
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 pub const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// How often a change is tried that others get in the way of. Only calls about the same account do, and few of them run at the same time.
+/// Maximum attempts for an update that hits conflicts. Only calls for the same account conflict,
+/// and few of those run concurrently.
 const ATTEMPTS_MAX: u32 = 64;
 
-/// The customers, at this time.
+/// Customer operations at a given time.
 pub struct Customers<D> {
-    /// Where they are kept.
+    /// The database that stores the accounts.
     pub database: D,
-    /// The time.
+    /// The current time.
     pub now_ms: u64,
 }
 
 impl<D: Database> Customers<D> {
-    /// Makes an account with a session. `salt` and `secret` are random.
+    /// Creates an account and its first session. `salt` and `secret` are random.
     pub async fn register(
         &self,
         name: &str,
@@ -62,7 +63,8 @@ impl<D: Database> Customers<D> {
         }
     }
 
-    /// Begins a session for whoever knows the password. `earlier` is a token that the client got before, and `secret` is random.
+    /// Checks the password and starts a session. `earlier` is a token previously issued to the
+    /// client, and `secret` is random.
     pub async fn log_in(
         &self,
         contact: &str,
@@ -72,7 +74,8 @@ impl<D: Database> Customers<D> {
     ) -> Result<Session, AccountError> {
         let contact = fields::contact(contact)?;
         let forms = fields::password(password)?;
-        // An address without an account is treated as one whose password nobody knows: the same steps take the same time, and it is locked as well.
+        // Treat an address without an account like an account with an unknown password: it takes
+        // the same steps and the same time, and can be locked too.
         let key = AccountKey::of(contact);
         let nobody = self
             .nobody(&key.place(self.bounds().await?.place_digits))
@@ -84,13 +87,14 @@ impl<D: Database> Customers<D> {
         let is_right = forms.iter().any(|form| record.password.is(form));
         let token = Token::new(key, secret);
         let logged_in = self.change(entry, |record| {
-            // Others may have guessed in the meantime. Whoever comes after the lock does not hear whether the password was right.
+            // Concurrent guesses may have locked the address. A locked-out caller must not learn
+            // whether the password was correct.
             let known = self.admit(record, earlier)?;
             if !is_right {
                 record.count_wrong(known, self.now_ms);
                 return Ok(None);
             }
-            // The owner's log-in from a known client must not give a guesser new tries.
+            // The owner's login from a known client must not give an attacker more attempts.
             if known.is_none() {
                 record.guesses = Guesses::default();
             }
@@ -99,7 +103,7 @@ impl<D: Database> Customers<D> {
         logged_in.await?.ok_or(AccountError::WrongCredentials)
     }
 
-    /// Ends a session, if there is one.
+    /// Ends the session, if it exists.
     pub async fn log_out(&self, token: &str) -> Result<(), AccountError> {
         let Some(token) = Token::parse(token) else {
             return Ok(());
@@ -114,7 +118,7 @@ impl<D: Database> Customers<D> {
         ended.await
     }
 
-    /// Whose session it is, and the account.
+    /// Returns the key and the account of the session's owner.
     pub async fn who(&self, token: &str) -> Result<(AccountKey, Account), AccountError> {
         let token = Token::parse(token).ok_or(AccountError::NoSession)?;
         let entry = self.database.get(&token.key.account()).await?;
@@ -126,12 +130,13 @@ impl<D: Database> Customers<D> {
         }
     }
 
-    /// How much accounts may keep.
+    /// Returns the storage quotas for accounts.
     pub async fn bounds(&self) -> Result<Bounds, AccountError> {
         Ok(Bounds::of(self.database.capacity().await?))
     }
 
-    /// The account of an address. Always reads every key that it may have, so that the time does not tell whether there is one.
+    /// Looks up the account for an address. Always reads every candidate key, so that timing does
+    /// not reveal whether the account exists.
     async fn find(&self, contact: &str) -> Result<Option<(AccountKey, Entry)>, AccountError> {
         let mut found = None;
         for key in AccountKey::candidates(contact) {
@@ -141,7 +146,7 @@ impl<D: Database> Customers<D> {
         Ok(found)
     }
 
-    /// What stands for the accounts that there are none of.
+    /// Returns the placeholder record for nonexistent accounts, creating it if needed.
     async fn nobody(&self, place: &str) -> Result<Entry, AccountError> {
         if let Some(entry) = self.database.get(place).await? {
             return Ok(entry);
@@ -159,7 +164,8 @@ impl<D: Database> Customers<D> {
         }
     }
 
-    /// Lets a client try a password. Returns the hash of its earlier token if the account knows it: the lock applies to unknown clients only.
+    /// Checks whether a client may try a password. Returns the hash of its earlier token if the
+    /// account recognizes it: the lock applies only to unknown clients.
     fn admit(
         &self,
         record: &Record,
@@ -172,7 +178,7 @@ impl<D: Database> Customers<D> {
         }
     }
 
-    /// Changes an account, and begins again with what it is by then if somebody else was faster.
+    /// Updates an account with compare-and-swap, retrying with the current record on conflict.
     async fn change<T>(
         &self,
         mut entry: Entry,
@@ -190,7 +196,7 @@ impl<D: Database> Customers<D> {
             match swapped.await? {
                 Ok(()) => return Ok(answer),
                 Err(Some(now)) => entry = now,
-                // Nobody takes accounts away but an operator.
+                // Only an operator can delete an account.
                 Err(None) => return Err(AccountError::NoSession),
             }
         }
@@ -203,7 +209,7 @@ fn read(entry: &Entry) -> Result<Record, AccountError> {
     record.map_err(|Unreadable| AccountError::Call(refusal::unreadable(SERVICE)))
 }
 
-/// Too many others change the same account.
+/// Returns the error for too many concurrent updates to one account.
 fn busy() -> AccountError {
     AccountError::Call(CallError::Overloaded(Overload {
         service: SERVICE.into(),

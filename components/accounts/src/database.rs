@@ -1,4 +1,4 @@
-//! What accounts need of `bookshop:shop/database`, or of a map in tests.
+//! Storage interface for accounts, implemented by `bookshop:shop/database` and by a map in tests.
 
 use crate::bindings::bookshop::shop::database::{
     self, AccessError, Addition, Condition, Entry, Operation, Page, Pair, Selection, SwapError,
@@ -7,15 +7,15 @@ use crate::bindings::bookshop::shop::database::{
 use crate::bindings::exports::bookshop::shop::accounts::AccountError;
 use checkout::bindings::bookshop::platform::call_error::{CallError, Unavailability};
 
-/// How many accounts there are, as a number.
+/// Key of the account counter.
 pub const COUNT: &str = "account/count";
 
-/// Keys and values with revisions.
+/// A key-value store with revisions.
 pub trait Database {
-    /// What a key has.
+    /// Returns the entry for a key.
     async fn get(&self, key: &str) -> Result<Option<Entry>, AccountError>;
 
-    /// Gives a key another value if it still has that revision. If not, returns what it has.
+    /// Replaces the value if the key is still at `revision`. Otherwise returns the current entry.
     async fn swap(
         &self,
         key: &str,
@@ -23,23 +23,24 @@ pub trait Database {
         value: Vec<u8>,
     ) -> Result<Result<(), Option<Entry>>, AccountError>;
 
-    /// Gives a key a value that has none, and adds one to the number of accounts. Returns whether it had none.
+    /// Sets the key if it is absent and increments the account counter. Returns whether the key was
+    /// absent.
     async fn create(&self, key: &str, value: Vec<u8>) -> Result<bool, AccountError>;
 
-    /// The same without the number.
+    /// Like `create`, but does not increment the counter.
     async fn load(&self, key: &str, value: Vec<u8>) -> Result<bool, AccountError>;
 
-    /// A part of the keys that begin with a prefix, with their values.
+    /// Returns one page of the entries whose keys start with `prefix`.
     async fn scan(&self, prefix: &str, after: Option<&str>) -> Result<Page, AccountError>;
 
-    /// How many bytes it may store.
+    /// Returns the capacity in bytes.
     async fn capacity(&self) -> Result<u64, AccountError>;
 
-    /// Takes the value of a key away.
+    /// Deletes a key.
     async fn delete(&self, key: &str) -> Result<(), AccountError>;
 }
 
-/// The database of the shop.
+/// The shop's database.
 pub struct Shops;
 
 impl Database for Shops {
@@ -117,7 +118,8 @@ impl From<AccessError> for AccountError {
     }
 }
 
-/// A call that the database never takes: a bug of one of the two.
+/// Returns the error for a request that the database will always reject, which is a bug in one of
+/// the two services.
 fn refused(error: &impl std::fmt::Debug) -> AccountError {
     unavailable(format!("it refuses what accounts ask of it: {error:?}"))
 }
@@ -130,7 +132,7 @@ fn unavailable(message: String) -> AccountError {
     }))
 }
 
-/// A number as the database has them.
+/// Decodes an integer in the database's encoding.
 pub fn number(value: &[u8]) -> u64 {
     value.try_into().map_or(0, u64::from_le_bytes)
 }

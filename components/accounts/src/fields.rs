@@ -1,4 +1,4 @@
-//! What customers type when they register or log in, and what is wrong with it.
+//! Validation of the registration and login fields.
 
 use crate::bindings::exports::bookshop::shop::accounts::{Account, AccountError};
 use crate::unicode;
@@ -10,13 +10,13 @@ use std::ops::RangeInclusive;
 const NAME: RangeInclusive<usize> = 1..=200;
 const PASSWORD: RangeInclusive<usize> = 8..=200;
 
-/// No normal form of an acceptable password is longer, so longer texts are not normalized.
+/// No normal form of a valid password is longer, so longer inputs are not normalized.
 const PASSWORD_BYTES_MAX: usize = 4_096;
 
-/// A name, without space around it.
+/// Validates a name and trims surrounding whitespace.
 ///
 /// # Errors
-/// It is no name.
+/// The name is invalid.
 pub fn name(text: &str) -> Result<&str, AccountError> {
     let name = text.trim();
     if !NAME.contains(&name.chars().count()) {
@@ -28,10 +28,10 @@ pub fn name(text: &str) -> Result<&str, AccountError> {
     Ok(name)
 }
 
-/// An e-mail address, without space around it.
+/// Validates an e-mail address and trims surrounding whitespace.
 ///
 /// # Errors
-/// It is none.
+/// The address is invalid.
 pub fn contact(text: &str) -> Result<&str, AccountError> {
     let contact = text.trim();
     if is_email(contact) {
@@ -42,20 +42,20 @@ pub fn contact(text: &str) -> Result<&str, AccountError> {
     }
 }
 
-/// The forms in which the password of a log-in may have been hashed.
+/// Returns the forms in which a login password may have been hashed.
 ///
 /// # Errors
-/// It is too short, or too long.
+/// The password is too short or too long.
 pub fn password(text: &str) -> Result<Vec<String>, AccountError> {
     let forms = (text.len() <= PASSWORD_BYTES_MAX).then(|| unicode::forms(text));
     let forms = forms.filter(|forms| forms.iter().any(|form| has_password_length(form)));
     forms.ok_or_else(wrong_password_length)
 }
 
-/// The password of a new account, in the form in which it is hashed.
+/// Validates a new account's password and returns the form to hash.
 ///
 /// # Errors
-/// It is too short, too long, or easy to guess.
+/// The password is too short, too long or easy to guess.
 pub fn new_password(text: &str, account: &Account) -> Result<String, AccountError> {
     let password = (text.len() <= PASSWORD_BYTES_MAX).then(|| unicode::normalized(text));
     let password = password.filter(|it| has_password_length(it));
@@ -77,7 +77,7 @@ fn wrong_password_length() -> AccountError {
     invalid("password", "A password has 8 to 200 characters.")
 }
 
-/// A field is not as it must be.
+/// Returns the error for an invalid field.
 pub fn invalid(field: &str, message: &str) -> AccountError {
     AccountError::Invalid((field.into(), message.into()))
 }

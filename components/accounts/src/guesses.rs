@@ -1,15 +1,16 @@
-//! Wrong passwords for an address, and how long they lock it for clients that have never logged in to it.
+//! Counts failed logins per address, and locks out clients that have never logged in to that
+//! address.
 
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// The wrong passwords in a row after which an address is locked.
+/// Number of consecutive failed logins that locks an address.
 pub const FREE: u32 = 5;
 
-/// How long the first time, and at most. It doubles in between.
+/// Initial and maximum lock duration. The duration doubles with each further failure.
 const LOCK_MS: u64 = 60_000;
 const LOCK_MAX_MS: u64 = 3_600_000;
 
-/// The wrong passwords since the last right one.
+/// Failed logins since the last successful one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Guesses {
     wrong: u32,
@@ -17,15 +18,16 @@ pub struct Guesses {
 }
 
 impl Guesses {
-    /// For how many more milliseconds no password is tried; none if one is.
+    /// Returns the remaining lock time in milliseconds, or `None` if the address is not locked.
     pub fn locked_for_ms(self, now_ms: u64) -> Option<u64> {
         let left_ms = self.locked_until_ms.saturating_sub(now_ms);
-        // It is a little longer for a call that began before the one that locked. Much longer is that of a clock that was wrong.
+        // A call that started before the locking call sees slightly more than the maximum. Much
+        // more means that the clock was wrong when the lock was set.
         let is_locked = (1..=2 * LOCK_MAX_MS).contains(&left_ms);
         is_locked.then_some(left_ms.min(LOCK_MAX_MS))
     }
 
-    /// The same and another wrong one.
+    /// Returns the state after one more failed login.
     #[must_use]
     pub fn and_another(self, now_ms: u64) -> Self {
         let wrong = self.wrong.saturating_add(1);

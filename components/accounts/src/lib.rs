@@ -1,7 +1,8 @@
-//! Knows the customers who have an account, whether they are logged in, and what they bought.
+//! Manages customer accounts, sessions and purchases.
 //!
-//! Called by the frontend through `bookshop:shop/accounts`. Keeps nothing itself: everything is in `bookshop:shop/database`, so any instance serves any customer.
-//! Passwords, tokens and what is made of them are in no log and no error.
+//! Called by the frontend through `bookshop:shop/accounts`. The service is stateless: all data is
+//! in `bookshop:shop/database`, so any instance can serve any customer. Passwords, tokens and
+//! values derived from them never appear in logs or errors.
 
 mod address;
 #[allow(
@@ -70,7 +71,8 @@ impl Guest for Accounts {
 
     async fn add_purchase(token: String, order_id: String) -> Result<(), AccountError> {
         if let Some(key) = customers().add_purchase(&token, &order_id).await? {
-            // A checkout waits for this function, but not for that. The next purchase forgets what this one does not.
+            // A checkout waits for this function, but not for the pruning. If pruning fails, the
+            // next purchase catches up.
             wit_bindgen::spawn_local(async move {
                 let _ = customers().forget_oldest(&key).await;
             });

@@ -1,17 +1,18 @@
-//! Passwords, of which only argon2id hashes are kept.
+//! Password hashing. Only argon2id hashes are stored.
 
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// A set of parameters that OWASP recommends: 19 MiB, two passes, one lane. `limits.memory` has to have room for it.
+/// Parameters recommended by OWASP: 19 MiB, two passes, one lane. `limits.memory` must allow for
+/// this.
 const MEMORY_KIB: u32 = 19 * 1_024;
 const PASSES: u32 = 2;
 const LANES: u32 = 1;
 
-/// What a password's hash is made with, so that equal passwords have different ones.
+/// Salt that gives equal passwords different hashes.
 pub type Salt = [u8; 16];
 
-/// A password, as it is kept.
+/// A stored password hash with its salt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Hashed {
     salt: Salt,
@@ -19,13 +20,13 @@ pub struct Hashed {
 }
 
 impl Hashed {
-    /// No password's: trying one takes as long as with any other.
+    /// Matches no password, but takes as long to check as a real hash.
     pub const NONE: Self = Self {
         salt: [0; 16],
         hash: [0; 32],
     };
 
-    /// Hashes a password. Takes tens of milliseconds, on purpose.
+    /// Hashes a password. Deliberately takes tens of milliseconds.
     pub fn new(password: &str, salt: Salt) -> Self {
         let params = Params::new(MEMORY_KIB, PASSES, LANES, None).expect("they are in range");
         let mut memory = vec![Block::default(); params.block_count()];
@@ -37,10 +38,10 @@ impl Hashed {
         Self { salt, hash }
     }
 
-    /// Whether it is this password.
+    /// Returns whether `password` matches the hash.
     pub fn is(&self, password: &str) -> bool {
         let other = Self::new(password, self.salt);
-        // All bytes, wherever the first difference is.
+        // Constant-time comparison: no early exit at the first difference.
         let pairs = self.hash.iter().zip(other.hash);
         pairs.fold(0, |differences, (one, other)| differences | (one ^ other)) == 0
     }
@@ -73,7 +74,8 @@ mod tests {
         assert_ne!(hashed, Hashed::new("correct horse", [8; 16]));
     }
 
-    /// Whoever changes how it is made locks everybody out: the form of accounts has to say which way it was.
+    /// Changing the hash function would lock out every customer, unless the record format
+    /// identifies which function was used.
     #[test]
     fn hashes_stay_what_they_are() {
         let Hashed { hash, .. } = Hashed::new("correct horse", [7; 16]);

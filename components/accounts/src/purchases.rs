@@ -1,4 +1,5 @@
-//! What customers bought: a key for each order, whose value is when it was placed. So the same order is there once, whoever adds it how often.
+//! Purchase history: one key per order, with the time it was placed as the value. Adding an order
+//! is therefore idempotent.
 
 use crate::address::AccountKey;
 use crate::bindings::bookshop::shop::database::Entry;
@@ -9,17 +10,17 @@ use crate::fields::invalid;
 use checkout::refusal;
 use std::cmp::Reverse;
 
-/// The most that one list has.
+/// Maximum page size.
 const PAGE_MAX: u32 = 100;
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 
-/// When an order was placed, and which it was.
+/// The time an order was placed, and its ID.
 type Purchase = (u64, String);
 
 impl<D: Database> Customers<D> {
-    /// Notes that an order is placed. Returns the customer if that is news.
+    /// Records a placed order. Returns the account key if the order was not already recorded.
     pub async fn add_purchase(
         &self,
         token: &str,
@@ -34,7 +35,7 @@ impl<D: Database> Customers<D> {
         Ok(is_new.then_some(key))
     }
 
-    /// Forgets the oldest orders of an account that has too many.
+    /// Deletes the oldest purchases of an account that exceeds its quota.
     pub async fn forget_oldest(&self, key: &AccountKey) -> Result<(), AccountError> {
         let newest_first = self.all(key).await?;
         for (_, order_id) in newest_first.iter().skip(self.bounds().await?.purchases) {
@@ -44,7 +45,7 @@ impl<D: Database> Customers<D> {
         Ok(())
     }
 
-    /// A part of the orders, the newest first.
+    /// Returns one page of orders, newest first.
     pub async fn purchases(
         &self,
         token: &str,
@@ -70,7 +71,7 @@ impl<D: Database> Customers<D> {
         })
     }
 
-    /// All orders of an account, the newest first.
+    /// Returns all orders of an account, newest first.
     async fn all(&self, key: &AccountKey) -> Result<Vec<Purchase>, AccountError> {
         let prefix = key.purchases();
         let mut purchases = Vec::new();

@@ -1,44 +1,46 @@
-//! Everything that is kept of an account, in one value: so one read finds it, and whoever changes it does so alone.
+//! The stored account record. It is a single value, so one read fetches it and updates are atomic.
 
 use crate::bindings::exports::bookshop::shop::accounts::Account;
 use crate::guesses::{FREE, Guesses};
 use crate::password::Hashed;
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// The form in which accounts are kept. It also says how passwords were hashed.
+/// Version of the record format. It also identifies how passwords were hashed.
 const FORM: u64 = 1;
 
-/// How long a session lasts.
+/// Session lifetime.
 pub const SESSION_MS: u64 = 30 * 24 * 3_600_000;
 
-/// The most sessions of one account, ended ones included. The oldest ended one goes first, then the oldest.
+/// Maximum sessions per account, including ended ones. The oldest ended session is evicted first,
+/// otherwise the oldest session.
 const SESSIONS_MAX: usize = 10;
 
-/// A client that has logged in. It is kept after it has ended, so that the client is recognised at its next log-in.
+/// A client's login session. It is retained after it ends, so that the client is recognised at its
+/// next login.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Session {
-    /// The SHA-256 of its secret.
+    /// SHA-256 of the session secret.
     hash: [u8; 32],
     expires_at_ms: u64,
-    /// Wrong passwords that came with its token.
+    /// Failed logins that presented this session's token.
     wrong: u32,
 }
 
 /// An account.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Record {
-    /// Who it is.
+    /// The customer's details.
     pub account: Account,
-    /// The password.
+    /// The password hash.
     pub password: Hashed,
-    /// Wrong ones from unknown clients.
+    /// Failed logins from unknown clients.
     pub guesses: Guesses,
-    /// The oldest first.
+    /// Oldest first.
     sessions: Vec<Session>,
 }
 
 impl Record {
-    /// A new account.
+    /// Creates the record for a new account.
     pub fn new(account: Account, password: Hashed) -> Self {
         Self {
             account,
@@ -48,7 +50,7 @@ impl Record {
         }
     }
 
-    /// What stands for accounts that there are none of: no password fits.
+    /// Returns a placeholder for nonexistent accounts. No password matches it.
     pub fn nobody() -> Self {
         let account = Account {
             name: String::new(),
@@ -58,7 +60,7 @@ impl Record {
         Self::new(account, Hashed::NONE)
     }
 
-    /// Begins a session and returns when it ends.
+    /// Starts a session and returns its expiry time.
     pub fn begin(&mut self, hash: [u8; 32], now_ms: u64) -> u64 {
         if self.sessions.len() >= SESSIONS_MAX {
             let ended = self
@@ -76,7 +78,7 @@ impl Record {
         expires_at_ms
     }
 
-    /// Whether a session lasts.
+    /// Returns whether the session is active.
     pub fn has(&self, hash: [u8; 32], now_ms: u64) -> bool {
         let mut sessions = self.sessions.iter();
         sessions.any(|it| it.hash == hash && it.expires_at_ms > now_ms)
@@ -89,13 +91,13 @@ impl Record {
         }
     }
 
-    /// Whether a client with this token has logged in before, and has guesses of its own left.
+    /// Returns whether a client with this token has logged in before and still has attempts left.
     pub fn knows(&self, hash: [u8; 32]) -> bool {
         let mut sessions = self.sessions.iter();
         sessions.any(|it| it.hash == hash && it.wrong < FREE)
     }
 
-    /// Counts a wrong password: against the client if it is known, otherwise against the address.
+    /// Counts a failed login against the client if it is known, otherwise against the address.
     pub fn count_wrong(&mut self, known: Option<[u8; 32]>, now_ms: u64) {
         match self.sessions.iter_mut().find(|it| Some(it.hash) == known) {
             Some(session) => session.wrong += 1,
@@ -122,10 +124,10 @@ impl Record {
         writer.finish()
     }
 
-    /// Reads what [`Record::to_bytes`] wrote.
+    /// Decodes the output of [`Record::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         if reader.number()? != FORM {
@@ -175,7 +177,7 @@ mod tests {
         record.begin(sessions[0], 5);
         record.begin(sessions[1], 6);
         let bytes = record.to_bytes();
-        // As a version wrote it that counted no wrong passwords for sessions.
+        // The encoding of a version that did not count failed logins per session.
         let earlier = bytes.len() - sessions.len();
         assert_eq!(Record::from_bytes(&bytes[..earlier]), Ok(record.clone()));
         record.count_wrong(Some(sessions[1]), 7);

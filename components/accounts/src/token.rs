@@ -1,4 +1,5 @@
-//! What a customer shows to prove a session: whose account it is, and a secret, of which only the SHA-256 is kept.
+//! Session tokens. A token holds the account key and a secret. Only the SHA-256 of the secret is
+//! stored.
 
 use crate::address::AccountKey;
 use sha2::{Digest, Sha256};
@@ -6,20 +7,20 @@ use sha2::{Digest, Sha256};
 /// The secret of a session.
 pub type Secret = [u8; 32];
 
-/// A session, as a customer shows it. Has no `Debug`, so that it gets into no log.
+/// A session token. Does not implement `Debug`, so that it cannot end up in a log.
 pub struct Token {
-    /// Whose it is.
+    /// The account that owns the session.
     pub key: AccountKey,
     secret: Secret,
 }
 
 impl Token {
-    /// That of a new session.
+    /// Creates the token for a new session.
     pub fn new(key: AccountKey, secret: Secret) -> Self {
         Self { key, secret }
     }
 
-    /// Reads what [`Token::to_text`] made; none if it is something else.
+    /// Parses the output of [`Token::to_text`]. Returns `None` for any other input.
     pub fn parse(text: &str) -> Option<Self> {
         let (key, digits) = text.split_once('.')?;
         let mut secret = Secret::default();
@@ -27,12 +28,13 @@ impl Token {
         Some(Self::new(AccountKey::parse(key)?, secret))
     }
 
-    /// Digits, letters and a full stop, so that it needs no quotes in a cookie.
+    /// Encodes the token as digits, letters and a full stop, so that it needs no quoting in a
+    /// cookie.
     pub fn to_text(&self) -> String {
         format!("{}.{}", self.key.as_str(), hex::encode(self.secret))
     }
 
-    /// What is kept of it.
+    /// Returns the hash to store.
     pub fn hash(&self) -> [u8; 32] {
         Sha256::digest(self.secret).into()
     }

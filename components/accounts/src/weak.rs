@@ -5,7 +5,7 @@ const WORDS: &str = "abc abcd admin administrator baseball basketball books book
     football freedom hello iloveyou internet letmein login master michael monkey mypassword pass passwd password princess qwe qwer qwerty secret \
     shadow starwars sunshine superman test testing trustno user welcome whatever";
 
-/// Runs of characters and keys. Any part of one, forward or backward, is guessed early.
+/// Character and keyboard sequences. Any substring, forward or backward, is guessed early.
 const RUNS: [&str; 7] = [
     "01234567890123456789",
     "12345678910",
@@ -16,10 +16,11 @@ const RUNS: [&str; 7] = [
     "1qaz2wsx3edc4rfv",
 ];
 
-/// A password that only repeats so few characters is no better than they are.
+/// A password that repeats a pattern of up to this length is no stronger than the pattern.
 const PERIOD_MAX: usize = 4;
 
-/// Whether a password is a common word, a run, a repetition, or one of `personal`, which is what others know of the customer.
+/// Returns whether a password is a common word, a sequence, a repetition, or one of the customer's
+/// publicly known details in `personal`.
 pub fn is_weak(password: &str, personal: &[&str]) -> bool {
     let password = password.to_lowercase();
     let characters: Vec<char> = password.chars().collect();
@@ -44,7 +45,7 @@ pub fn is_weak(password: &str, personal: &[&str]) -> bool {
             .any(|word| is_password(&word.to_lowercase()))
 }
 
-/// The letter that a digit or sign commonly replaces.
+/// Returns the letter that a digit or symbol commonly replaces.
 fn letter(character: char) -> char {
     match character {
         '@' | '4' => 'a',

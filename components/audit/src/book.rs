@@ -1,4 +1,4 @@
-//! The book in a service's storage: entries by their numbers, and its two ends.
+//! The audit log in the service's storage: entries keyed by number, plus the two ends of the log.
 
 use crate::bindings::exports::bookshop::shop::audit::{Entry, Fact, Page, Report};
 use crate::chain;
@@ -6,29 +6,31 @@ use crate::form::{Ends, Kept, Mark};
 use checkout::bytes::Unreadable;
 use keys::{Bytes, Direction, Keys};
 
-/// The most entries that one call looks through.
+/// Maximum number of entries that one call verifies.
 const VERIFIED_MAX: u64 = 10_000;
 
-/// How many of them are in memory at the same time.
+/// Number of entries held in memory at a time during verification.
 const CHUNK: u32 = 1_000;
 
-/// The most archived entries that one call removes, so that it changes little. Later calls remove the others.
+/// Maximum number of archived entries that one call deletes, to keep its write set small. Later
+/// calls delete the rest.
 const REMOVED_MAX: u32 = 2_000;
 
-/// Where the ends are.
+/// Key of the record that holds both ends of the log.
 const ENDS: &[u8] = b"b";
 
-/// What keys of entries begin with; the number follows, its highest byte first.
+/// Prefix of entry keys, followed by the big-endian entry number.
 const ENTRY: u8 = b'e';
 
-/// Why nothing is added, or taken away.
+/// The reason an append or archive operation was refused.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// There is no room.
+    /// Storage is full.
     Full,
-    /// The hash is not that of the entry, or there is no such entry. The first and the last are given.
+    /// The hash does not match the entry, or the entry does not exist. Holds the first and last
+    /// entry numbers.
     WrongHash(u64, u64),
-    /// Something else wrote what is there.
+    /// The stored data is in an unknown format.
     Unreadable,
 }
 
@@ -38,14 +40,14 @@ impl From<Unreadable> for Refusal {
     }
 }
 
-/// The book.
+/// The audit log.
 pub struct Book<'a, K>(pub &'a K);
 
 impl<K: Keys> Book<'_, K> {
-    /// Adds facts in their order, and returns the number of the last.
+    /// Appends facts in order and returns the number of the last entry.
     ///
     /// # Errors
-    /// There is no room, or the book is another version's.
+    /// Storage is full, or another version wrote the log.
     pub fn append(&self, facts: Vec<Fact>) -> Result<u64, Refusal> {
         let mut ends = self.ends()?;
         let removed = self.remove_archived(&ends);
@@ -62,10 +64,10 @@ impl<K: Keys> Book<'_, K> {
         Ok(ends.last.number)
     }
 
-    /// Looks whether entries fit those before them, and whether all are there.
+    /// Verifies the hash chain and checks that no entry is missing.
     ///
     /// # Errors
-    /// The ends of the book are another version's.
+    /// Another version wrote the ends of the log.
     pub fn verify(&self, after: Option<u64>) -> Result<Report, Unreadable> {
         let ends = self.ends()?;
         let (first, last) = (ends.archived.number, ends.last.number);
@@ -87,10 +89,10 @@ impl<K: Keys> Book<'_, K> {
         })
     }
 
-    /// Up to `limit` entries.
+    /// Returns up to `limit` entries.
     ///
     /// # Errors
-    /// One of them is another version's.
+    /// Another version wrote one of the entries.
     pub fn list(&self, after: Option<u64>, limit: u32) -> Result<Page, Unreadable> {
         let ends = self.ends()?;
         let start = after
@@ -110,10 +112,10 @@ impl<K: Keys> Book<'_, K> {
         })
     }
 
-    /// Takes away what comes before an entry, and the entry itself.
+    /// Removes all entries up to and including `upto`.
     ///
     /// # Errors
-    /// This is not its hash, or the book is another version's.
+    /// `hash` does not match that entry, or another version wrote the log.
     pub fn archive(&self, upto: u64, hash: &str) -> Result<(), Refusal> {
         let mut ends = self.ends()?;
         let is_there = (ends.archived.number..=ends.last.number).contains(&upto);
@@ -132,7 +134,8 @@ impl<K: Keys> Book<'_, K> {
         }
     }
 
-    /// Goes from entry to entry as far as they fit. Returns the last that does, and what is wrong with the next.
+    /// Follows the chain up to the first invalid entry. Returns the last valid entry and the
+    /// problem with the next one.
     fn follow(&self, mut mark: Mark, end: u64) -> (Mark, Option<String>) {
         while mark.number < end {
             let entries = self.entries(mark.number, end, CHUNK);
@@ -149,7 +152,7 @@ impl<K: Keys> Book<'_, K> {
         (mark, None)
     }
 
-    /// The hash that the entry after this one has in it.
+    /// Returns the number and hash of an entry, to which the next entry chains.
     fn mark(&self, ends: &Ends, number: u64) -> Option<Mark> {
         if let Some(end) = [ends.archived, ends.last]
             .into_iter()
@@ -162,7 +165,7 @@ impl<K: Keys> Book<'_, K> {
         Some(Mark { number, hash })
     }
 
-    /// Entries after one number, up to and with another one.
+    /// Returns the entries after `after`, up to and including `upto`.
     fn entries(&self, after: u64, upto: u64, limit: u32) -> Vec<(u64, Bytes)> {
         let (low, high) = (key(after + 1), key(upto + 1));
         let entries = self.0.scan(&low, Some(&high), limit, Direction::Forward);
@@ -171,7 +174,7 @@ impl<K: Keys> Book<'_, K> {
         entries.map(|(key, value)| (number(&key), value)).collect()
     }
 
-    /// Returns how many there were.
+    /// Deletes archived entries and returns how many were deleted.
     fn remove_archived(&self, ends: &Ends) -> usize {
         let archived = self.entries(0, ends.archived.number, REMOVED_MAX);
         for (number, _) in &archived {
@@ -186,7 +189,7 @@ impl<K: Keys> Book<'_, K> {
     }
 }
 
-/// The entry after this one, if it fits.
+/// Returns the mark of the entry after `mark`, if that entry is valid.
 fn next(mark: Mark, number: u64, value: &[u8]) -> Result<Mark, String> {
     if number != mark.number + 1 {
         return Err(missing(mark));

@@ -1,4 +1,4 @@
-//! What holds the book together: the hash of each entry has that of the one before it in it.
+//! The hash chain: each entry's hash covers the hash of the previous entry.
 
 use crate::bindings::exports::bookshop::shop::audit::Fact;
 use sha2::{Digest, Sha256};
@@ -6,17 +6,18 @@ use sha2::{Digest, Sha256};
 /// The hash of an entry.
 pub type Hash = [u8; 32];
 
-/// That of an empty book.
+/// The hash of an empty log.
 pub const EMPTY: Hash = [0; 32];
 
-/// The hash of the entry with this number and fact that comes after the one with the hash `before`. The interface says what is hashed.
+/// Computes an entry's hash from its number, its fact and the previous hash, `before`. The WIT
+/// interface specifies the hashed bytes.
 pub fn hash(before: Hash, number: u64, fact: &Fact) -> Hash {
     let mut hash = Sha256::new();
     hash.update(before);
     hash.update(number.to_be_bytes());
     hash.update(fact.at_ms.to_be_bytes());
     for text in [&fact.order_id, &fact.what] {
-        // The length first: no two different facts hash the same bytes.
+        // The length prefix ensures that different facts never hash the same bytes.
         hash.update((text.len() as u32).to_be_bytes());
         hash.update(text);
     }
@@ -27,7 +28,8 @@ pub fn hash(before: Hash, number: u64, fact: &Fact) -> Hash {
 mod tests {
     use super::*;
 
-    /// Whoever has the entries can compute this with any tool; these are from Python's `hashlib`.
+    /// The hash is reproducible from the entries with any tool. These values are from Python's
+    /// `hashlib`.
     #[test]
     fn the_hash_is_the_one_that_the_interface_describes() {
         let fact = Fact {

@@ -1,10 +1,10 @@
-//! The form in which entries are kept, and what is known of the book as a whole.
+//! Storage format of the entries and of the log's metadata.
 
 use crate::bindings::exports::bookshop::shop::audit::Fact;
 use crate::chain::{EMPTY, Hash};
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// The form of both.
+/// Format version of both entries and metadata.
 const FORM: u64 = 1;
 
 /// An entry without its number, which is in its key.
@@ -27,10 +27,10 @@ impl Kept {
         writer.finish()
     }
 
-    /// Reads what [`Kept::to_bytes`] wrote.
+    /// Decodes the output of [`Kept::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         check_form(&mut reader)?;
@@ -46,26 +46,26 @@ impl Kept {
     }
 }
 
-/// An entry as others name it.
+/// A reference to an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
-    /// Its number; 0 for before the first one.
+    /// The entry number, or 0 for the position before the first entry.
     pub number: u64,
-    /// Its hash.
+    /// The entry's hash.
     pub hash: Hash,
 }
 
-/// The ends of the book.
+/// The two ends of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ends {
-    /// The last entry that is not kept here any more.
+    /// The last archived entry.
     pub archived: Mark,
     /// The last entry.
     pub last: Mark,
 }
 
 impl Ends {
-    /// Those of an empty book.
+    /// The ends of an empty log.
     pub const EMPTY: Self = {
         let none = Mark {
             number: 0,
@@ -87,10 +87,10 @@ impl Ends {
         writer.finish()
     }
 
-    /// Reads what [`Ends::to_bytes`] wrote.
+    /// Decodes the output of [`Ends::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         check_form(&mut reader)?;

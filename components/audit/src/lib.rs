@@ -1,6 +1,7 @@
-//! The book of what was decided, to which entries can only be added.
+//! An append-only audit log of decisions.
 //!
-//! Called by orders, which tells it what was decided, and by whoever wants to check that, through `bookshop:shop/audit`. Everything is in the host's storage.
+//! Called through `bookshop:shop/audit` by orders, which reports the decisions, and by clients that
+//! verify them. All state is in the host's storage.
 
 #[allow(
     unsafe_code,
@@ -19,16 +20,16 @@ use checkout::bytes::Unreadable;
 use checkout::refusal::{self, check_length, check_limit, incompatible};
 use keys::Storage;
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// The most facts of one call.
+/// Maximum number of facts per call.
 const FACTS_MAX: usize = 1_000;
 
-/// The most entries of one list.
+/// Maximum page size.
 const PAGE_MAX: u32 = 1_000;
 
-/// Longest texts of a fact, in bytes.
+/// Maximum lengths of a fact's strings, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 const WHAT_BYTES_MAX: usize = 256;
 
@@ -62,7 +63,7 @@ fn check(facts: &[Fact]) -> Result<(), CallError> {
         return Err(incompatible(SERVICE, message));
     }
     for fact in facts {
-        // A fact about no single order has none.
+        // A fact that does not concern a specific order has an empty order ID.
         if !fact.order_id.is_empty() {
             check_length(SERVICE, "order-id", &fact.order_id, ORDER_ID_BYTES_MAX)?;
         }

@@ -1,7 +1,7 @@
 //! The books that the shop sells, and which of them were bought together.
 //!
-//! `books.csv` and `baskets.csv` are the data, made into tables when this is built. Used by every component that has to know a book;
-//! how many copies are left at the moment is not known here.
+//! The data is in `books.csv` and `baskets.csv`, which are turned into tables at build time. Used
+//! by every component that needs book details. Current stock levels are not tracked here.
 
 use std::borrow::Cow;
 
@@ -10,26 +10,27 @@ include!(concat!(env!("OUT_DIR"), "/tables.rs"));
 /// A book that the shop sells.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Book {
-    /// Its identity: lowercase letters, digits and dashes, at most 64. No other book has it.
+    /// Unique ID of up to 64 lowercase letters, digits and dashes.
     pub id: &'static str,
-    /// Its title, which no other book has.
+    /// Unique title.
     pub title: &'static str,
-    /// Its author or authors.
+    /// The author or authors.
     pub author: &'static str,
-    /// What kind of book it is.
+    /// The genre.
     pub genre: &'static str,
-    /// What one copy costs, in cents.
+    /// Price per copy, in cents.
     pub price_cents: u32,
-    /// Copies that the shop has when it opens.
+    /// Initial number of copies in stock.
     pub stock: u32,
 }
 
-/// Every book, in the order of the shop's shelves.
+/// Returns all books in shelf order.
 pub fn books() -> &'static [Book] {
     BOOKS
 }
 
-/// The book with this title or identity, without regard to the case of English letters, to space around it, and to how accents are written.
+/// Finds a book by title or ID, ignoring ASCII case, surrounding whitespace and the encoding of
+/// accents.
 pub fn find(title_or_id: &str) -> Option<&'static Book> {
     let wanted = composed(title_or_id.trim());
     let is_wanted = |text: &str| text.eq_ignore_ascii_case(&wanted);
@@ -38,7 +39,8 @@ pub fn find(title_or_id: &str) -> Option<&'static Book> {
         .find(|book| is_wanted(book.title) || is_wanted(book.id))
 }
 
-/// A text whose Latin letters are one with their accents (as in Unicode's form C), as they are in tables. Some keyboards and file names have them apart.
+/// Composes Latin letters with their accents (as in Unicode NFC), which is the form used in the
+/// tables. Some keyboards and file names use decomposed characters.
 pub fn composed(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return Cow::Borrowed(text);
@@ -59,9 +61,10 @@ pub fn composed(text: &str) -> Cow<'_, str> {
     Cow::Owned(composed)
 }
 
-/// The books that past customers had in one basket with this one and how many of them did, the most frequent first.
+/// Returns the books that past customers bought together with this one, and how many customers did,
+/// most frequent first.
 ///
-/// Empty for a book that is not one of [`books`].
+/// Empty for a book that is not in [`books`].
 pub fn bought_with(book: &Book) -> impl Iterator<Item = (&'static Book, u32)> {
     let place = BOOKS.iter().position(|other| other.id == book.id);
     let pairs = place.map_or([].as_slice(), |place| PAIRS[place]);

@@ -1,6 +1,7 @@
-//! The types of the shop, and the host's scratch and telemetry, generated from a world of its own.
+//! The shop's types and the host's scratch and telemetry interfaces, generated from a dedicated
+//! world.
 //!
-//! The services name these in the `with` of their own bindings, so a clock is the same type for all of them.
+//! Services map these in the `with` clause of their bindings, so they all share one clock type.
 
 wit_bindgen::generate!({
     path: [

@@ -1,12 +1,12 @@
-//! Vector clocks: what happened before what.
+//! Vector clocks, which track the happened-before relation.
 //!
-//! Clocks are compared with the operators of Rust: `a < b` if a happened before b, `a <= b` if b covers a, and neither `a <= b` nor
-//! `b <= a` if they are concurrent.
+//! Clocks are compared with Rust's operators: `a < b` if a happened before b, `a <= b` if b covers
+//! a, and neither `a <= b` nor `b <= a` if they are concurrent.
 
 use crate::bindings::bookshop::shop::types::VectorClock;
 use std::cmp::Ordering;
 
-/// A service that has a place in the clocks.
+/// A service that has an entry in the vector clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Service {
     /// The orchestrator.
@@ -20,7 +20,7 @@ pub enum Service {
 }
 
 impl Service {
-    /// All of them, in the order of their places.
+    /// All services, in clock order.
     pub const ALL: [Self; 4] = [
         Self::Orchestrator,
         Self::TransactionVerification,
@@ -28,7 +28,7 @@ impl Service {
         Self::Suggestions,
     ];
 
-    /// Its name in the configuration.
+    /// Returns the service's name in the configuration.
     pub fn name(self) -> &'static str {
         match self {
             Self::Orchestrator => "orchestrator",
@@ -40,7 +40,7 @@ impl Service {
 }
 
 impl VectorClock {
-    /// Nobody has seen anything.
+    /// The initial clock, before any event.
     pub const ZERO: Self = Self::from_counts([0; 4]);
 
     /// The counts in the order of [`Service::ALL`].
@@ -75,7 +75,7 @@ impl VectorClock {
         }
     }
 
-    /// What is known to whoever knows both: the larger count of each place.
+    /// Merges two clocks by taking the element-wise maximum.
     #[must_use]
     pub fn merge(self, other: Self) -> Self {
         let (mut counts, others) = (self.counts(), other.counts());
@@ -90,7 +90,8 @@ impl VectorClock {
     pub fn tick(self, service: Service) -> Self {
         let mut counts = self.counts();
         let count = &mut counts[service as usize];
-        // A checkout has tens of events; a count that is stuck at its end is still no smaller than any other.
+        // A checkout has only tens of events, and a saturated count is still no smaller than any
+        // other.
         *count = count.saturating_add(1);
         Self::from_counts(counts)
     }

@@ -1,9 +1,10 @@
-//! What an e-mail address looks like.
+//! Syntax check for e-mail addresses.
 
-/// The longest that mail servers must accept (RFC 5321: 256 with its angle brackets).
+/// The longest address that mail servers must accept (RFC 5321: 256 including the angle brackets).
 const BYTES_MAX: usize = 254;
 
-/// Whether `text` has the shape `local@label.label`. Only sending a mail could tell more.
+/// Returns whether `text` has the shape `local@label.label`. Any further check would require
+/// sending a mail.
 pub fn is_email(text: &str) -> bool {
     let Some((local, domain)) = text.split_once('@') else {
         return false;

@@ -1,10 +1,10 @@
-//! The order of events: which of them may happen when which others are done.
+//! Event ordering: the prerequisites of each event.
 
 use crate::bindings::bookshop::shop::types::{Event, Progress};
 use crate::clock::Service;
 
 impl Event {
-    /// All of them, a to f.
+    /// All events, a to f.
     pub const ALL: [Self; 6] = [
         Self::VerifyItems,
         Self::VerifyUser,
@@ -14,7 +14,7 @@ impl Event {
         Self::Suggest,
     ];
 
-    /// The service that does it.
+    /// Returns the service that performs the event.
     pub fn service(self) -> Service {
         match self {
             Self::VerifyItems | Self::VerifyUser | Self::VerifyCard => {
@@ -25,7 +25,7 @@ impl Event {
         }
     }
 
-    /// The events that have to be done before it, besides the service having the order.
+    /// Returns the events that must complete first. The service must also have received the order.
     pub fn after(self) -> &'static [Self] {
         match self {
             Self::VerifyItems | Self::VerifyUser => &[],
@@ -36,7 +36,7 @@ impl Event {
         }
     }
 
-    /// Its name in the interfaces.
+    /// Returns the event's name in the interfaces.
     pub fn name(self) -> &'static str {
         match self {
             Self::VerifyItems => "verify-items",
@@ -48,15 +48,15 @@ impl Event {
         }
     }
 
-    /// The event at this place of [`Event::ALL`].
+    /// Returns the event at this index of [`Event::ALL`].
     pub fn at(place: u8) -> Option<Self> {
         Self::ALL.get(usize::from(place)).copied()
     }
 }
 
-/// What has to be done before `event` and is not.
+/// Returns the prerequisites of `event` that have not completed.
 ///
-/// An event whose own clock the sender's does not cover has not reached the sender, whatever its list says.
+/// An event listed as done counts only if the sender's clock covers the event's clock.
 pub fn missing(event: Event, progress: &Progress) -> Vec<Event> {
     let is_done = |event: Event| {
         progress
@@ -80,7 +80,7 @@ mod tests {
         }
     }
 
-    /// Letters are events as the shop's documentation calls them.
+    /// Maps the letters used in the shop's documentation to events.
     fn event(letter: char) -> Event {
         Event::ALL["abcdef".find(letter).expect("a letter from a to f")]
     }

@@ -1,9 +1,9 @@
-//! Failed calls in words, for logs and messages.
+//! Formatting of call errors for logs and messages.
 
 use crate::bindings::bookshop::platform::call_error::CallError;
 use std::fmt;
 
-/// A failed call as one line: who failed, and why.
+/// Displays a call error as one line with the failing service and the cause.
 #[derive(Debug, Clone, Copy)]
 pub struct InWords<'a>(pub &'a CallError);
 

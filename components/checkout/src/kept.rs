@@ -1,7 +1,8 @@
-//! An order that a service keeps, from `init` to `clear`: its data, the service's clock, and the answers to the events so far.
+//! Per-order state that a service holds from `init` to `clear`: the order data, the service's
+//! clock, and the results of the events so far.
 //!
-//! What is kept is one value in the [`Store`]. Calls about one order overlap, so it is replaced only as it was read, and read
-//! again if it was not so any more.
+//! The state is a single value in the [`Store`]. Calls for one order overlap, so updates use
+//! compare-and-swap and reload the value on conflict.
 
 use crate::bindings::bookshop::platform::call_error::{CallError, Failure, Overload};
 use crate::bindings::bookshop::shop::types::{
@@ -13,34 +14,36 @@ use crate::event::missing;
 use crate::record::Record;
 use crate::store::{ScratchError, Store};
 
-/// How long an order is kept after the last call about it: several times as long as a checkout may take, so that only what
-/// was given up by its orchestrator runs out.
+/// Time to live after the last call for an order. It is several times the maximum checkout
+/// duration, so only orders abandoned by their orchestrator expire.
 const TTL_MS: u64 = 30_000;
 
-/// How often a call tries to replace what others replace too. Two events of an order overlap at most, so few is plenty.
+/// Maximum compare-and-swap attempts. At most two events of an order overlap, so a few are enough.
 const ATTEMPTS_MAX: u32 = 16;
 
-/// When a caller may come back to a service that has no room for another order.
+/// Retry delay for callers when the service has no capacity for another order.
 const RETRY_AFTER_MS: u64 = 1_000;
 
-/// The form in which an order is kept. A service of another version may have written another.
+/// Version of the stored order format. Other versions of a service may have written a different
+/// one.
 const FORM: u64 = 1;
 
-/// An event that is done, now or before.
+/// A completed event, performed by this call or an earlier one.
 #[derive(Debug, PartialEq)]
 pub struct Performed<A> {
-    /// What the service says.
+    /// The event's result.
     pub answer: A,
-    /// The service's clock when it was done.
+    /// The service's clock when the event completed.
     pub clock: VectorClock,
-    /// Whether it was done by this call.
+    /// Whether this call performed the event.
     pub is_new: bool,
 }
 
-/// Keeps an order that `data` has all of. One that is there already stays as it is, but its clock moves.
+/// Stores an order, fully encoded in `data`. An existing order is left unchanged, but its clock
+/// advances.
 ///
 /// # Errors
-/// There is no room, or the order's identity is too long.
+/// The store is full, or the order ID is too long.
 pub fn init(
     store: &impl Store,
     service: Service,
@@ -79,14 +82,15 @@ pub fn init(
     Err(call_error(service, error))
 }
 
-/// Does an event of an order: `work` gets the order's data, and its answer is kept with it.
+/// Performs an event: passes the order data to `work` and stores the result with the order.
 ///
-/// An event that was done before gets the answer that it got then, whatever `progress` says.
+/// A repeated event returns its original result, regardless of `progress`.
 ///
 /// # Errors
-/// - [`EventError::UnknownOrder`]: the order is not here, or in a form that this version cannot read.
-/// - [`EventError::OutOfOrder`]: it is not the event's turn.
-/// - [`EventError::Call`]: there is no room for the answer.
+/// - [`EventError::UnknownOrder`]: the order is missing, or in a format that this version cannot
+///   read.
+/// - [`EventError::OutOfOrder`]: the event's prerequisites have not completed.
+/// - [`EventError::Call`]: the store has no capacity for the result.
 pub fn perform<A: Record>(
     store: &impl Store,
     event: Event,
@@ -137,11 +141,13 @@ pub fn perform<A: Record>(
     Err(EventError::Call(call_error(service, error)))
 }
 
-/// Forgets an order if `final_clock` covers everything that the service has seen of it. One that is not here is forgotten.
+/// Deletes an order if `final_clock` covers the service's clock for it. Succeeds if the order does
+/// not exist.
 ///
 /// # Errors
-/// - [`ClearError::Ahead`]: it does not. The order stays.
-/// - [`ClearError::Call`]: others are changing the order all the time.
+/// - [`ClearError::Ahead`]: `final_clock` does not cover the service's clock. The order is
+///   retained.
+/// - [`ClearError::Call`]: every attempt conflicted with a concurrent update.
 pub fn clear(
     store: &impl Store,
     service: Service,
@@ -154,7 +160,7 @@ pub fn clear(
         let Some((bytes, revision)) = store.get(&key) else {
             return Ok(());
         };
-        // What cannot be read has no clock that anybody could compare, and nobody can use it.
+        // An unreadable order has no clock to compare and is of no use, so it is deleted.
         if let Ok(kept) = Kept::from_bytes(&bytes) {
             let is_covered = kept.clock <= final_clock;
             if !is_covered {
@@ -169,7 +175,7 @@ pub fn clear(
     Err(ClearError::Call(call_error(service, error)))
 }
 
-/// Orders share the store with whatever else the service keeps there.
+/// Adds a prefix, because orders share the store with the service's other data.
 fn key(order_id: &str) -> String {
     ["order/", order_id].concat()
 }
@@ -188,10 +194,10 @@ fn call_error(service: Service, error: ScratchError) -> CallError {
     }
 }
 
-/// What is kept of one order.
+/// The stored state of one order.
 struct Kept<'a> {
     clock: VectorClock,
-    /// In the order of [`Event::ALL`]; only the service's own are ever there.
+    /// Indexed like [`Event::ALL`]. Only this service's events are ever set.
     answers: [Option<&'a [u8]>; Event::ALL.len()],
     data: &'a [u8],
 }

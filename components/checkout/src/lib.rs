@@ -1,7 +1,9 @@
-//! What the services of a checkout share: vector clocks, the order of events, and the order that each keeps meanwhile.
+//! Shared code of the checkout services: vector clocks, event ordering, and the per-order state
+//! that each service holds during a checkout.
 //!
-//! A library that becomes part of the components `orchestrator`, `transaction-verification`, `fraud-detection`, `suggestions`,
-//! `orders` and others. Knows the order in which events may happen, but not what any of them does.
+//! This library is linked into `orchestrator`, `transaction-verification`, `fraud-detection`,
+//! `suggestions`, `orders` and other components. It defines the order in which events may happen,
+//! but not what they do.
 
 #[allow(
     unsafe_code,

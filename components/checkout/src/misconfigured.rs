@@ -1,8 +1,8 @@
-//! What services say of a configuration that they cannot work with.
+//! The error that services report for an invalid configuration.
 
 use std::fmt;
 
-/// A value of the configuration that makes no sense.
+/// An invalid configuration value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Misconfigured {
     key: String,
@@ -11,7 +11,7 @@ pub struct Misconfigured {
 }
 
 impl Misconfigured {
-    /// The key has this value, and must be what is allowed.
+    /// Creates the error from the key, its value and a description of the allowed values.
     pub fn new(key: &str, value: &str, allowed: &str) -> Self {
         Self {
             key: key.into(),

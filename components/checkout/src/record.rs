@@ -1,19 +1,20 @@
-//! The compact form of the shop's types, for the services' answers and for the records of `orders`.
+//! Compact encoding of the shop's types, used for the services' stored results and the records of
+//! `orders`.
 
 use crate::bindings::bookshop::shop::types::{
     Assessment, Book, Done, Event, Item, Outcome, Rejection, VectorClock, Verdict,
 };
 use crate::bytes::{Reader, Unreadable, Writer};
 
-/// A type that has a compact form.
+/// A type with a compact encoding.
 pub trait Record: Sized {
-    /// Appends it.
+    /// Appends the encoded value.
     fn write(&self, writer: &mut Writer);
 
-    /// Takes it off the front.
+    /// Decodes the next value.
     ///
     /// # Errors
-    /// The bytes were not written by [`Record::write`] of this type.
+    /// The bytes were not written by this type's [`Record::write`].
     fn read(reader: &mut Reader) -> Result<Self, Unreadable>;
 }
 
@@ -117,7 +118,7 @@ impl Record for Vec<Book> {
 impl Record for Item {
     fn write(&self, writer: &mut Writer) {
         writer.text(&self.name);
-        // Customers' numbers may be negative until they are verified; as the bits of an unsigned one they stay what they are.
+        // A quantity may be negative until it is verified. Casting to unsigned preserves its bits.
         writer.number(self.quantity.cast_unsigned().into());
     }
 

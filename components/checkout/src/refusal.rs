@@ -1,11 +1,12 @@
-//! Why a service does not even begin: what it was given has the wrong size, or what it kept cannot be read.
+//! Errors for calls that a service rejects up front: an argument has the wrong size, or stored data
+//! is unreadable.
 
 use crate::bindings::bookshop::platform::call_error::{CallError, Failure, Unavailability};
 
-/// Checks that a text has 1 to `bytes_max` bytes.
+/// Checks that a string has 1 to `bytes_max` bytes.
 ///
 /// # Errors
-/// It has not; the error names `service`, the callee, and the argument.
+/// The length is out of range. The error names the callee, `service`, and the argument.
 pub fn check_length(
     service: &str,
     argument: &str,
@@ -20,10 +21,10 @@ pub fn check_length(
     Err(incompatible(service, message))
 }
 
-/// Checks that somebody asks for at least one and at most `limit_max`.
+/// Checks that `limit` is between 1 and `limit_max`.
 ///
 /// # Errors
-/// It is another number; the error names `service`, the callee.
+/// The limit is out of range. The error names the callee, `service`.
 pub fn check_limit(service: &str, limit: u32, limit_max: u32) -> Result<(), CallError> {
     if (1..=limit_max).contains(&limit) {
         return Ok(());
@@ -32,7 +33,7 @@ pub fn check_limit(service: &str, limit: u32, limit_max: u32) -> Result<(), Call
     Err(incompatible(service, message))
 }
 
-/// `service`, the callee, was given what it does not take.
+/// Returns the error for an argument that the callee, `service`, does not accept.
 pub fn incompatible(service: &str, message: String) -> CallError {
     CallError::Incompatible(Failure {
         service: service.into(),
@@ -40,7 +41,8 @@ pub fn incompatible(service: &str, message: String) -> CallError {
     })
 }
 
-/// What `service` keeps was written by something else, most likely a later version. It is left alone until that version is back.
+/// Returns the error for data that `service` cannot read, most likely written by a later version.
+/// The data is left untouched until that version runs again.
 pub fn unreadable(service: &str) -> CallError {
     CallError::Unavailable(Unavailability {
         service: service.into(),

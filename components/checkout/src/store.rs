@@ -1,18 +1,19 @@
-//! Where a service keeps its orders: the host's scratch, or a map in tests.
+//! Storage for a service's orders: the host's scratch store, or a map in tests.
 
 use crate::bindings::bookshop::platform::scratch;
 
 pub use scratch::ScratchError;
 
-/// Values with revisions, as `bookshop:platform/scratch` has them.
+/// Values with revisions, as in `bookshop:platform/scratch`.
 pub trait Store {
-    /// The value of a key and its revision.
+    /// Returns a key's value and revision.
     fn get(&self, key: &str) -> Option<(Vec<u8>, u64)>;
 
-    /// Writes a value if the key still has that revision, for `ttl_ms` milliseconds. Returns the new revision.
+    /// Writes a value with a TTL of `ttl_ms` milliseconds if the key is still at `revision`.
+    /// Returns the new revision.
     ///
     /// # Errors
-    /// The host's.
+    /// Propagates the host's error.
     fn put_if(
         &self,
         key: &str,
@@ -21,14 +22,14 @@ pub trait Store {
         ttl_ms: u64,
     ) -> Result<u64, ScratchError>;
 
-    /// Deletes a value if the key still has that revision.
+    /// Deletes a value if the key is still at `revision`.
     ///
     /// # Errors
-    /// The host's.
+    /// Propagates the host's error.
     fn delete_if(&self, key: &str, revision: u64) -> Result<(), ScratchError>;
 }
 
-/// The scratch of the host.
+/// The host's scratch store.
 #[derive(Debug, Clone, Copy)]
 pub struct Scratch;
 

@@ -1,20 +1,21 @@
-//! What services of the shop count and measure: `bookshop:platform/telemetry`, and what makes it shorter to use.
+//! Metrics for the shop's services: `bookshop:platform/telemetry` plus convenience helpers.
 //!
-//! Only exported functions use it. What tests run natively has no host that could count.
+//! Only exported functions use this module, because code that tests run natively has no host to
+//! record metrics.
 
 pub use crate::bindings::bookshop::platform::telemetry::{add, begin, count, observe, set};
 
-/// Labels by names and values.
+/// Builds labels from name-value pairs.
 pub fn labels<const N: usize>(labels: [(&str, &str); N]) -> [(String, String); N] {
     labels.map(|(name, value)| (name.into(), value.into()))
 }
 
-/// One more of something that is under way, until it is dropped.
+/// Guard that counts one in-flight operation until it is dropped.
 #[derive(Debug)]
 pub struct Running(&'static str);
 
 impl Running {
-    /// Counts it in the metric of this name.
+    /// Increments the metric with this name.
     #[must_use]
     pub fn begin(name: &'static str) -> Self {
         add(name, 1, &[]);

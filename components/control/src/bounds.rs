@@ -1,35 +1,36 @@
-//! What may be kept, and the refusals of the rest.
+//! Size limits and validation of applied revisions.
 
 use crate::bindings::exports::bookshop::control::registry::{
     Bounded, Canary, Component, Excess, Refusal,
 };
 use crate::registry::Applied;
 
-/// Largest file, in bytes: a hundred services, each with all keys.
+/// Maximum size of the cluster file, in bytes: enough for a hundred services that set every key.
 const CONFIG_BYTES_MAX: u64 = 256 << 10;
 
-/// Most components.
+/// Maximum number of components.
 const COMPONENTS_MAX: u64 = 1_000;
 
-/// Longest name of who applies, in bytes.
+/// Maximum length of the applier's name, in bytes.
 const BY_BYTES_MAX: u64 = 128;
 
-/// Longest summary, in bytes.
+/// Maximum length of the summary, in bytes.
 const SUMMARY_BYTES_MAX: u64 = 2 << 10;
 
-/// Longest reason that a host gives, in bytes.
+/// Maximum length of a reason reported by a host, in bytes.
 pub const REASON_BYTES_MAX: usize = 1 << 10;
 
-/// Longest name of a service or host, in bytes.
+/// Maximum length of a service or host name, in bytes.
 pub const NAME_BYTES_MAX: usize = 63;
 
-/// Most shares of a canary after its first.
+/// Maximum number of canary steps after the first.
 const STEPS_MAX: usize = 16;
 
-/// Hexadecimal digits of a SHA-256.
+/// Number of hex digits in a SHA-256.
 const DIGEST_DIGITS: usize = 64;
 
-/// Everything is within its bounds, and well formed. Sorts the components, and cuts the reason of a withdrawal.
+/// Checks that a revision is within the limits and well formed. Also sorts the components and
+/// truncates the withdrawal reason.
 pub fn check(applied: &mut Applied) -> Result<(), Refusal> {
     let lengths = [
         (Bounded::ConfigBytes, applied.config.len(), CONFIG_BYTES_MAX),
@@ -95,7 +96,8 @@ fn well_formed(component: &Component) -> Result<(), Refusal> {
     }
 }
 
-/// Shares only grow: a canary that is worse is withdrawn.
+/// Validates a canary. Its percentages must increase, since a canary that performs worse is
+/// withdrawn instead.
 fn check_canary(service: &str, digest: &str, canary: &Canary) -> Result<(), Refusal> {
     check_digest(service, &canary.digest)?;
     let invalid = |what: String| Err(Refusal::Invalid(format!("the canary of {service} {what}")));

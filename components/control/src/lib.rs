@@ -1,7 +1,9 @@
-//! Keeps the state of a cluster itself: the file in force, those before it, and how far each host is with it.
+//! Stores the cluster's own state: the active cluster file, its history, and each host's rollout
+//! progress.
 //!
-//! Built into the host (`host/build.rs`), which runs it as the replicated service `control` and is the only one to call it. It knows nothing of what a
-//! file says: whoever applies one has checked it. Everything is in the host's storage.
+//! Embedded in the host (`host/build.rs`), which runs it as the replicated service `control` and is
+//! its only caller. The file's contents are opaque here: the applier has already validated them.
+//! All state is in the host's storage.
 
 #[allow(
     unsafe_code,
@@ -112,7 +114,8 @@ impl Guest for Service {
     }
 }
 
-/// Whether a host itself calls. No service, certificate or entrance has a colon in its name, so nobody else is called so.
+/// Checks that the caller is a host. Names of services, certificates and entry points cannot
+/// contain a colon, so no other caller has this prefix.
 fn host() -> Result<(), String> {
     let caller = context::caller();
     if caller.starts_with("control:") {

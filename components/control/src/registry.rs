@@ -1,4 +1,4 @@
-//! The files that were applied: the one in force and those before it.
+//! Applied cluster files: the active revision and its history.
 
 use crate::bindings::exports::bookshop::control::registry::{
     Component, Refusal, Revision, RevisionEntry, Value, Withdrawal,
@@ -6,33 +6,33 @@ use crate::bindings::exports::bookshop::control::registry::{
 use crate::{bounds, stored};
 use keys::{Direction, Keys, prefix_end};
 
-/// Revisions that are remembered.
+/// Number of revisions retained in the history.
 const ENTRIES_MAX: u32 = 50;
 
-/// Revisions whose files are kept: with the largest ones 6 MiB.
+/// Number of revisions whose files are retained: 6 MiB at the maximum size.
 const VALUES_MAX: u32 = 16;
 
-/// A file that somebody applies.
+/// A cluster file to apply.
 #[derive(Debug, Clone)]
 pub struct Applied {
     pub config: String,
     pub components: Vec<Component>,
     pub by: String,
     pub summary: String,
-    /// What it withdraws, if a host applies it for that reason.
+    /// The withdrawal, if a host applies the file for that purpose.
     pub withdrawal: Option<Withdrawal>,
 }
 
-/// The files over the keys that they are kept in.
+/// The revision history on top of a key-value store.
 pub struct Registry<'a, K>(&'a K);
 
 impl<'a, K: Keys> Registry<'a, K> {
-    /// What these keys have.
+    /// Opens the registry stored in `keys`.
     pub fn new(keys: &'a K) -> Self {
         Self(keys)
     }
 
-    /// The revision in force; 0 if there is none.
+    /// Returns the active revision number, or 0 if there is none.
     pub fn revision(&self) -> u64 {
         let bytes = self.0.get(stored::CURRENT);
         bytes.map_or(0, |bytes| {
@@ -40,30 +40,30 @@ impl<'a, K: Keys> Registry<'a, K> {
         })
     }
 
-    /// What is in force.
+    /// Returns the active revision with its file.
     pub fn current(&self) -> Option<Value> {
         self.at(self.revision())
     }
 
-    /// A revision with its file.
+    /// Returns a revision with its file.
     pub fn at(&self, revision: u64) -> Option<Value> {
         let bytes = self.0.get(&stored::numbered(stored::VALUES, revision));
         bytes.map(|bytes| stored::read_value(&bytes))
     }
 
-    /// The newest revisions, the newest first.
+    /// Returns the latest revisions, newest first.
     pub fn history(&self, limit: u32) -> Vec<RevisionEntry> {
         let lines = self.newest(stored::ENTRIES, limit.min(ENTRIES_MAX));
         let entry = |(_, line): (_, Vec<u8>)| {
             let mut entry = stored::read_entry(&line);
-            // The oldest files go first, so those that are kept are the newest.
+            // The oldest files are deleted first, so only the newest revisions have one.
             entry.has_config = self.revision() - entry.revision < u64::from(VALUES_MAX);
             entry
         };
         lines.into_iter().map(entry).collect()
     }
 
-    /// The same with what each withdrew.
+    /// Like `history`, but includes each revision's withdrawal.
     pub fn revisions(&self, limit: u32) -> Vec<Revision> {
         let entries = self.history(limit).into_iter();
         entries.map(|entry| self.with_withdrawal(entry)).collect()
@@ -81,7 +81,7 @@ impl<'a, K: Keys> Registry<'a, K> {
         }
     }
 
-    /// Puts a file in force in place of revision `base`.
+    /// Activates a file, replacing revision `base`.
     pub fn apply(&self, base: u64, mut applied: Applied, now_ms: u64) -> Result<u64, Refusal> {
         bounds::check(&mut applied)?;
         let current = self.revision();
@@ -123,14 +123,16 @@ impl<'a, K: Keys> Registry<'a, K> {
         Ok(revision)
     }
 
-    /// Forgets what is no longer among the newest.
+    /// Deletes the record that has dropped out of the newest `most`.
     fn forget(&self, prefix: &[u8], newest: u64, most: u32) {
         if let Some(oldest) = newest.checked_sub(most.into()) {
             self.0.delete(&stored::numbered(prefix, oldest));
         }
     }
 
-    /// Forgets what revisions withdrew that are not remembered: all of them, since a host of an earlier version, which knows of none, may have led meanwhile.
+    /// Deletes the withdrawals of all revisions that have left the history. There may be several,
+    /// because an earlier host version that ignores withdrawals may have been the leader in
+    /// between.
     fn forget_withdrawals(&self, newest: u64) {
         let oldest = newest.saturating_sub((ENTRIES_MAX - 1).into());
         let end = stored::numbered(stored::WITHDRAWALS, oldest);

@@ -1,4 +1,4 @@
-//! The services whose data hosts must delete, and the revision up to which that is decided.
+//! Services whose data the hosts must delete, and the revision up to which removals are settled.
 
 use crate::bindings::exports::bookshop::control::registry::{LifecycleState, Removal};
 use crate::{bounds, stored};
@@ -7,7 +7,8 @@ use keys::Keys;
 /// Key of the settled revision and the removals. Earlier versions ignore it.
 const KEY: &[u8] = b"removals";
 
-/// Removals that are remembered. A host that was down for more of them keeps the data of the oldest.
+/// Number of removals retained. A host that misses more than this while it is down keeps the data
+/// of the oldest ones.
 const REMOVALS_MAX: usize = 1_000;
 
 /// The removals, as of the active `revision`.

@@ -1,4 +1,4 @@
-//! What is kept, as keys and bytes: one key for each thing, and a version in front of each value.
+//! Storage format: one key per record, and a version prefix on every value.
 
 use crate::bindings::exports::bookshop::control::registry::{
     Canary, Component, Outcome, RevisionEntry, Standing, Turn, Value, Withdrawal,
@@ -6,41 +6,44 @@ use crate::bindings::exports::bookshop::control::registry::{
 use keys::Bytes;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The version of every value here, except those of [`WITH_CANARIES`].
+/// Format version of all values, except those that use [`WITH_CANARIES`].
 const VERSION: u64 = 1;
 
-/// The version of files some of whose services have a canary. Those of others stay as they were, so that hosts that know no canaries can read them.
+/// Format version of files in which a service has a canary. Other files use the old version, so
+/// that hosts without canary support can read them.
 const WITH_CANARIES: u64 = 2;
 
-/// Key of the revision that is in force.
+/// Key of the active revision number.
 pub const CURRENT: &[u8] = b"current";
 
-/// Key of who has the turn.
+/// Key of the current rollout turn.
 pub const TURN: &[u8] = b"turn";
 
-/// What the keys of revisions begin with.
+/// Key prefix of revision entries.
 pub const ENTRIES: &[u8] = b"entry/";
 
-/// What the keys of withdrawals begin with. They have keys of their own, so that hosts that know of none can read everything else.
+/// Key prefix of withdrawals. They use separate keys, so that hosts without withdrawal support can
+/// read everything else.
 pub const WITHDRAWALS: &[u8] = b"withdrawal/";
 
-/// What the keys of files begin with.
+/// Key prefix of cluster files.
 pub const VALUES: &[u8] = b"value/";
 
-/// What the keys of standings begin with.
+/// Key prefix of host standings.
 pub const STANDINGS: &[u8] = b"host/";
 
-/// The key of a revision below a prefix: keys are in the order of the revisions.
+/// Returns the key of a revision under a prefix. The keys sort by revision.
 pub fn numbered(prefix: &[u8], revision: u64) -> Bytes {
     [prefix, &revision.to_be_bytes()].concat()
 }
 
-/// The key of what a host reported.
+/// Returns the key of a host's standing.
 pub fn standing_key(host: &str) -> Bytes {
     [STANDINGS, host.as_bytes()].concat()
 }
 
-/// Reads what this version wrote. Anything else is from a later one, and the call ends: guessing could undo what that one knew.
+/// Decodes a value written by this version. Any other value comes from a later version and aborts
+/// the call, because guessing could discard that version's data.
 pub fn read<T>(
     what: &str,
     bytes: &[u8],
@@ -67,7 +70,7 @@ fn read_versions<T>(
     }
 }
 
-/// A value of the first version.
+/// Encodes a value in the first format version.
 pub fn write(write: impl FnOnce(&mut Writer)) -> Bytes {
     write_version(VERSION, write)
 }
@@ -79,15 +82,16 @@ fn write_version(version: u64, write: impl FnOnce(&mut Writer)) -> Bytes {
     writer.finish()
 }
 
-/// A number.
+/// Encodes an integer.
 pub fn number(number: u64) -> Bytes {
     write(|writer| writer.number(number))
 }
 
-/// The version of the standing of a host that is ready. Those of others stay as they were.
+/// Format version of a standing with the outcome `Ready`. Other standings use the old version.
 const READY: u64 = 2;
 
-/// A revision without its file; whether that is kept is seen by its key.
+/// Encodes a revision without its file. The file has a separate key, which exists while the file is
+/// retained.
 pub fn entry(entry: &RevisionEntry) -> Bytes {
     write(|writer| {
         writer.number(entry.revision);
@@ -110,7 +114,7 @@ pub fn read_entry(bytes: &[u8]) -> RevisionEntry {
     })
 }
 
-/// What a revision withdrew.
+/// Encodes a revision's withdrawal.
 pub fn withdrawal(withdrawal: &Withdrawal) -> Bytes {
     write(|writer| {
         writer.text(&withdrawal.service);
@@ -132,7 +136,7 @@ pub fn read_withdrawal(bytes: &[u8]) -> Withdrawal {
     })
 }
 
-/// A file with what it names.
+/// Encodes a cluster file with its component list.
 pub fn value(value: &Value) -> Bytes {
     let has_canaries = value.components.iter().any(|it| it.canary.is_some());
     let version = if has_canaries { WITH_CANARIES } else { VERSION };
@@ -198,7 +202,7 @@ pub fn read_value(bytes: &[u8]) -> Value {
     })
 }
 
-/// What a host reported.
+/// Encodes a host's standing.
 pub fn standing(standing: &Standing) -> Bytes {
     let version = match &standing.outcome {
         Outcome::Ready => READY,
@@ -235,7 +239,7 @@ pub fn read_standing(bytes: &[u8]) -> Standing {
     })
 }
 
-/// Who has the turn.
+/// Encodes the rollout turn.
 pub fn turn(turn: &Turn) -> Bytes {
     write(|writer| {
         writer.text(&turn.host);

@@ -1,25 +1,27 @@
-//! How far hosts are with the revision in force, and which of them may take it up now.
+//! Rollout coordination: each host's progress on the active revision, and whose turn it is to adopt
+//! it.
 
 use crate::bindings::exports::bookshop::control::registry::{Outcome, Standing, Turn, TurnRefusal};
 use crate::{bounds, stored};
 use keys::{Direction, Keys, prefix_end};
 
-/// How long a host has the turn for itself: it drains, restarts and catches up in that time. In milliseconds.
+/// Duration of a host's exclusive turn, in milliseconds. The host drains, restarts and catches up
+/// in this time.
 const TURN_MS: u64 = 120_000;
 
-/// Hosts that are remembered.
+/// Maximum number of hosts tracked.
 const STANDINGS_MAX: usize = 256;
 
-/// Turns and standings over the keys that they are kept in.
+/// Turns and standings on top of a key-value store.
 pub struct Turns<'a, K>(&'a K);
 
 impl<'a, K: Keys> Turns<'a, K> {
-    /// What these keys have.
+    /// Opens the state stored in `keys`.
     pub fn new(keys: &'a K) -> Self {
         Self(keys)
     }
 
-    /// Gives `host` the turn for `revision`; `current` is the one in force.
+    /// Grants `host` the turn for `revision`. `current` is the active revision.
     pub fn take(
         &self,
         host: &str,
@@ -30,7 +32,7 @@ impl<'a, K: Keys> Turns<'a, K> {
         if revision != current || current == 0 {
             return Err(TurnRefusal::Superseded(current));
         }
-        // The host that failed may try again: what was in its way may be gone.
+        // The host that failed may retry, since the cause may be gone.
         let failed = |standing: &Standing| {
             standing.revision == current
                 && standing.host != host
@@ -39,7 +41,7 @@ impl<'a, K: Keys> Turns<'a, K> {
         if let Some(standing) = self.standings().into_iter().find(failed) {
             return Err(TurnRefusal::Failed(standing.host));
         }
-        // A turn for an older revision counts too: that host may be in the middle of it.
+        // A turn for an older revision also blocks: its host may still be applying that revision.
         if let Some(turn) = self.current(now_ms) {
             if turn.host != host {
                 return Err(TurnRefusal::Busy(turn.host));
@@ -58,7 +60,7 @@ impl<'a, K: Keys> Turns<'a, K> {
         Ok(())
     }
 
-    /// Notes what came of `revision` on `host`.
+    /// Records the outcome of `revision` on `host`.
     pub fn report(&self, host: &str, revision: u64, outcome: Outcome, now_ms: u64) -> bool {
         if !(1..=bounds::NAME_BYTES_MAX).contains(&host.len()) {
             return false;
@@ -85,10 +87,10 @@ impl<'a, K: Keys> Turns<'a, K> {
         true
     }
 
-    /// What hosts reported, in the order of their names.
+    /// Returns the hosts' standings, sorted by name.
     pub fn standings(&self) -> Vec<Standing> {
         let end = prefix_end(stored::STANDINGS);
-        // One may be more, while it is not forgotten yet.
+        // There may be one extra standing that has not been evicted yet.
         let limit = STANDINGS_MAX as u32 + 1;
         let lines = self
             .0
@@ -97,7 +99,7 @@ impl<'a, K: Keys> Turns<'a, K> {
         lines.into_iter().map(standing).collect()
     }
 
-    /// Who has the turn at this time.
+    /// Returns the current turn, unless it has expired.
     pub fn current(&self, now_ms: u64) -> Option<Turn> {
         self.turn().filter(|turn| now_ms < turn.until_ms)
     }
@@ -107,7 +109,7 @@ impl<'a, K: Keys> Turns<'a, K> {
         bytes.map(|bytes| stored::read_turn(&bytes))
     }
 
-    /// Forgets who said least recently anything, if that is one too many; never who just did.
+    /// Evicts the host with the oldest report if the limit is exceeded. Never evicts `reporter`.
     fn forget(&self, reporter: &str) {
         let standings = self.standings();
         if standings.len() <= STANDINGS_MAX {

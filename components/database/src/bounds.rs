@@ -1,71 +1,73 @@
-//! What a call may ask for, and the errors that refuse the rest.
+//! Per-call limits, and the errors for exceeding them.
 
 use crate::bindings::exports::bookshop::shop::database::{
     AccessError, Bounded, Breach, ChangesError, SwapError, TransactionError,
 };
 use keys::bytes::Unreadable;
 
-/// Longest key, in bytes.
+/// Maximum key length, in bytes.
 const KEY_BYTES_MAX: u64 = 1_024;
 
-/// Largest value, in bytes: two do not fit into one call, but one with everything around it does.
+/// Maximum value size, in bytes. One such value fits into a call with its overhead, but two do not.
 const VALUE_BYTES_MAX: u64 = 512 << 10;
 
-/// Most conditions, and most operations in each list of a transaction.
+/// Maximum number of conditions in a transaction, and of operations in each of its lists.
 const STEPS_MAX: u64 = 128;
 
-/// Most pairs to load at once.
+/// Maximum number of pairs per load.
 const PAIRS_MAX: u64 = 1_000;
 
-/// Most entries, or changes, of a page.
+/// Maximum number of entries or changes per page.
 const PAGE_MAX: u64 = 1_000;
 
-/// What one call writes and returns, in bytes. What is around it has room below 1 MiB, which is what the host allows for both unless told otherwise.
+/// Maximum bytes that one call writes or returns. This leaves space for overhead below 1 MiB, the
+/// host's default limit for both.
 pub const CALL_BYTES_MAX: u64 = 768 << 10;
 
-/// How large a key with its value counts: the key is also in a line of its own and in the history.
+/// Returns the bytes charged for a key and its value. The key is also stored in a separate row and
+/// in the history.
 pub fn cost(key: &str, value_bytes: u64) -> u64 {
     value_bytes.saturating_add(3 * key.len() as u64)
 }
 
-/// A key is neither empty nor too long.
+/// Checks that a key is neither empty nor too long.
 pub fn key(key: &str) -> Result<(), AccessError> {
     within(Bounded::KeyBytes, key.len() as u64, 1, KEY_BYTES_MAX)
 }
 
-/// A prefix, the end of a range or a cursor is not too long.
+/// Checks the length of a prefix, range bound or cursor.
 pub fn part_of_key(part: &str) -> Result<(), AccessError> {
     within(Bounded::KeyBytes, part.len() as u64, 0, KEY_BYTES_MAX)
 }
 
-/// A value is not too large.
+/// Checks the size of a value.
 pub fn value(value: &[u8]) -> Result<(), AccessError> {
     let bytes = value.len() as u64;
     within(Bounded::ValueBytes, bytes, 0, VALUE_BYTES_MAX)
 }
 
-/// There are not too many conditions.
+/// Checks the number of conditions.
 pub fn conditions(count: usize) -> Result<(), AccessError> {
     within(Bounded::Conditions, count as u64, 0, STEPS_MAX)
 }
 
-/// There are not too many operations.
+/// Checks the number of operations.
 pub fn operations(count: usize) -> Result<(), AccessError> {
     within(Bounded::Operations, count as u64, 0, STEPS_MAX)
 }
 
-/// There are not too many pairs.
+/// Checks the number of pairs.
 pub fn pairs(count: usize) -> Result<(), AccessError> {
     within(Bounded::Pairs, count as u64, 0, PAIRS_MAX)
 }
 
-/// A page has something, and not too much.
+/// Checks that a page size is neither zero nor too large.
 pub fn limit(limit: u32) -> Result<usize, AccessError> {
     within(Bounded::Limit, limit.into(), 1, PAGE_MAX)?;
     Ok(limit as usize)
 }
 
-/// A call neither writes nor returns too much.
+/// Checks the number of bytes that a call writes or returns.
 pub fn call_bytes(bytes: u64) -> Result<(), AccessError> {
     within(Bounded::CallBytes, bytes, 0, CALL_BYTES_MAX)
 }
@@ -82,14 +84,14 @@ fn within(what: Bounded, actual: u64, least: u64, most: u64) -> Result<(), Acces
     }))
 }
 
-/// What was kept in this place is not what this version writes.
+/// Returns the error for stored data that is not in this version's format.
 pub fn unusable(what: &str) -> AccessError {
     AccessError::Unusable(format!(
         "{what} in storage cannot be read; run the version of this component that wrote it"
     ))
 }
 
-/// [`unusable`] for what a reader refused.
+/// Maps a decoding error to [`unusable`].
 pub fn unreadable(what: &'static str) -> impl FnOnce(Unreadable) -> AccessError {
     move |Unreadable| unusable(what)
 }

@@ -1,27 +1,27 @@
-//! What the operator may choose, by `config` in the configuration of the service.
+//! Operator settings, read from the service's `config` table.
 
 use crate::bindings::exports::bookshop::shop::database::AccessError;
 use crate::bindings::wasi::config::store;
 use std::ops::RangeInclusive;
 
-/// How many changes the history keeps.
+/// Config key for the number of changes retained in the history.
 const HISTORY_MAX: &str = "history-max";
 
-/// How many it keeps unless told otherwise.
+/// Default history size.
 const HISTORY_MAX_DEFAULT: u64 = 100_000;
 
-/// How many it may be told to keep. Each takes the bytes of its key and a few more in storage.
+/// Allowed history sizes. Each change takes the length of its key plus a few bytes of storage.
 const HISTORY_MAX_RANGE: RangeInclusive<u64> = 1..=10_000_000;
 
-/// `history-max`.
+/// Reads `history-max`.
 ///
 /// # Errors
-/// [`AccessError::Unusable`]: it is no number, or too large, or the configuration cannot be read.
+/// [`AccessError::Unusable`]: the value is not a number in range, or the configuration cannot be read.
 pub fn history_max() -> Result<u64, AccessError> {
     get(HISTORY_MAX)?.map_or(Ok(HISTORY_MAX_DEFAULT), |text| read_history_max(&text))
 }
 
-/// `private-prefixes`.
+/// Reads `private-prefixes`.
 ///
 /// # Errors
 /// [`AccessError::Unusable`]: the configuration cannot be read.

@@ -1,6 +1,7 @@
-//! The database in a service's storage: each of its functions, on ordered keys.
+//! The database's functions, implemented on the ordered keys of a service's storage.
 //!
-//! Knows nothing of the host. `bookshop:shop/database` says what each function does and when it fails; every one of them checks its bounds first.
+//! Independent of the host. `bookshop:shop/database` specifies each function and its errors. Every
+//! function checks its limits first.
 
 use crate::bindings::exports::bookshop::shop::database::{
     AccessError, Change, ChangePage, ChangesError, Condition, Effect, Entry, Figures, Loaded,
@@ -14,23 +15,25 @@ use crate::totals::Totals;
 use crate::transaction;
 use keys::{Bytes, Direction, Keys, prefix_end};
 
-/// Revisions that one call looks through at most for changes of a prefix: a few milliseconds.
+/// Maximum number of revisions that one call searches for changes under a prefix. Takes a few
+/// milliseconds.
 const LOOKED_THROUGH_MAX: u64 = 4_096;
 
-/// What an entry or a change of a page counts beside its key and value, in bytes: its numbers.
+/// Bytes charged for the integer fields of an entry or change in a page, in addition to its key and
+/// value.
 const ITEM_BYTES: u64 = 48;
 
-/// The database, as it was when the call began.
+/// The database as of the start of the call.
 pub struct Database<'a, K> {
     keys: &'a K,
     totals: Totals,
 }
 
 impl<'a, K: Keys> Database<'a, K> {
-    /// Opens what there is; nothing is an empty database.
+    /// Opens the database. Empty storage is an empty database.
     ///
     /// # Errors
-    /// [`AccessError::Unusable`]: something else is in its place.
+    /// [`AccessError::Unusable`]: the stored data is in an unknown format.
     pub fn open(keys: &'a K) -> Result<Self, AccessError> {
         let totals = Totals::load(keys)?;
         Ok(Self { keys, totals })
@@ -42,7 +45,7 @@ impl<'a, K: Keys> Database<'a, K> {
         self.entry(key)
     }
 
-    /// Reads many keys.
+    /// Reads one page of the selected keys.
     pub fn scan(
         &self,
         selection: &Selection,
@@ -58,7 +61,7 @@ impl<'a, K: Keys> Database<'a, K> {
             revision: self.totals.revision,
         };
         let mut bytes = 0;
-        // One more than asked for, which tells whether there is a next page.
+        // Fetch one extra row to detect whether there is a next page.
         let lines = self
             .keys
             .scan(&low, Some(&high), limit as u32 + 1, Direction::Forward);
@@ -78,7 +81,7 @@ impl<'a, K: Keys> Database<'a, K> {
         Ok(page)
     }
 
-    /// How large it is, and how far.
+    /// Returns the size and revision of the database.
     pub fn status(&self) -> Figures {
         Figures {
             revision: self.totals.revision,
@@ -88,7 +91,7 @@ impl<'a, K: Keys> Database<'a, K> {
         }
     }
 
-    /// What happened after a revision.
+    /// Returns the changes after a revision.
     pub fn changes(
         &self,
         after: u64,
@@ -133,7 +136,7 @@ impl<'a, K: Keys> Database<'a, K> {
         Ok(page)
     }
 
-    /// Gives a key a value.
+    /// Sets a key's value.
     pub fn set(self, key: &str, value: Bytes, history_max: u64) -> Result<u64, AccessError> {
         bounds::key(key)?;
         bounds::value(&value)?;
@@ -142,7 +145,7 @@ impl<'a, K: Keys> Database<'a, K> {
         Ok(draft.commit(history_max)?.revision)
     }
 
-    /// Gives a key another value if it has one.
+    /// Replaces a key's value if the key exists.
     pub fn update(
         self,
         key: &str,
@@ -159,7 +162,7 @@ impl<'a, K: Keys> Database<'a, K> {
         Ok(Some(draft.commit(history_max)?.revision))
     }
 
-    /// Takes a key's value away.
+    /// Deletes a key.
     pub fn delete(self, key: &str, history_max: u64) -> Result<Option<u64>, AccessError> {
         bounds::key(key)?;
         let mut draft = self.draft();
@@ -169,7 +172,7 @@ impl<'a, K: Keys> Database<'a, K> {
         Ok(Some(draft.commit(history_max)?.revision))
     }
 
-    /// Gives a key another value, or takes it away, if nobody has changed it.
+    /// Sets or deletes a key if it is still at the expected revision.
     pub fn compare_and_swap(
         self,
         key: String,
@@ -192,7 +195,7 @@ impl<'a, K: Keys> Database<'a, K> {
         Ok(draft.commit(history_max)?.revision)
     }
 
-    /// Carries out one of two lists of operations.
+    /// Runs one of two operation lists, depending on the conditions.
     pub fn transaction(
         self,
         conditions: &[Condition],
@@ -218,7 +221,7 @@ impl<'a, K: Keys> Database<'a, K> {
         })
     }
 
-    /// Gives values to those keys that have none.
+    /// Sets those keys that do not exist yet.
     pub fn load(self, pairs: Vec<Pair>, history_max: u64) -> Result<Loaded, AccessError> {
         bounds::pairs(pairs.len())?;
         for Pair { key, value } in &pairs {
@@ -261,7 +264,7 @@ impl<'a, K: Keys> Database<'a, K> {
     }
 }
 
-/// Where the lines of the selected keys begin and end.
+/// Returns the storage key range of the selected rows.
 fn range(selection: &Selection, after: Option<&str>) -> Result<(Bytes, Bytes), AccessError> {
     let (low, high) = match selection {
         Selection::Prefix(prefix) => {

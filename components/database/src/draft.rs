@@ -1,6 +1,8 @@
-//! What a call is about to do, seen as if it were done, and not written before all of it is known to be allowed.
+//! Buffers a call's writes. Reads see the buffered writes, but nothing is stored until all checks
+//! have passed.
 //!
-//! A component's writes take effect also when it answers with an error, so nothing is written until nothing can go wrong.
+//! A component's writes take effect even if it returns an error, so writing must wait until the
+//! call can no longer fail.
 
 use crate::bindings::exports::bookshop::shop::database::{self as shop, AccessError};
 use crate::bounds;
@@ -12,19 +14,19 @@ use keys::{Bytes, Keys};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// Changes that are not written.
+/// Uncommitted changes.
 pub struct Draft<'a, K> {
     keys: &'a K,
     totals: Totals,
-    /// The revision of the changes.
+    /// The revision that the changes will get.
     revision: u64,
-    /// The keys that were looked at, in the order in which the history has them.
+    /// The accessed keys, in the order in which the history lists them.
     looked_at: BTreeMap<String, LookedAt>,
-    /// What the call is going to return, in bytes.
+    /// Size of the call's result so far, in bytes.
     returned_bytes: u64,
 }
 
-/// A key that was looked at.
+/// The original and current state of an accessed key.
 struct LookedAt {
     before: Option<Stored>,
     now: Option<Stored>,
@@ -32,14 +34,15 @@ struct LookedAt {
 }
 
 impl LookedAt {
-    /// Whether there is something to write. A key that came and went within the call was never there.
+    /// Returns whether there is anything to write. A key created and deleted within the call has no
+    /// effect.
     fn has_effect(&self) -> bool {
         self.is_changed && (self.before.is_some() || self.now.is_some())
     }
 }
 
 impl<'a, K: Keys> Draft<'a, K> {
-    /// Nothing yet, on top of what there is.
+    /// Creates an empty draft on top of the stored state.
     pub fn new(totals: Totals, keys: &'a K) -> Self {
         Self {
             keys,
@@ -50,7 +53,7 @@ impl<'a, K: Keys> Draft<'a, K> {
         }
     }
 
-    /// What a key has now.
+    /// Returns a key's current record.
     ///
     /// # Errors
     /// [`AccessError::Unusable`].
@@ -58,7 +61,7 @@ impl<'a, K: Keys> Draft<'a, K> {
         Ok(self.look_at(key)?.now.as_ref())
     }
 
-    /// The value of a key now.
+    /// Returns a key's current value.
     ///
     /// # Errors
     /// [`AccessError::Unusable`].
@@ -68,22 +71,23 @@ impl<'a, K: Keys> Draft<'a, K> {
         stored.map(|it| it.value.read(key, keys)).transpose()
     }
 
-    /// The entry of a key now, which counts as what the call returns.
+    /// Returns a key's current entry and counts it towards the size of the call's result.
     ///
     /// # Errors
-    /// [`AccessError::OutOfBounds`] if that is too much, [`AccessError::Unusable`].
+    /// [`AccessError::OutOfBounds`] if the result gets too large, or [`AccessError::Unusable`].
     pub fn entry(&mut self, key: String) -> Result<Option<shop::Entry>, AccessError> {
         let Some(stored) = self.get(&key)?.cloned() else {
             return Ok(None);
         };
         let cost = bounds::cost(&key, stored.value.bytes());
         self.returned_bytes = self.returned_bytes.saturating_add(cost);
-        // Before it is read: all that a transaction may name is more than an instance may hold.
+        // Check before reading: the values that a transaction can name may exceed an instance's
+        // memory.
         bounds::call_bytes(self.returned_bytes)?;
         stored.into_entry(key, self.keys).map(Some)
     }
 
-    /// Gives a key a value.
+    /// Sets a key's value.
     ///
     /// # Errors
     /// [`AccessError::Unusable`].
@@ -122,10 +126,12 @@ impl<'a, K: Keys> Draft<'a, K> {
         Ok(had)
     }
 
-    /// Writes everything, and returns the totals afterwards. Without effects the revision stays.
+    /// Writes all changes and returns the new totals. A draft without effects does not advance the
+    /// revision.
     ///
     /// # Errors
-    /// Nothing was written: [`AccessError::OutOfBounds`] if it is too much, [`AccessError::Unusable`].
+    /// [`AccessError::OutOfBounds`] if the call is too large, or [`AccessError::Unusable`]. Nothing
+    /// is written in either case.
     pub fn commit(mut self, changes_max: u64) -> Result<Totals, AccessError> {
         let (totals, marks, call_bytes) = self.summary();
         bounds::call_bytes(call_bytes)?;
@@ -145,7 +151,7 @@ impl<'a, K: Keys> Draft<'a, K> {
             return Ok(totals);
         }
         totals.revision = self.revision;
-        // The history must not be what makes the host refuse this call.
+        // History growth must not cause the host to reject this call.
         let growth = call_bytes + (marks.len() as u64 + 2) * KEY_OVERHEAD_BYTES;
         let is_tight = usage.is_tight() || usage.bytes.saturating_add(growth) > usage.bytes_max;
         let changes_max = if is_tight { 0 } else { changes_max };
@@ -162,8 +168,8 @@ impl<'a, K: Keys> Draft<'a, K> {
         Ok(totals)
     }
 
-    /// Deletes expendable keys of `excess` bytes, as far as there are any: stored ones first, then those that this call would create.
-    /// Returns the last stored key that it looked at.
+    /// Evicts up to `excess` bytes of expendable keys: stored keys first, then those that this call
+    /// would create. Returns the last stored key examined.
     fn evict(&mut self, mut excess: u64) -> Result<Option<String>, AccessError> {
         let mut window = eviction::window(self.keys)?;
         let last = window.last().map(|(key, _)| key.clone());
@@ -182,7 +188,8 @@ impl<'a, K: Keys> Draft<'a, K> {
         Ok(last)
     }
 
-    /// The totals after the changes, what the history says of them, and what the call writes and returns in bytes.
+    /// Returns the new totals, the history marks, and the number of bytes that the call writes and
+    /// returns.
     fn summary(&self) -> (Totals, Vec<Mark>, u64) {
         let mut totals = self.totals;
         let mut marks = Vec::new();

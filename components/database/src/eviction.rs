@@ -1,37 +1,39 @@
-//! Evicts keys that the shop can do without, so that they never take the room that carrying out orders needs.
+//! Evicts non-essential keys, so that they never use up the capacity needed to execute orders.
 //!
-//! Eviction looks at a window of such keys, oldest first, and moves the window on. That approximates evicting the oldest of all without an index.
+//! Eviction takes the oldest keys within a window and then advances the window. This approximates
+//! oldest-first eviction without an index.
 
 use crate::bindings::exports::bookshop::shop::database::AccessError;
 use crate::stored::{self, Stored};
 use crate::totals::Totals;
 use keys::{Direction, Keys, prefix_end};
 
-/// What expendable keys begin with, in the order of keys: lists of purchases, and counts of books that were sold together.
+/// Prefixes of expendable keys, in key order: purchase lists, and counts of books sold together.
 const EXPENDABLE: [&str; 2] = ["purchase/", "together/"];
 
-/// Where the last key of the previous window is kept.
+/// Storage key that holds the last key of the previous window.
 const CURSOR: &[u8] = b"e";
 
-/// Keys that one call looks at, and evicts at most.
+/// Maximum number of keys that one call examines and evicts.
 const WINDOW: usize = 64;
 
-/// What a key takes beside its name and value, about: its revisions, and the host's bookkeeping.
+/// Approximate per-key overhead beyond name and value: revisions and the host's bookkeeping.
 pub const KEY_OVERHEAD_BYTES: u64 = 80;
 
-/// Whether a key may be evicted.
+/// Returns whether a key may be evicted.
 pub fn is_expendable(key: &str) -> bool {
     EXPENDABLE.iter().any(|prefix| key.starts_with(prefix))
 }
 
-/// By how many bytes the keys exceed three quarters of `bytes_max`. The history does not count, because it makes room by itself.
+/// Returns the bytes by which the keys exceed three quarters of `bytes_max`. The history is
+/// excluded, because it compacts itself.
 pub fn excess(totals: &Totals, bytes_max: u64) -> u64 {
     let overhead = totals.keys.saturating_mul(KEY_OVERHEAD_BYTES);
     let bytes = totals.bytes.saturating_add(overhead);
     bytes.saturating_sub(bytes_max - bytes_max / 4)
 }
 
-/// The next expendable keys in a circle.
+/// Returns the next window of expendable keys, wrapping around at the end.
 ///
 /// # Errors
 /// [`AccessError::Unusable`].
@@ -56,7 +58,7 @@ pub fn window<K: Keys>(keys: &K) -> Result<Vec<(String, Stored)>, AccessError> {
     Ok(window)
 }
 
-/// Makes the next window begin after this key.
+/// Makes the next window start after `key`.
 pub fn move_past<K: Keys>(key: &str, keys: &K) {
     keys.set(CURSOR, &stored::line_key(key));
 }

@@ -1,6 +1,8 @@
-//! Which keys each revision changed, in bounded room: when there is none left, the oldest revisions go.
+//! A bounded history of the keys that each revision changed. The oldest revisions are dropped when
+//! it is full.
 //!
-//! Has no values: they are where their keys are, until they are replaced. Each revision has one line, so what changed together stays together.
+//! The history holds no values: a value is stored with its key until it is replaced. Each revision
+//! is one row, so changes made together stay together.
 
 use crate::bindings::exports::bookshop::shop::database::AccessError;
 use crate::bounds::unreadable;
@@ -8,32 +10,33 @@ use crate::totals::Totals;
 use keys::bytes::{Reader, Unreadable, Writer};
 use keys::{Bytes, Keys};
 
-/// What the keys of lines begin with; the revision follows, its highest byte first.
+/// Key prefix of history rows, followed by the big-endian revision.
 const LINE: u8 = b'h';
 
-/// The form of a line.
+/// Format version of a row.
 const FORM: u64 = 1;
 
-/// Revisions that one call forgets at most, unless it makes more changes: a smaller `history-max` takes effect over several calls.
+/// Maximum number of revisions that one call drops, unless it makes more changes than this.
+/// Lowering `history-max` therefore takes effect over several calls.
 const FORGOTTEN_MAX: u64 = 256;
 
-/// What the messages of errors call a line.
+/// Name of a row in error messages.
 const WHAT: &str = "a line of the history";
 
-/// What happened to a key.
+/// A change to one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
     /// The key.
     pub key: String,
-    /// Whether its value was taken away; otherwise it got one.
+    /// Whether the key was deleted rather than set.
     pub is_deleted: bool,
 }
 
-/// Adds the revision of `totals`, and forgets the oldest while there are more changes than `changes_max`.
-/// That revision itself always stays.
+/// Appends the revision in `totals`, and drops the oldest revisions while the history exceeds
+/// `changes_max`. The new revision is always retained.
 ///
 /// # Errors
-/// [`AccessError::Unusable`]: something else is in place of a line. Nothing was written then.
+/// [`AccessError::Unusable`]: a row is in an unknown format. Nothing is written in that case.
 pub fn add<K: Keys>(
     marks: &[Mark],
     totals: &mut Totals,
@@ -64,10 +67,10 @@ pub fn add<K: Keys>(
     Ok(())
 }
 
-/// What a revision changed among the keys that begin with `prefix`, in the order of the keys.
+/// Returns a revision's changes to keys that start with `prefix`, in key order.
 ///
 /// # Errors
-/// [`AccessError::Unusable`]: something else is in place of its line.
+/// [`AccessError::Unusable`]: the revision's row is in an unknown format.
 pub fn marks<K: Keys>(revision: u64, prefix: &str, keys: &K) -> Result<Vec<Mark>, AccessError> {
     let line = keys.get(&line_key(revision)).unwrap_or_default();
     read_marks(&line, prefix).map_err(unreadable(WHAT))
@@ -89,7 +92,7 @@ fn read_marks(line: &[u8], prefix: &str) -> Result<Vec<Mark>, Unreadable> {
     Ok(marks)
 }
 
-/// How many changes a revision has.
+/// Returns the number of changes in a revision.
 fn count<K: Keys>(revision: u64, keys: &K) -> Result<u64, AccessError> {
     let line = keys.get(&line_key(revision)).unwrap_or_default();
     let (_, count) = open(&line).map_err(unreadable(WHAT))?;

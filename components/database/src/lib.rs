@@ -1,7 +1,8 @@
-//! Keeps keys and values with revisions, for whatever the shop has to agree on.
+//! A key-value database with revisions for the shop's shared state.
 //!
-//! Called by other services, and by people, through `bookshop:shop/database`. Everything is in the host's storage; whether that is replicated,
-//! and on how many hosts, is said by the configuration. Gives no meaning to any value but that of a number.
+//! Called by other services and by users through `bookshop:shop/database`. All state is in the
+//! host's storage. The configuration determines whether it is replicated, and on how many hosts.
+//! Values are opaque, except when used as integers.
 
 #[allow(
     unsafe_code,

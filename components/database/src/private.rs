@@ -1,15 +1,15 @@
-//! Keys that only services may read and write: those of customers, with the hashes of their passwords.
+//! Keys that only services may read and write: customer data, including password hashes.
 
 use crate::bindings::bookshop::platform::call_error::{CallError, Failure};
 use crate::bindings::bookshop::platform::context;
 use crate::bindings::exports::bookshop::shop::database::AccessError;
 use crate::configuration::private_prefixes;
 
-/// The prefixes of keys that are hidden from the caller.
+/// The key prefixes that are hidden from the caller.
 pub struct Hidden(Vec<String>);
 
 impl Hidden {
-    /// Those of this call.
+    /// Returns the hidden prefixes for the current caller.
     ///
     /// # Errors
     /// [`AccessError::Unusable`]: the configuration cannot be read.
@@ -23,12 +23,13 @@ impl Hidden {
         }))
     }
 
-    /// Whether the caller must not learn of this key.
+    /// Returns whether the key is hidden from the caller.
     pub fn hides(&self, key: &str) -> bool {
         self.0.iter().any(|prefix| key.starts_with(prefix))
     }
 
-    /// A cursor after all keys that share this one's hidden prefix; the key itself if it is not hidden.
+    /// Returns a cursor past all keys with the same hidden prefix, or the key itself if it is not
+    /// hidden.
     pub fn cursor(&self, key: String) -> String {
         let prefix = self.0.iter().find(|prefix| key.starts_with(*prefix));
         prefix.map_or(key, |prefix| format!("{prefix}{}", char::MAX))

@@ -1,51 +1,53 @@
-//! A key's line in storage: its revisions, and its value or how large that is.
+//! A key's storage row: its revisions, and either its value or the value's size.
 //!
-//! Small values are in the line, so one look finds them. Large ones are apart, so that a scan of many keys does not have to carry them.
+//! Small values are inline, so a single read fetches them. Large values are stored separately, so
+//! that scans do not have to load them.
 
 use crate::bindings::exports::bookshop::shop::database::{AccessError, Entry};
 use crate::bounds::{unreadable, unusable};
 use keys::bytes::{Reader, Unreadable, Writer};
 use keys::{Bytes, Keys};
 
-/// What the keys of lines begin with; the key follows.
+/// Storage key prefix of rows, followed by the key.
 const LINE: u8 = b'k';
 
-/// What the keys of large values begin with; the key follows.
+/// Storage key prefix of large values, followed by the key.
 const VALUE: u8 = b'v';
 
-/// The form of a line.
+/// Format version of a row.
 const FORM: u64 = 1;
 
-/// Largest value that is in its line, in bytes: then the lines of the longest page are a few megabytes.
+/// Maximum size of an inline value, in bytes. It limits the rows of the largest page to a few
+/// megabytes.
 const INLINE_BYTES_MAX: usize = 1_024;
 
-/// What the messages of errors call a line.
+/// Name of a row in error messages.
 const WHAT: &str = "the line of a key";
 
-/// What a key has.
+/// The stored record of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stored {
-    /// When the key got a value and had none before.
+    /// The revision that created the key.
     pub created: u64,
-    /// When it got this value.
+    /// The revision that set the current value.
     pub revision: u64,
-    /// How many revisions gave it a value since it was created.
+    /// Number of revisions that have set the key since its creation.
     pub version: u64,
     /// The value.
     pub value: Value,
 }
 
-/// A value, as far as it was read.
+/// A value that may not have been loaded yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Value {
-    /// The value.
+    /// The loaded value.
     Here(Bytes),
-    /// It is apart, and has so many bytes.
+    /// The size in bytes of a value that is stored separately.
     Apart(u64),
 }
 
 impl Value {
-    /// How large it is.
+    /// Returns the size in bytes.
     pub fn bytes(&self) -> u64 {
         match self {
             Self::Here(value) => value.len() as u64,
@@ -53,7 +55,7 @@ impl Value {
         }
     }
 
-    /// The number that it is: eight bytes, the lowest first. None if it has another length.
+    /// Decodes the value as an 8-byte little-endian integer. Returns `None` for any other length.
     pub fn number(&self) -> Option<u64> {
         match self {
             Self::Here(value) => value.as_slice().try_into().ok().map(u64::from_le_bytes),
@@ -61,10 +63,10 @@ impl Value {
         }
     }
 
-    /// The value itself.
+    /// Returns the value, loading it if necessary.
     ///
     /// # Errors
-    /// [`AccessError::Unusable`]: it is not there, or not as large as its line says.
+    /// [`AccessError::Unusable`]: the value is missing, or its size does not match its row.
     pub fn read<K: Keys>(self, key: &str, keys: &K) -> Result<Bytes, AccessError> {
         match self {
             Self::Here(value) => Ok(value),
@@ -77,19 +79,19 @@ impl Value {
 }
 
 impl Stored {
-    /// What a key has, without a value that is apart.
+    /// Reads a key's record without loading a separately stored value.
     ///
     /// # Errors
-    /// [`AccessError::Unusable`]: something else is in its place.
+    /// [`AccessError::Unusable`]: the row is in an unknown format.
     pub fn find<K: Keys>(key: &str, keys: &K) -> Result<Option<Self>, AccessError> {
         let line = keys.get(&prefixed(LINE, key));
         line.map(|line| Self::from_line(&line)).transpose()
     }
 
-    /// Reads a line.
+    /// Decodes a row.
     ///
     /// # Errors
-    /// [`AccessError::Unusable`]: something else wrote it.
+    /// [`AccessError::Unusable`]: the row is in an unknown format.
     pub fn from_line(line: &[u8]) -> Result<Self, AccessError> {
         Self::read(Reader::new(line)).map_err(unreadable(WHAT))
     }
@@ -110,7 +112,8 @@ impl Stored {
         })
     }
 
-    /// Writes what a key has in place of what it had. A value that was not read has not changed, and stays.
+    /// Writes the record, replacing `before`. A value that was never loaded is unchanged and stays
+    /// in place.
     pub fn write<K: Keys>(&self, key: &str, before: Option<&Self>, keys: &K) {
         let is_inline = match &self.value {
             Value::Here(value) if value.len() > INLINE_BYTES_MAX => {
@@ -126,7 +129,7 @@ impl Stored {
         keys.set(&prefixed(LINE, key), &self.line(is_inline));
     }
 
-    /// Takes away all that a key had.
+    /// Deletes the key's row and value.
     pub fn delete<K: Keys>(&self, key: &str, keys: &K) {
         delete_value(key, Some(self), keys);
         keys.delete(&prefixed(LINE, key));
@@ -146,10 +149,10 @@ impl Stored {
         writer.finish()
     }
 
-    /// The entry of a key.
+    /// Converts the record into an entry.
     ///
     /// # Errors
-    /// As [`Value::read`].
+    /// See [`Value::read`].
     pub fn into_entry<K: Keys>(self, key: String, keys: &K) -> Result<Entry, AccessError> {
         Ok(Entry {
             created_revision: self.created,
@@ -167,20 +170,20 @@ fn delete_value<K: Keys>(key: &str, before: Option<&Stored>, keys: &K) {
     }
 }
 
-/// Where the line of a key is. The order of lines is that of their keys.
+/// Returns the storage key of a key's row. Rows sort in key order.
 pub fn line_key(key: &str) -> Bytes {
     prefixed(LINE, key)
 }
 
-/// Where the lines of all keys end.
+/// Returns the exclusive upper bound of all row keys.
 pub fn lines_end() -> Bytes {
     vec![LINE + 1]
 }
 
-/// The key whose line is there.
+/// Extracts the key from a row's storage key.
 ///
 /// # Errors
-/// [`AccessError::Unusable`]: it is no text.
+/// [`AccessError::Unusable`]: the key is not valid UTF-8.
 pub fn key_of(line_key: &[u8]) -> Result<String, AccessError> {
     let key = line_key.get(1..).and_then(|key| str::from_utf8(key).ok());
     key.map(str::to_owned).ok_or_else(|| unusable("a key"))

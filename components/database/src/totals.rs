@@ -1,33 +1,33 @@
-//! What the database knows of itself without looking at its keys.
+//! Database-wide metadata, available without scanning the keys.
 
 use crate::bindings::exports::bookshop::shop::database::AccessError;
 use crate::bounds::unreadable;
 use keys::Keys;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// Where the totals are.
+/// Storage key of the totals.
 const TOTALS: &[u8] = b"t";
 
-/// The form of everything together: whoever changes what is where raises it.
+/// Version of the overall storage layout. Increment it whenever the layout changes.
 const FORM: u64 = 1;
 
-/// How far the database is, and how large.
+/// The database's revision and size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Totals {
-    /// Its revision.
+    /// The current revision.
     pub revision: u64,
-    /// How many keys have values.
+    /// Number of keys that have values.
     pub keys: u64,
-    /// The bytes of these keys and of their values.
+    /// Total size of those keys and their values, in bytes.
     pub bytes: u64,
-    /// The first revision that the history has; one more than `revision` if it has none.
+    /// The oldest revision in the history, or `revision + 1` if the history is empty.
     pub first: u64,
-    /// How many changes the history has, all its revisions together.
+    /// Total number of changes in the history.
     pub changes: u64,
 }
 
 impl Totals {
-    /// Of a database that was never written to.
+    /// Totals of a database that has never been written to.
     const EMPTY: Self = Self {
         revision: 0,
         keys: 0,
@@ -36,10 +36,10 @@ impl Totals {
         changes: 0,
     };
 
-    /// Reads them.
+    /// Reads the totals.
     ///
     /// # Errors
-    /// [`AccessError::Unusable`]: something else is in their place.
+    /// [`AccessError::Unusable`]: the stored totals are in an unknown format.
     pub fn load<K: Keys>(keys: &K) -> Result<Self, AccessError> {
         match keys.get(TOTALS) {
             Some(bytes) => Self::read(Reader::new(&bytes)).map_err(unreadable("the database")),
@@ -60,7 +60,7 @@ impl Totals {
         })
     }
 
-    /// Writes them.
+    /// Writes the totals.
     pub fn save<K: Keys>(&self, keys: &K) {
         let mut writer = Writer::with_capacity(32);
         writer.number(FORM);

@@ -1,4 +1,4 @@
-//! Conditions and operations of a transaction, on a draft.
+//! Evaluates a transaction's conditions and operations against a draft.
 
 use crate::bindings::exports::bookshop::shop::database::{
     AccessError, Addition, Condition, Operation, OperationResult, Pair, Shortage, Test,
@@ -8,7 +8,7 @@ use crate::bounds;
 use crate::draft::Draft;
 use keys::Keys;
 
-/// All of it keeps to its bounds; looked at before anything is done.
+/// Checks the whole transaction against the limits before anything runs.
 ///
 /// # Errors
 /// [`AccessError::OutOfBounds`].
@@ -33,7 +33,7 @@ pub fn check(
     Ok(())
 }
 
-/// The key that an operation is about.
+/// Returns the key that an operation acts on.
 pub fn key_of(operation: &Operation) -> &String {
     match operation {
         Operation::Set(Pair { key, .. })
@@ -43,7 +43,7 @@ pub fn key_of(operation: &Operation) -> &String {
     }
 }
 
-/// Whether a condition holds.
+/// Evaluates a condition.
 ///
 /// # Errors
 /// [`TransactionError::NotANumber`], [`TransactionError::Unusable`].
@@ -65,10 +65,10 @@ pub fn holds<K: Keys>(
     })
 }
 
-/// Carries out an operation.
+/// Executes an operation.
 ///
 /// # Errors
-/// Any but [`TransactionError::Call`].
+/// Any error except [`TransactionError::Call`].
 pub fn perform<K: Keys>(
     operation: Operation,
     draft: &mut Draft<K>,
@@ -104,7 +104,7 @@ fn add<K: Keys>(addition: Addition, draft: &mut Draft<K>) -> Result<u64, Transac
 
 /// A key without a value counts as 0.
 fn number<K: Keys>(key: &str, draft: &mut Draft<K>) -> Result<u64, TransactionError> {
-    // A number is in its line, so nothing large is read to find that it is none.
+    // Integers are always inline, so a large value is rejected without loading it.
     let Some(stored) = draft.get(key)? else {
         return Ok(0);
     };

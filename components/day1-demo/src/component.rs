@@ -36,7 +36,7 @@ impl Guest for Day1Demo {
     }
 }
 
-/// The service that plays the nodes, and the clock of the host.
+/// Adapter for the service that simulates the nodes, and for the host's clock.
 struct Services;
 
 impl Outside for Services {

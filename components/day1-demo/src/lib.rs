@@ -1,9 +1,10 @@
-//! A network that delays and loses messages between the nodes of `day1-node`, and a demonstration of it.
+//! A network that delays and drops messages between the nodes of `day1-node`, and a demo of it.
 //!
-//! Called by people through `bookshop:day1/network`. Keeps nothing. What becomes of messages follows from the caller's seed; only the delays themselves
-//! are real.
+//! Called by users through `bookshop:day1/network`. Stateless. The caller's seed determines each
+//! message's outcome; only the waiting itself is real.
 //!
-//! Without the feature `component` it is a library, with which the simulator plays the demonstration on hosts that crash.
+//! Without the `component` feature this is a library, which the simulator uses to run the demo on
+//! hosts that crash.
 
 #[cfg(feature = "component")]
 #[allow(

@@ -1,84 +1,85 @@
-//! The network between the nodes: how long a message takes, and whether it arrives.
+//! The simulated network between the nodes: message delay and loss.
 //!
-//! Reaches nodes and clock through [`Outside`] only, so tests and simulations can put theirs in the place.
+//! Accesses the nodes and the clock only through [`Outside`], so tests and simulations can
+//! substitute their own.
 
 use crate::random::Random;
 use std::future::Future;
 use std::ops::RangeInclusive;
 
-/// How long a message is on its way, each millisecond as likely as any other.
+/// Range of the uniformly distributed message delay.
 pub const DELAY_MS: RangeInclusive<u32> = 10..=50;
-/// Of a hundred messages, so many are lost on their way.
+/// Percentage of messages lost in transit.
 pub const LOSS_PERCENT: u32 = 5;
 
-/// What is seen of a node.
+/// A node's status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
-    /// Its name.
+    /// The node's name.
     pub name: String,
-    /// Whether it takes part.
+    /// Whether the node is up.
     pub is_alive: bool,
-    /// Messages that it has sent or received.
+    /// Number of messages sent or received.
     pub messages: u64,
-    /// How many values it has.
+    /// Number of stored values.
     pub keys: usize,
 }
 
-/// What became of a message. Times are in milliseconds.
+/// The outcome of sending a message. Times are in milliseconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Delivery {
-    /// It arrived after this time.
+    /// The message arrived after this delay.
     Delivered(u32),
-    /// It did not arrive, and was on its way for this time.
+    /// The message was lost after this time in transit.
     Lost(u32),
-    /// The sender is not alive.
+    /// The sender is down.
     SenderDown,
-    /// The receiver is not alive.
+    /// The receiver is down.
     ReceiverDown,
 }
 
-/// Why nothing was done.
+/// The reason a request was refused.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
     /// No node has this name.
     Unknown(String),
-    /// An argument makes no sense, and what would.
+    /// An argument is invalid. The message describes the valid values.
     Invalid(String),
 }
 
-/// The nodes, which `bookshop:day1/nodes` describes, and time.
+/// Access to the nodes, as specified by `bookshop:day1/nodes`, and to time.
 pub trait Outside {
-    /// Begins again with so many nodes.
+    /// Restarts with `count` nodes.
     fn start(&mut self, count: u32) -> impl Future<Output = Result<(), Refusal>>;
-    /// All nodes.
+    /// Returns the status of all nodes.
     fn status(&mut self) -> impl Future<Output = Vec<Node>>;
-    /// A message has arrived; false if a node was not alive.
+    /// Delivers a message. Returns false if either node is down.
     fn deliver(
         &mut self,
         sender: &str,
         receiver: &str,
     ) -> impl Future<Output = Result<bool, Refusal>>;
-    /// Writes to all live nodes; how many these are.
+    /// Writes a value to all live nodes and returns their number.
     fn replicate(&mut self, key: &str, value: &str) -> impl Future<Output = Result<u32, Refusal>>;
-    /// Whether all live nodes have the same.
+    /// Returns whether all live nodes have the same value for `key`.
     fn is_consistent(&mut self, key: &str) -> impl Future<Output = bool>;
-    /// A node fails.
+    /// Makes a node fail.
     fn fail(&mut self, node: &str) -> impl Future<Output = Result<(), Refusal>>;
-    /// A node recovers with what it had.
+    /// Recovers a node with its previous data.
     fn recover(&mut self, node: &str) -> impl Future<Output = Result<(), Refusal>>;
-    /// Lets so much time pass.
+    /// Waits for `time_ms` milliseconds.
     fn wait(&mut self, time_ms: u32) -> impl Future<Output = ()>;
 }
 
-/// A network, and what is to become of the next messages.
+/// A network, with the random state that determines the outcome of each message.
 pub struct Network<O> {
-    /// The nodes that it connects.
+    /// The connected nodes.
     pub outside: O,
     random: Random,
 }
 
 impl<O: Outside> Network<O> {
-    /// One that does to messages what follows from `seed`.
+    /// Creates a network whose behaviour is determined by `seed`.
     pub fn new(outside: O, seed: u64) -> Self {
         let random = Random::new(seed);
         Self { outside, random }
@@ -87,7 +88,7 @@ impl<O: Outside> Network<O> {
     /// Sends a message from one node to another.
     ///
     /// # Errors
-    /// A name is unknown, or both are the same.
+    /// A name is unknown, or the sender and receiver are the same.
     pub async fn send(&mut self, sender: &str, receiver: &str) -> Result<Delivery, Refusal> {
         let nodes = self.outside.status().await;
         if !find(&nodes, sender)?.is_alive {
@@ -99,14 +100,15 @@ impl<O: Outside> Network<O> {
         let delay_ms = self.random.within(DELAY_MS);
         let is_lost = self.random.within(1..=100) <= LOSS_PERCENT;
         self.outside.wait(delay_ms).await;
-        // Either node may have failed while the message was on its way.
+        // Either node may have failed while the message was in transit.
         match !is_lost && self.outside.deliver(sender, receiver).await? {
             true => Ok(Delivery::Delivered(delay_ms)),
             false => Ok(Delivery::Lost(delay_ms)),
         }
     }
 
-    /// Sends a message from one node to every other, in their order; what became of each, with the receiver's name.
+    /// Sends a message from one node to every other node in order. Returns each receiver's name and
+    /// outcome.
     ///
     /// # Errors
     /// The name is unknown.
@@ -129,7 +131,7 @@ fn find<'a>(nodes: &'a [Node], name: &str) -> Result<&'a Node, Refusal> {
     node.ok_or_else(|| Refusal::Unknown(name.to_owned()))
 }
 
-/// How many messages arrived.
+/// Counts the delivered messages.
 pub fn reached(deliveries: &[(String, Delivery)]) -> u32 {
     let arrived = |(_, delivery): &&(String, Delivery)| matches!(delivery, Delivery::Delivered(_));
     deliveries.iter().filter(arrived).count() as u32

@@ -1,17 +1,19 @@
-//! The demonstration: messages, copies, a node that fails and recovers. A line for each thing that happens.
+//! The demo: messages, replication, and a node that fails and recovers. Produces one line per
+//! event.
 
 use crate::network::{Delivery, Network, Outside, Refusal, reached};
 
-/// What is copied to all nodes, before one fails and after it recovered.
+/// Values replicated to all nodes before the failure and again after the recovery.
 const COPIES: [(&str, &str); 2] = [("course", "distributed systems"), ("day", "1")];
 
-/// What happens with three nodes and the seed 7: the same wherever it is played.
+/// Expected output for three nodes and seed 7, which is the same wherever the demo runs.
 pub const SEED_7: &str = include_str!("play/seed-7.txt");
 
-/// Plays it with so many nodes, and returns what happened. The same number and seed give the same text.
+/// Runs the demo with `count` nodes and returns its transcript. The same count and seed always give
+/// the same text.
 ///
 /// # Errors
-/// There cannot be so many nodes.
+/// The node count is out of range.
 pub async fn play(outside: impl Outside, count: u32, seed: u64) -> Result<String, Refusal> {
     let mut stage = Stage {
         network: Network::new(outside, seed),
@@ -33,7 +35,7 @@ pub async fn play(outside: impl Outside, count: u32, seed: u64) -> Result<String
     Ok(stage.text)
 }
 
-/// Where it happens, and what has happened.
+/// The demo's network and its transcript so far.
 struct Stage<O> {
     network: Network<O>,
     text: String,
@@ -71,7 +73,7 @@ impl<O: Outside> Stage<O> {
         Ok(())
     }
 
-    /// Copies both values, then compares what the nodes have.
+    /// Replicates both values, then checks that the nodes agree.
     async fn replicate(&mut self) -> Result<(), Refusal> {
         for (key, value) in COPIES {
             let written = self.network.outside.replicate(key, value).await?;

@@ -1,23 +1,24 @@
-//! Numbers that look random and follow from a seed: SplitMix64, by Steele, Lea and Flood (2014).
+//! Seeded pseudo-random number generator: SplitMix64, by Steele, Lea and Flood (2014).
 //!
-//! Not `wasi:random`, which differs from run to run. Good enough for delays, not for secrets.
+//! Used instead of `wasi:random`, which is not reproducible. Good enough for delays, but not for
+//! secrets.
 
 use std::ops::RangeInclusive;
 
-/// A sequence of numbers.
+/// A pseudo-random number generator.
 #[derive(Debug, Clone)]
 pub struct Random(u64);
 
 impl Random {
-    /// The sequence of a seed.
+    /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }
 
-    /// The next number, each of `range` as likely as any other.
+    /// Returns the next number, uniformly distributed over `range`.
     pub fn within(&mut self, range: RangeInclusive<u32>) -> u32 {
         let count = u64::from(range.end() - range.start()) + 1;
-        // The upper half of a product is below its factor, without the slant that a remainder has.
+        // The high half of the product is less than `count`, and avoids modulo bias.
         let below = (u128::from(self.next()) * u128::from(count)) >> 64;
         range.start() + below as u32
     }
@@ -35,7 +36,7 @@ impl Random {
 mod tests {
     use super::*;
 
-    /// The first numbers of the published program for this seed.
+    /// The first outputs of the reference implementation for this seed.
     #[test]
     fn it_is_the_published_sequence() {
         let mut random = Random::new(1_234_567);

@@ -1,6 +1,7 @@
-//! The demonstration one call at a time, for callers that cannot wait: the clients of the simulator.
+//! Runs the demo one call at a time, for callers that cannot await: the simulator's clients.
 //!
-//! Calls are those of `bookshop:day1/nodes`, with arguments and results in JSON, as the host writes them.
+//! The calls are those of `bookshop:day1/nodes`, with arguments and results in the host's JSON
+//! encoding.
 
 use crate::network::{Node, Outside, Refusal};
 use crate::play::play;
@@ -11,24 +12,24 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-/// What to do next.
+/// The driver's next action.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Step {
-    /// Call this function with these arguments, and say what it returned.
+    /// Call this function with these arguments and pass back the result.
     Call(&'static str, Value),
-    /// Let so many milliseconds pass, and say that it returned null.
+    /// Wait this many milliseconds and pass back null.
     Wait(u32),
-    /// Nothing more: this is what happened.
+    /// The demo has finished with this result.
     Done(Result<String, Refusal>),
 }
 
-/// A demonstration that is being played.
+/// A demo in progress.
 pub struct Steps {
     play: Pin<Box<dyn Future<Output = Result<String, Refusal>>>>,
     exchange: Rc<Exchange>,
 }
 
-/// What the demonstration asks for, and what comes back.
+/// The demo's pending request and its result.
 #[derive(Default)]
 struct Exchange {
     asked: RefCell<Option<Step>>,
@@ -36,14 +37,15 @@ struct Exchange {
 }
 
 impl Steps {
-    /// Begins with so many nodes.
+    /// Starts a demo with `count` nodes.
     pub fn new(count: u32, seed: u64) -> Self {
         let exchange = Rc::new(Exchange::default());
         let play = Box::pin(play(Rc::clone(&exchange), count, seed));
         Self { play, exchange }
     }
 
-    /// What to do first, or after `returned` came back from the step before. Not to be asked again once it was [`Step::Done`].
+    /// Returns the next step. `returned` is the result of the previous step, if any. Must not be
+    /// called again after [`Step::Done`].
     pub fn next(&mut self, returned: Option<Value>) -> Step {
         self.exchange.answer.replace(returned);
         let mut context = Context::from_waker(Waker::noop());
@@ -67,7 +69,7 @@ impl Exchange {
         self.ask(Step::Call(function, arguments)).await
     }
 
-    /// The same of a function that may refuse.
+    /// Like `call`, for a function that can return an error.
     async fn attempt(&self, function: &'static str, arguments: Value) -> Result<Value, Refusal> {
         let mut returned = self.call(function, arguments).await;
         let refusal = &returned["err"];
@@ -132,7 +134,7 @@ mod tests {
     use crate::play::SEED_7;
     use day1_node::nodes::{Nodes, name};
 
-    /// What the service returns, in JSON.
+    /// Returns the service's result as JSON.
     fn call(nodes: &mut Nodes, function: &str, arguments: &Value) -> Value {
         let text = |index: usize| arguments[index].as_str().unwrap();
         match function {

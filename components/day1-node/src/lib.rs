@@ -1,7 +1,7 @@
-//! Nodes that fail, recover and keep copies of values: the first day of a course on distributed systems.
+//! Nodes that fail, recover and replicate values: the first day of a distributed systems course.
 //!
-//! Called by the network in `day1-demo`, and by people, through `bookshop:day1/nodes`. What happens to the nodes is decided in [`nodes`]; this keeps them
-//! in storage.
+//! Called through `bookshop:day1/nodes` by users and by the network in `day1-demo`. The logic is in
+//! [`nodes`]; this module persists the state.
 
 #[allow(
     unsafe_code,
@@ -15,13 +15,13 @@ use bindings::bookshop::platform::storage;
 use bindings::exports::bookshop::day1::nodes::{Entry, Guest, Node, NodeError, Recovery};
 use nodes::{Nodes, Refusal};
 
-/// Where all nodes are: they are few and small, and most calls need all of them.
+/// Single storage key for all nodes. They are few and small, and most calls need all of them.
 const KEY: &[u8] = b"nodes";
 
 /// The component.
 pub struct Day1Node;
 
-/// The nodes as the last call left them; none before the first `start`.
+/// Loads the nodes from storage. There are none before the first `start`.
 fn load() -> Nodes {
     let kept = storage::get(KEY);
     kept.map_or_else(Nodes::default, |bytes| {
@@ -34,7 +34,7 @@ fn keep(nodes: &Nodes) {
     storage::set(KEY, &bytes);
 }
 
-/// Changes the nodes, unless that is refused.
+/// Applies a change to the nodes and stores them, unless the change is refused.
 fn change<T>(change: impl FnOnce(&mut Nodes) -> Result<T, Refusal>) -> Result<T, NodeError> {
     let mut nodes = load();
     let answer = change(&mut nodes)?;

@@ -1,49 +1,49 @@
-//! What the nodes have, and what happens to it when they fail and recover. Knows neither storage nor network.
+//! Node state and its transitions on failure and recovery. Independent of storage and network.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// How many nodes there may be. A message needs two.
+/// Allowed number of nodes. A message needs two.
 pub const COUNT: RangeInclusive<u32> = 2..=16;
-/// Keys that a node may have.
+/// Maximum number of keys per node.
 pub const KEYS_MAX: usize = 64;
-/// Longest key.
+/// Maximum key length.
 pub const KEY_BYTES_MAX: usize = 64;
-/// Longest value.
+/// Maximum value length.
 pub const VALUE_BYTES_MAX: usize = 1024;
 
 /// A node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Node {
-    /// Whether it takes part.
+    /// Whether the node is up.
     pub is_alive: bool,
-    /// Messages that it has sent or received.
+    /// Number of messages sent or received.
     pub messages: u64,
-    /// Its values by their keys.
+    /// The node's values by key.
     pub data: BTreeMap<String, String>,
 }
 
-/// All of them, by their numbers.
+/// All nodes, indexed by number.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Nodes(Vec<Node>);
 
-/// Why nothing was done.
+/// The reason a request was refused.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
     /// No node has this name.
     Unknown(String),
-    /// An argument makes no sense, and what would.
+    /// An argument is invalid. The message describes the valid values.
     Invalid(String),
 }
 
-/// The name of a node.
+/// Returns the name of a node.
 pub fn name(number: usize) -> String {
     format!("Node-{number}")
 }
 
 impl Nodes {
-    /// So many, all alive and empty.
+    /// Creates `count` live, empty nodes.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] if `count` is not in [`COUNT`].
@@ -62,15 +62,15 @@ impl Nodes {
         Ok(Self((0..count).map(|_| node.clone()).collect()))
     }
 
-    /// All of them, in the order of their numbers.
+    /// Returns all nodes in numerical order.
     pub fn all(&self) -> &[Node] {
         &self.0
     }
 
-    /// Counts a message that has arrived, unless one of the two is not alive; returns whether it did.
+    /// Counts a delivered message if both nodes are alive. Returns whether it was counted.
     ///
     /// # Errors
-    /// A name is unknown, or both are the same.
+    /// A name is unknown, or the sender and receiver are the same.
     pub fn deliver(&mut self, sender: &str, receiver: &str) -> Result<bool, Refusal> {
         let both = [self.number(sender)?, self.number(receiver)?];
         if both[0] == both[1] {
@@ -87,10 +87,11 @@ impl Nodes {
         Ok(is_delivered)
     }
 
-    /// Gives a key this value on all live nodes; returns how many these are.
+    /// Sets a key on all live nodes and returns their number.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] if key or value is too long, or a node has no room for another key. Then no node has changed.
+    /// [`Refusal::Invalid`] if the key or value is too long, or a node has reached its key limit.
+    /// No node is changed in that case.
     pub fn replicate(&mut self, key: &str, value: &str) -> Result<u32, Refusal> {
         if key.is_empty() || key.len() > KEY_BYTES_MAX {
             let bytes = key.len();
@@ -118,14 +119,14 @@ impl Nodes {
         Ok(written)
     }
 
-    /// Whether all live nodes have the same value for a key, or all of them none.
+    /// Returns whether all live nodes have the same value for a key, or all lack the key.
     pub fn is_consistent(&self, key: &str) -> bool {
         let mut values = self.live().map(|node| node.data.get(key));
         let first = values.next();
         values.all(|value| Some(value) == first)
     }
 
-    /// A node fails, and keeps what it has.
+    /// Marks a node as failed. The node retains its data.
     ///
     /// # Errors
     /// The name is unknown.
@@ -135,7 +136,8 @@ impl Nodes {
         Ok(())
     }
 
-    /// A node that has failed is alive again, with what it had, or with a copy of what the first live node has.
+    /// Revives a failed node, either with its old data or with a copy of the first live node's
+    /// data.
     ///
     /// # Errors
     /// The name is unknown.

@@ -1,13 +1,13 @@
-//! What the server says: one answer to the first thing it hears.
+//! The echo protocol: one response to the first data received.
 
 use tcp_server::{Conversation, Next};
 
-/// What comes before the text.
+/// Prefix of the response.
 const ACKNOWLEDGED: &[u8] = b"Acknowledged: ";
-/// As much of what it hears as is answered.
+/// Maximum number of bytes echoed.
 const HEARD_BYTES_MAX: usize = 1024;
 
-/// See the module.
+/// The echo protocol handler.
 #[derive(Debug, Default)]
 pub struct Echo;
 
@@ -18,7 +18,7 @@ impl Conversation for Echo {
         Next::Close
     }
 
-    /// Who says nothing is told nothing.
+    /// A client that sends nothing gets no response.
     fn end(&mut self, _answer: &mut Vec<u8>) {}
 }
 

@@ -1,11 +1,11 @@
-//! Answers each TCP connection once, with what it said: docs/courses.md shows it.
+//! Echoes the first data of each TCP connection once. See docs/courses.md.
 
 mod echo;
 
 use echo::Echo;
 use wasip3::exports::cli::run::Guest;
 
-/// Where it listens unless it is configured.
+/// Default port.
 const PORT: u16 = 12_344;
 
 /// The component.

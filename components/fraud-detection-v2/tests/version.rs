@@ -1,8 +1,8 @@
-//! What makes this package version 2, and keeps it the same as version 1 otherwise.
+//! Checks what distinguishes version 2, and that it otherwise matches version 1.
 
 use fraud_detection_v2::model::{Current, Model, Trees};
 
-/// The manifest of the package that this one is a version of.
+/// The manifest of version 1.
 const FIRST: &str = include_str!("../../fraud-detection/Cargo.toml");
 
 /// The manifest of this package.

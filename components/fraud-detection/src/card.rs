@@ -1,6 +1,7 @@
-//! Signs that a card shows.
+//! Fraud indicators in a card number.
 
-/// Whether the digits start with 999, which no issuer has, or end in 0000, as those of the usual test cards do.
+/// Returns whether the digits start with 999, which no issuer uses, or end in 0000, as common test
+/// cards do.
 pub fn is_for_tests(number: &str) -> bool {
     let digits: String = number.chars().filter(char::is_ascii_digit).collect();
     digits.starts_with("999") || digits.ends_with("0000")

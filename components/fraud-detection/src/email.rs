@@ -1,6 +1,6 @@
-//! Signs that an e-mail address shows.
+//! Fraud indicators in an e-mail address.
 
-/// Providers of throw-away addresses that are met most.
+/// The most common providers of disposable addresses.
 const DISPOSABLE: [&str; 18] = [
     "10minutemail.com",
     "discard.email",
@@ -22,7 +22,7 @@ const DISPOSABLE: [&str; 18] = [
     "yopmail.com",
 ];
 
-/// Whether the address is at one of these providers or at a subdomain of theirs.
+/// Returns whether the address is at a disposable provider or one of its subdomains.
 pub fn is_disposable(contact: &str) -> bool {
     let Some((_, domain)) = contact.rsplit_once('@') else {
         return false;

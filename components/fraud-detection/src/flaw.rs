@@ -1,9 +1,9 @@
-//! The fault of version 3, which is there to be found: it traps on one order of five.
+//! The deliberate bug in version 3, meant to be detected: it traps on one order in five.
 
-/// Orders of which one is struck.
+/// One in this many orders traps.
 const EVERY: u64 = 5;
 
-/// Traps if the order is one of those.
+/// Traps if the order is affected.
 pub fn strike(order_id: &str) {
     assert!(
         !is_struck(order_id),
@@ -11,7 +11,7 @@ pub fn strike(order_id: &str) {
     );
 }
 
-/// The same orders each time: FNV-1a of the identity.
+/// Returns whether the order is affected. Deterministic: based on the FNV-1a hash of the order ID.
 pub fn is_struck(order_id: &str) -> bool {
     let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
     order_id.bytes().fold(0xcbf2_9ce4_8422_2325, step) % EVERY == 0

@@ -1,4 +1,4 @@
-//! Decides: the rules, and the model's score against the threshold.
+//! Decides on an order, using fixed rules and the model's score against the threshold.
 
 use crate::SERVICE;
 use crate::email;
@@ -7,7 +7,7 @@ use crate::reason::Reason;
 use crate::subject::{Circumstances, Subject};
 use checkout::bindings::bookshop::shop::types::{Assessment, Rejection, Verdict};
 
-/// Event d: what the user shows.
+/// Event d: checks the user.
 pub fn of_user(subject: &Subject) -> Verdict {
     if email::is_disposable(subject.contact) {
         rejected(Reason::DisposableEmail, &[])
@@ -16,8 +16,8 @@ pub fn of_user(subject: &Subject) -> Verdict {
     }
 }
 
-/// Event e: what the card shows, and what the model makes of it all. How many copies are ordered is no rule: that is for the
-/// stock to decide.
+/// Event e: checks the card and scores the whole order. No rule limits the number of copies; that
+/// is left to the stock check.
 pub fn of_card<M: Model>(
     subject: &Subject,
     circumstances: Circumstances,
@@ -60,7 +60,7 @@ mod tests {
         recent_orders: 0,
     };
 
-    /// The order that the page is filled in with, by the shortest program.
+    /// The page's prefilled order, as a minimal API client would send it.
     fn clean() -> Subject<'static> {
         Subject {
             name: "John Doe",

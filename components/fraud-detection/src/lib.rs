@@ -1,8 +1,9 @@
-//! Looks for signs of fraud in an order.
+//! Checks orders for signs of fraud.
 //!
-//! Called by the orchestrator through `bookshop:shop/fraud-detection`. Logs each rejection, never with anything of the card. The
-//! library `checkout` keeps the order between the events and sees to it that they come in turn. The package `fraud-detection-v2` is
-//! this source with another model, `fraud-detection-v3` that with a deliberate fault, `fraud-detection-v4` that with another interface.
+//! Called by the orchestrator through `bookshop:shop/fraud-detection`. Logs each rejection, but
+//! never any card data. The `checkout` library stores the order between events and enforces their
+//! order. Three packages share this source: `fraud-detection-v2` uses another model,
+//! `fraud-detection-v3` adds a deliberate bug, and `fraud-detection-v4` has another interface.
 
 #[allow(
     unsafe_code,
@@ -111,9 +112,10 @@ impl Guest for FraudDetection {
 
 const SERVICE: Service = Service::FraudDetection;
 
-/// The score from which orders are rejected: `threshold` of the configuration. One that makes no sense is reported and not used.
+/// Returns the configured `threshold`, the score at which orders are rejected. An invalid value is
+/// logged and ignored.
 fn threshold() -> f64 {
-    // A host that cannot say is like one that has nothing to say.
+    // Treat a failed read like a missing value.
     let text = config::get("threshold").ok().flatten();
     model::threshold(text.as_deref()).unwrap_or_else(|error| {
         log(Level::Error, "fraud", &error);

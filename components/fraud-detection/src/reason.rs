@@ -1,18 +1,18 @@
-//! Why an order is rejected as fraud.
+//! Reasons for rejecting an order as fraud.
 
 /// One reason for each rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
     /// The card is a well-known test card.
     TestCard,
-    /// The address is one that its owner throws away.
+    /// The e-mail address is disposable.
     DisposableEmail,
     /// The model's score is too high.
     Suspected,
 }
 
 impl Reason {
-    /// The name for programs, part of the WIT contract.
+    /// Returns the machine-readable code, which is part of the WIT contract.
     pub fn code(self) -> &'static str {
         match self {
             Self::TestCard => "FRAUD_TEST_CARD",
@@ -21,7 +21,7 @@ impl Reason {
         }
     }
 
-    /// The same for the customer. `observations` are the model's, in sentences.
+    /// Returns the customer-facing message. `observations` are the model's reasons, as sentences.
     pub fn message(self, observations: &[String]) -> String {
         match self {
             Self::TestCard => "This credit card is known to be used for fraud.".into(),

@@ -1,6 +1,6 @@
-//! What of an order is looked at here, in the form in which it is kept between the events.
+//! The order data that fraud detection needs, and its stored form between events.
 //!
-//! Of the card only what tells who issued it: its number is not kept.
+//! Only the issuer prefix of the card is stored, never the full number.
 
 use crate::card;
 use crate::model::{Shipping, Signals};
@@ -8,13 +8,13 @@ use catalogue::Book;
 use checkout::bindings::bookshop::shop::types::{Item, Order, ShippingMethod};
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// Digits at the beginning of a card's number that tell who issued it.
+/// Number of leading card digits that identify the issuer.
 const ISSUER_DIGITS: usize = 9;
 
-/// Lines of a basket that are looked at. Verification rejects longer baskets.
+/// Maximum number of basket lines examined. Verification rejects longer baskets.
 const LINES_MAX: usize = 100;
 
-/// The part of an order that shows signs of fraud.
+/// The part of an order that is checked for fraud.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subject<'a> {
     /// The customer's name.
@@ -29,33 +29,33 @@ pub struct Subject<'a> {
     pub country: Option<&'a str>,
     /// The device's language.
     pub language: Option<&'a str>,
-    /// How fast the books are to travel.
+    /// The requested shipping speed.
     pub shipping: ShippingMethod,
-    /// Whether the books are to be wrapped as a gift.
+    /// Whether gift wrapping was requested.
     pub gift_wrapping: bool,
     /// Whether the customer gave a discount code.
     pub has_discount: bool,
-    /// Whether the order says anything about the device or the browser.
+    /// Whether the order includes any device or browser information.
     pub has_device: bool,
     /// The price of the basket.
     pub amount_cents: u64,
-    /// The copies in the basket.
+    /// Total number of copies in the basket.
     pub copies: u64,
-    /// The different titles in the basket.
+    /// Number of distinct titles in the basket.
     pub titles: u32,
 }
 
-/// When an order came and how many others of the same customer came before.
+/// The time of an order and the customer's recent order count.
 #[derive(Debug, Clone, Copy)]
 pub struct Circumstances {
     /// The hour of the day in UTC.
     pub hour_utc: u8,
-    /// Orders of the same contact in the hour before.
+    /// Number of orders by the same contact in the past hour.
     pub recent_orders: u32,
 }
 
 impl<'a> Subject<'a> {
-    /// What an order shows.
+    /// Extracts the relevant data from an order.
     pub fn of(order: &'a Order) -> Self {
         let (amount_cents, copies, titles) = basket(&order.items);
         let number = order.credit_card.number.chars();
@@ -82,7 +82,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// The same for the models.
+    /// Converts the data to model input.
     pub fn signals(&self, circumstances: Circumstances) -> Signals<'_> {
         Signals {
             name: self.name,
@@ -106,7 +106,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// The form in which it is kept.
+    /// Encodes the data for storage.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut writer = Writer::with_capacity(128);
         writer.text(self.name);
@@ -125,10 +125,10 @@ impl<'a> Subject<'a> {
         writer.finish()
     }
 
-    /// Reads what [`Subject::to_bytes`] wrote.
+    /// Decodes the output of [`Subject::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &'a [u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         Ok(Self {
@@ -154,7 +154,8 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// Price in cents, copies, and different titles. Books that the shop does not have cost nothing.
+/// Returns the price in cents, the number of copies and the number of distinct titles. Unknown
+/// books cost nothing.
 fn basket(items: &[Item]) -> (u64, u64, u32) {
     let (mut amount_cents, mut copies) = (0, 0);
     let mut titles: Vec<&Book> = Vec::new();

@@ -1,24 +1,25 @@
-//! How many orders the same contact has placed within an hour.
+//! Counts the orders that a contact has placed in the past hour.
 //!
-//! Counted in a table of fixed size in the host's scratch, whatever the number of customers: contacts share a row by their hash, and
-//! the oldest orders leave a row that is full. Contacts themselves are not kept. Orders on other hosts are not counted.
+//! Uses a fixed-size table in the host's scratch store, regardless of the number of customers.
+//! Contacts hash to shared rows, and a full row drops its oldest orders. The contacts themselves
+//! are not stored. Orders on other hosts are not counted.
 
 use checkout::bytes::{Reader, Unreadable, Writer};
 use checkout::store::Store;
 
-/// How long an order counts.
+/// Length of the counting window.
 const HOUR_MS: u64 = 3_600_000;
 
-/// Rows of the table.
+/// Number of rows in the table.
 const ROWS: u64 = 4_096;
 
-/// Orders in a row: more than the models care to count.
+/// Maximum orders per row. Exceeds the cap that the models apply.
 const ROW_ORDERS_MAX: usize = 32;
 
-/// How often to try to write a row that others write too. One order more or less does not matter.
+/// Maximum write attempts on a contended row. Missing one order does not matter.
 const ATTEMPTS_MAX: u32 = 4;
 
-/// Counts an order of this contact and returns how many there were in the hour before.
+/// Records an order for this contact and returns the number of earlier orders in the past hour.
 pub fn count(store: &impl Store, contact: &str, now_ms: u64) -> u32 {
     let place = Place::of(contact);
     let mut before = 0;
@@ -44,19 +45,19 @@ pub fn count(store: &impl Store, contact: &str, now_ms: u64) -> u32 {
 /// An order in a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Order {
-    /// Which contact, as far as it can be told from others of the row.
+    /// Distinguishes the contact from others in the row, barring hash collisions.
     fingerprint: u32,
     at_ms: u64,
 }
 
 impl Order {
     fn counts(&self, now_ms: u64) -> bool {
-        // An order from the future is one from before the clock was corrected.
+        // A timestamp in the future dates from before a clock correction.
         now_ms.saturating_sub(self.at_ms) < HOUR_MS
     }
 }
 
-/// Where in the table a contact is.
+/// A contact's position in the table.
 struct Place {
     key: String,
     fingerprint: u32,
@@ -72,14 +73,15 @@ impl Place {
     }
 }
 
-/// FNV-1a of 64 bits, without regard to the case of English letters.
+/// Computes the 64-bit FNV-1a hash, ignoring ASCII case.
 fn hash(text: &str) -> u64 {
     text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte.to_ascii_lowercase())).wrapping_mul(0x0100_0000_01b3)
     })
 }
 
-/// The orders of a row, the oldest first. One that cannot be read, since another version wrote it, is begun anew.
+/// Reads a row's orders, oldest first. An unreadable row, written by another version, is treated as
+/// empty.
 fn read(store: &impl Store, key: &str) -> (Vec<Order>, Option<u64>) {
     match store.get(key) {
         Some((bytes, revision)) => (from_bytes(&bytes).unwrap_or_default(), Some(revision)),
@@ -112,7 +114,7 @@ mod tests {
     use std::cell::RefCell;
     use std::collections::BTreeMap;
 
-    /// Scratch that always lets its only caller write.
+    /// Scratch store in which every write succeeds.
     #[derive(Default)]
     struct Memory(RefCell<BTreeMap<String, Vec<u8>>>);
 

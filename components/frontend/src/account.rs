@@ -1,4 +1,4 @@
-//! Customers with an account: what they type, and what they read of themselves.
+//! Request and response bodies for customer accounts.
 
 use crate::bindings::bookshop::shop::accounts::{Account, Session};
 use crate::json::{self, Problem, Reader};
@@ -6,10 +6,12 @@ use crate::refusal::Refusal;
 use crate::timestamp;
 use serde::Serialize;
 
-/// Bytes of a text that a customer types. The service for accounts has bounds of its own within this, and explains them better.
+/// Maximum size of a form field, in bytes. The accounts service enforces tighter limits, with
+/// better messages.
 const TEXT_BYTES_MAX: usize = 1000;
 
-/// What a customer types to register, or without a name to log in. What is missing is empty, for the service to refuse.
+/// The registration form or, without a name, the login form. Missing fields are empty, so that the
+/// service rejects them.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Form {
     /// The customer's name.
@@ -20,10 +22,10 @@ pub struct Form {
     pub password: String,
 }
 
-/// Reads what was typed. Unknown fields are ignored.
+/// Parses the form. Unknown fields are ignored.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: it is not a JSON object, or a field is no text or longer than 1,000 bytes; the message has the field's path.
+/// [`Refusal::InvalidRequest`]: the body is not a JSON object, or a field is not a string or exceeds 1,000 bytes. The message includes the field's path.
 pub fn parse(body: &[u8]) -> Result<Form, Refusal> {
     json::read(body, |reader| {
         let mut form = Form::default();
@@ -49,7 +51,7 @@ fn text(reader: &mut Reader) -> Result<String, Problem> {
     Ok(text)
 }
 
-/// The JSON answer to somebody who logs in.
+/// The JSON response to a login.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LoggedIn<'a> {

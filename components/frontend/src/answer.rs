@@ -1,9 +1,9 @@
-//! A decision as the client reads it.
+//! JSON representation of a checkout decision.
 
 use crate::bindings::bookshop::shop::types::{Book, Decision, Outcome, Rejection, VectorClock};
 use serde::Serialize;
 
-/// The JSON answer to a checkout.
+/// The JSON response to a checkout.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Answer<'a> {
@@ -30,7 +30,7 @@ struct Reason<'a> {
     service: &'a str,
 }
 
-/// A vector clock, its places named like the services.
+/// A vector clock with its entries named after the services.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Clock {

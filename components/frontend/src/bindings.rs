@@ -1,6 +1,7 @@
 //! The component's imports and exports, generated from its world.
 //!
-//! They come from the view without `async`: an export of `wasi:http@0.2` may not wait for an `async` import.
+//! They use the WIT variant without `async`, because a `wasi:http@0.2` export may not wait on an
+//! `async` import.
 
 wit_bindgen::generate!({
     path: [
@@ -20,7 +21,7 @@ wit_bindgen::generate!({
     generate_all,
 });
 
-// Natively, where only tests run, the names of the exports are more than a linker can read.
+// Native builds only run tests, and the native linker cannot parse the export names.
 #[cfg(target_arch = "wasm32")]
 export!(Frontend);
 #[cfg(target_arch = "wasm32")]

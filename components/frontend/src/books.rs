@@ -1,4 +1,4 @@
-//! The catalogue as the client reads it.
+//! JSON representation of the catalogue.
 
 use crate::bindings::bookshop::shop::inventory::Level;
 use crate::reply::Reply;
@@ -22,7 +22,7 @@ struct Book {
     stock: u64,
 }
 
-/// Every book that the shop sells, with the copies that can be ordered now; without `levels`, those that it opened with.
+/// Lists all books with their available stock, or with their initial stock if `levels` is `None`.
 pub fn reply(levels: Option<&[Level]>) -> Reply {
     let books = catalogue::books().iter().enumerate();
     let books = books.map(|(place, book)| {
@@ -36,7 +36,8 @@ pub fn reply(levels: Option<&[Level]>) -> Reply {
     Reply::json(200, &catalogue)
 }
 
-/// How many copies there are of a book. Levels are in the order of the catalogue, unless their service has another version of it.
+/// Returns a book's stock. Levels are in catalogue order, unless their service was built with
+/// another version of the catalogue.
 fn level(levels: &[Level], place: usize, id: &str) -> Option<u64> {
     let is_it = |level: &&Level| level.book_id == id;
     let level = levels.get(place).filter(is_it);

@@ -1,4 +1,5 @@
-//! Checkouts: finds out which order a request is about, and has the orchestrator decide it.
+//! Checkout handling: determines which order a request refers to, and passes it to the orchestrator
+//! for a decision.
 
 use crate::bindings::bookshop::shop::orchestrator::{self, CheckoutError};
 use crate::bindings::bookshop::shop::orders::{self, Claimed};
@@ -9,10 +10,10 @@ use crate::refusal::Refusal;
 use crate::session::Headers;
 use crate::{customers, idempotency, order, order_id, retry};
 
-/// Decides the order in `body`, or tells what was decided when the same request came before.
+/// Decides the order in `body`, or returns the earlier decision if the request is a retry.
 ///
 /// # Errors
-/// It is no order, or a service that is needed did not answer.
+/// The body is not a valid order, or a required service did not respond.
 pub fn decide(body: &[u8], headers: Headers) -> Result<Decision, Refusal> {
     let key = idempotency::key(&headers("idempotency-key"))?;
     let order_id = order_id::format(get_random_u64(), get_random_u64());

@@ -1,4 +1,4 @@
-//! Customers with an account: asks `accounts` who they are, and notes what they buy.
+//! Customer accounts: authenticates customers through `accounts` and records their purchases.
 
 use crate::account::{self, LoggedIn, Person};
 use crate::bindings::bookshop::platform::call_error::CallError;
@@ -11,23 +11,23 @@ use crate::reply::Reply;
 use crate::session::{self, Headers};
 use crate::{order_id, retry};
 
-/// Orders in one answer.
+/// Number of orders per response.
 const PURCHASES: u32 = 20;
 
-/// Makes an account and logs it in.
+/// Creates an account and logs the customer in.
 ///
 /// # Errors
-/// What was typed is not acceptable, or `accounts` did not answer.
+/// The form is invalid, or `accounts` did not respond.
 pub fn register(body: &[u8], headers: Headers) -> Result<Reply, Refusal> {
     let form = account::parse(body)?;
     let session = accounts::register(&form.name, &form.contact, &form.password)?;
     Ok(logged_in(&session, headers))
 }
 
-/// Begins a session.
+/// Starts a session.
 ///
 /// # Errors
-/// As [`register`].
+/// See [`register`].
 pub fn log_in(body: &[u8], headers: Headers) -> Result<Reply, Refusal> {
     let form = account::parse(body)?;
     let session = match session::earlier_token(headers) {
@@ -45,7 +45,7 @@ fn logged_in(session: &Session, headers: Headers) -> Reply {
 /// Ends the session, if there is one.
 ///
 /// # Errors
-/// `accounts` did not answer.
+/// `accounts` did not respond.
 pub fn log_out(headers: Headers) -> Result<Reply, Refusal> {
     if let Some(token) = session::token(headers) {
         accounts::log_out(&token)?;
@@ -53,26 +53,26 @@ pub fn log_out(headers: Headers) -> Result<Reply, Refusal> {
     Ok(session::forget(Reply::done(), headers))
 }
 
-/// Tells whose session it is.
+/// Returns the logged-in customer's account.
 ///
 /// # Errors
-/// Nobody is logged in, or `accounts` did not answer.
+/// There is no session, or `accounts` did not respond.
 pub fn me(headers: Headers) -> Result<Reply, Refusal> {
     let account = who(headers)?;
     Ok(Reply::json(200, &Person::from(&account)))
 }
 
-/// Lists the orders of whose session it is.
+/// Lists the logged-in customer's orders.
 ///
 /// # Errors
-/// Nobody is logged in, `before` is no place in the list, or `accounts` or `orders` did not answer.
+/// There is no session, `before` is not a valid cursor, or `accounts` or `orders` did not respond.
 pub fn my_orders(headers: Headers, before: Option<&str>) -> Result<Reply, Refusal> {
     let before = purchases::place(before)?;
     let page = accounts::purchases(&token(headers)?, before.as_deref(), PURCHASES)?;
     let mut records = Vec::with_capacity(page.order_ids.len());
     for id in &page.order_ids {
         let record = orders::get(id).map_err(|error| Refusal::of_call("orders", error))?;
-        // One that was never decided, or is no longer kept, has nothing to show.
+        // Skip orders that were never decided or are no longer retained.
         records.extend(record);
     }
     let purchases = Purchases {
@@ -86,10 +86,11 @@ fn token(headers: Headers) -> Result<String, Refusal> {
     session::token(headers).ok_or(Refusal::NoSession)
 }
 
-/// Lets a request at an order if it is a guest's, or if the session is that of its owner.
+/// Allows access to an order if it is a guest order or the session belongs to its owner.
 ///
 /// # Errors
-/// [`Refusal::UnknownOrder`], so that others do not learn that the order exists; or `accounts` did not answer.
+/// [`Refusal::UnknownOrder`] if access is denied, which hides that the order exists. Also fails if
+/// `accounts` did not respond.
 pub fn check_access(headers: Headers, order_id: &str) -> Result<(), Refusal> {
     if !order_id::has_owner(order_id) {
         return Ok(());
@@ -101,7 +102,7 @@ pub fn check_access(headers: Headers, order_id: &str) -> Result<(), Refusal> {
     }
 }
 
-/// The account that a checkout is for. Whatever is in the way, the order goes on as a guest's.
+/// Returns the account for a checkout. On any failure, the order proceeds as a guest order.
 pub fn buyer(headers: Headers) -> Option<Account> {
     let account = who(headers);
     if let Err(AccountError::Call(error)) = &account {
@@ -127,7 +128,8 @@ fn failure(error: &AccountError) -> Option<&CallError> {
     }
 }
 
-/// Notes an order that is about to be decided in the account of whose session it is. Whatever is in the way, the order goes on without it.
+/// Adds an order that is about to be decided to the logged-in customer's account. On any failure,
+/// the order proceeds without this record.
 pub fn note(headers: Headers, order_id: &str) {
     let Some(token) = session::token(headers) else {
         return;

@@ -1,43 +1,47 @@
-//! An order's events as server-sent events: what is written, and when it is over.
+//! Streams an order's updates as server-sent events: what to write, and when to end the stream.
 //!
-//! Each event is the whole JSON of the order, so a client that missed some lacks nothing.
+//! Each event contains the order's complete JSON, so a client that misses events loses nothing.
 
 use crate::known::{Known, Next};
 use crate::record::Record;
 use crate::session::Headers;
 
-/// After how many milliseconds a browser comes back, when the stream ends before the order does.
+/// Sets the browser's reconnection delay, in milliseconds, for streams that end before the order
+/// does.
 const BEGIN: &str = "retry: 2000\n\n";
 
-/// A line that clients pass over; what is between knows that somebody is there.
+/// A keep-alive comment. Clients ignore it, but it shows intermediaries that the connection is in
+/// use.
 pub const ALIVE: &str = ": nothing new\n\n";
 
-/// The identity of the last event.
+/// ID of the final event.
 const LAST_ID: &str = "end";
 
-/// How long a stream lasts. A host that stops, or changes to another version of this component, waits for those that are under way.
+/// Maximum stream lifetime. A host that stops, or swaps this component's version, waits for open
+/// streams.
 const LIFE_MS: u64 = 5 * 60 * 1000;
 
-/// How long after a change the order is read again, at least and at most. `orders` changes with every order of the shop, so whoever
-/// watches one that stands still looks less and less often.
+/// Minimum and maximum delay between a change and re-reading the order. `orders` changes with every
+/// order in the shop, so the watcher of an idle order backs off.
 const REST_MS: std::ops::RangeInclusive<u64> = 200..=2000;
 
-/// Whether a browser comes back that has been told the end. Without an answer it comes no more.
+/// Returns whether a reconnecting browser has already received the final event. An empty response
+/// stops it from reconnecting.
 pub fn is_over(headers: Headers) -> bool {
     headers("last-event-id")
         .first()
         .is_some_and(|id| id == LAST_ID.as_bytes())
 }
 
-/// A stream under way.
+/// The state of an open stream.
 pub struct Course {
-    /// The identity of the event that was written last; empty at the beginning.
+    /// ID of the last event written. Initially empty.
     last: String,
     rest_ms: u64,
 }
 
 impl Course {
-    /// A stream of which nothing is written.
+    /// Creates the state for a new stream.
     pub fn new() -> Self {
         Self {
             last: String::new(),
@@ -45,7 +49,8 @@ impl Course {
         }
     }
 
-    /// What to write when this is known of the order; empty if it is no news. The order is at its end if [`Known::next`] is nothing.
+    /// Returns the text to write for the order's current state, or an empty string if nothing
+    /// changed. The order is finished when [`Known::next`] returns `Nothing`.
     pub fn tell(&mut self, known: &Known) -> String {
         let legs = known.parcel().map_or(0, |parcel| parcel.legs.len());
         let id = format!("{}-{legs}", known.record.history.len());
@@ -56,7 +61,7 @@ impl Course {
             if self.last.is_empty() {
                 text += BEGIN;
             }
-            // JSON without line breaks: one line of data.
+            // The JSON has no line breaks, so it fits in one data line.
             let data = serde_json::to_string(&Record::from(known)).expect("records are JSON");
             text += &format!("id: {id}\ndata: {data}\n\n");
             self.last = id;
@@ -68,12 +73,12 @@ impl Course {
         text
     }
 
-    /// How long to rest before the order is read again, in milliseconds.
+    /// Returns the delay before the order is read again, in milliseconds.
     pub fn rest_ms(&self) -> u64 {
         self.rest_ms
     }
 
-    /// Whether a stream has lasted long enough.
+    /// Returns whether a stream has reached its maximum lifetime.
     pub fn is_old(age_ms: u64) -> bool {
         age_ms >= LIFE_MS
     }
@@ -87,7 +92,7 @@ mod tests {
     use crate::bindings::bookshop::shop::orders::Status;
     use crate::known::tests::{order, parcel};
 
-    /// What is written, without the JSON of the order.
+    /// Checks the written text, with the order's JSON replaced by a placeholder.
     #[track_caller]
     fn check(course: &mut Course, known: &Known, expected: &str) {
         let json = serde_json::to_string(&Record::from(known)).expect("records are JSON");

@@ -1,4 +1,4 @@
-//! Requests and responses as `wasi:http` has them: the only file that touches its resources.
+//! `wasi:http` requests and responses. This is the only file that uses its resources.
 
 use crate::bindings::wasi::http::types::{
     Fields, IncomingRequest, Method, OutgoingBody, OutgoingResponse, ResponseOutparam,
@@ -7,19 +7,19 @@ use crate::bindings::wasi::io::streams::{InputStream, OutputStream, StreamError}
 use crate::refusal::Refusal;
 use crate::reply::Reply;
 
-/// Bytes of a request's body.
+/// Maximum request body size, in bytes.
 const BODY_BYTES_MAX: usize = 1 << 20;
 
-/// Bytes asked for in one read.
+/// Bytes requested per read.
 const READ_BYTES: u64 = 64 << 10;
 
-/// Bytes that `wasi:io` takes in one blocking write.
+/// Maximum bytes that `wasi:io` accepts in one blocking write.
 const WRITE_BYTES_MAX: usize = 4096;
 
-/// The values of a request's header with this name, in lowercase.
+/// Returns the values of a request header. `name` must be lowercase.
 pub fn header(request: &IncomingRequest, name: &str) -> Vec<Vec<u8>> {
     match name {
-        // It is kept apart from the others.
+        // The host is stored separately from the other headers.
         "host" => request
             .authority()
             .map(String::into_bytes)
@@ -29,7 +29,7 @@ pub fn header(request: &IncomingRequest, name: &str) -> Vec<Vec<u8>> {
     }
 }
 
-/// The request's method in capitals.
+/// Returns the request method in uppercase.
 pub fn method(request: &IncomingRequest) -> String {
     match request.method() {
         Method::Get => "GET",
@@ -46,11 +46,11 @@ pub fn method(request: &IncomingRequest) -> String {
     .to_owned()
 }
 
-/// Reads the request's body, whole.
+/// Reads the entire request body.
 ///
 /// # Errors
-/// - [`Refusal::BodyTooLarge`]: the body is longer than 1 MiB, or says so; the rest is not read.
-/// - [`Refusal::InvalidRequest`]: the body broke off.
+/// - [`Refusal::BodyTooLarge`]: the actual or declared length exceeds 1 MiB. The rest is not read.
+/// - [`Refusal::InvalidRequest`]: the body was truncated.
 pub fn read(request: &IncomingRequest) -> Result<Vec<u8>, Refusal> {
     let headers = request.headers();
     let announced = headers
@@ -70,7 +70,7 @@ fn read_all(stream: &InputStream, announced: usize) -> Result<Vec<u8>, Refusal> 
     let mut body = Vec::new();
     loop {
         match stream.blocking_read(READ_BYTES) {
-            // Most bodies come in one piece.
+            // Most bodies arrive in a single read.
             Ok(bytes) if body.is_empty() => body = bytes,
             Ok(bytes) => {
                 body.reserve(announced.saturating_sub(body.len()));
@@ -87,42 +87,42 @@ fn read_all(stream: &InputStream, announced: usize) -> Result<Vec<u8>, Refusal> 
     }
 }
 
-/// Answers the request.
+/// Sends the response.
 pub fn send(reply: &Reply, out: ResponseOutparam) {
     let outgoing = begin(reply, out);
-    // A client that went away gets no answer; there is nobody left to tell.
+    // If the client has disconnected, the error cannot be reported.
     if !reply.body.is_empty() && write(&outgoing, &reply.body).is_err() {
         return;
     }
     let _ = OutgoingBody::finish(outgoing, None);
 }
 
-/// An answer whose body is written bit by bit.
+/// A response with a streamed body.
 pub struct Stream {
     body: OutgoingBody,
     stream: OutputStream,
 }
 
 impl Stream {
-    /// Answers the request with the head of `reply`.
+    /// Sends the status and headers of `reply`.
     pub fn begin(reply: &Reply, out: ResponseOutparam) -> Self {
         let body = begin(reply, out);
         let stream = body.write().expect("the stream is taken once");
         Self { body, stream }
     }
 
-    /// Sends the next part.
+    /// Sends the next chunk.
     ///
     /// # Errors
-    /// The client went away.
+    /// The client disconnected.
     pub fn write(&self, text: &str) -> Result<(), StreamError> {
         write_all(&self.stream, text.as_bytes())
     }
 
-    /// Says that this was all.
+    /// Finishes the body.
     pub fn end(self) {
         drop(self.stream);
-        // A client that went away does not need to know.
+        // Ignore the error if the client has disconnected.
         let _ = OutgoingBody::finish(self.body, None);
     }
 }

@@ -1,18 +1,19 @@
-//! The header `Idempotency-Key`: how a client sends a checkout again without ordering again.
+//! The `Idempotency-Key` header, which lets a client retry a checkout without ordering twice.
 
 use crate::refusal::Refusal;
 use sha2::{Digest, Sha256};
 use std::fmt::Write;
 
-/// Bytes of a key.
+/// Maximum key length, in bytes.
 const KEY_BYTES_MAX: usize = 255;
 
-/// The key that a request has, from all values of its header.
+/// Extracts the key from all values of the header.
 ///
-/// A key in quotes, as the draft of the header has it (a string of RFC 8941), is the same as without them.
+/// A quoted key, as the header's draft specifies (an RFC 8941 string), is equivalent to the
+/// unquoted key.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: there are several values, or the one is not 1 to 255 visible characters of ASCII; in quotes also spaces.
+/// [`Refusal::InvalidRequest`]: there are several values, or the value is not 1 to 255 visible ASCII characters. A quoted key may also contain spaces.
 pub fn key(values: &[Vec<u8>]) -> Result<Option<String>, Refusal> {
     let refused = |problem: &str| {
         Err(Refusal::InvalidRequest(format!(
@@ -38,7 +39,8 @@ pub fn key(values: &[Vec<u8>]) -> Result<Option<String>, Refusal> {
     }
 }
 
-/// What is between quotes, if that is all there is; a backslash stands before a quote or another backslash.
+/// Unquotes a value that consists of exactly one quoted string. A backslash escapes a quote or
+/// another backslash.
 fn unquoted(value: &[u8]) -> Option<Vec<u8>> {
     let inner = value.strip_prefix(b"\"")?.strip_suffix(b"\"")?;
     let (mut text, mut bytes) = (Vec::with_capacity(inner.len()), inner.iter());
@@ -52,7 +54,7 @@ fn unquoted(value: &[u8]) -> Option<Vec<u8>> {
     Some(text)
 }
 
-/// What tells one request from another with the same key. Nothing of the body can be read off it.
+/// Returns a hash that distinguishes requests with the same key without revealing the body.
 pub fn fingerprint(body: &[u8]) -> String {
     let mut text = String::with_capacity(64);
     for byte in Sha256::digest(body) {
@@ -93,7 +95,7 @@ mod tests {
         check(&[r#""two words""#], Ok(Some("two words")));
         check(&[r#""a\"b\\c""#], Ok(Some(r#"a"b\c"#)));
         check(&[r#""""#], Err("must have 1 to 255 characters"));
-        // What is no string of the draft is a key as it is.
+        // A value that is not a valid quoted string is used verbatim.
         for key in [r#"""#, r#""a"#, r#"a"b"#, r#""a"b""#, r#""a\b""#] {
             check(&[key], Ok(Some(key)));
         }

@@ -1,29 +1,31 @@
-//! Reads JSON straight into what is wanted, without building a tree, and says where something has the wrong type.
+//! Parses JSON directly into the target types without building a tree, and reports the location of
+//! type errors.
 //!
-//! Messages name types and places, never values: a request holds a card.
+//! Messages name types and locations but never values, because requests contain card data.
 
 mod token;
 
 use crate::refusal::Refusal;
 
-/// Objects and arrays within each other. Reading recurses, and the component's stack is small.
+/// Maximum nesting depth. Parsing is recursive, and the component's stack is small.
 const DEPTH_MAX: usize = 32;
 
-/// Elements of one array that is kept. Each becomes a value in memory, which a comma and a quote would otherwise pay for.
+/// Maximum number of elements in a retained array. Without a limit, a comma and a quote in the
+/// input would each allocate a value in memory.
 const ELEMENTS_MAX: usize = 1000;
 
-/// Reads a body, all of it, with `read`.
+/// Parses an entire body with `read`.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: it is not JSON, has another type where `read` wants one, is nested deeper than 32 levels, or an array
-/// that `read` keeps has more than 1,000 elements. The message has the place.
+/// [`Refusal::InvalidRequest`]: the body is not JSON, a value has the wrong type, nesting exceeds 32 levels, or an array that `read` retains has more than 1,000 elements. The message includes the location.
 pub fn read<'a, T>(
     body: &'a [u8],
     read: impl FnOnce(&mut Reader<'a>) -> Result<T, Problem>,
 ) -> Result<T, Refusal> {
     let text = str::from_utf8(body)
         .map_err(|_| Refusal::InvalidRequest("the body is not UTF-8".into()))?;
-    // Some editors and programs begin with it; whoever reads may pass over it (RFC 8259, section 8.1).
+    // Some editors and tools emit a byte order mark, which parsers may ignore (RFC 8259, section
+    // 8.1).
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut reader = Reader {
         text,
@@ -37,24 +39,24 @@ pub fn read<'a, T>(
     result.map_err(|problem| Refusal::InvalidRequest(problem.explain(text)))
 }
 
-/// What is wrong with a body. Gets its way while it is handed up, so a body without a problem pays nothing for it.
+/// A parse error. Its path is built as the error propagates, so valid bodies pay nothing for it.
 #[derive(Debug)]
 pub struct Problem {
     what: What,
-    /// The steps to the place, the last one first, each as it is written in a JSON path.
+    /// The JSON path segments, innermost first.
     way: Vec<String>,
 }
 
 #[derive(Debug)]
 enum What {
-    /// This is not JSON from this byte on.
+    /// A syntax error at this byte offset.
     Syntax(usize),
-    /// This is not what has to be here.
+    /// A value that is not acceptable at this position.
     Wrong(String),
 }
 
 impl Problem {
-    /// The value that was read last is not acceptable, for this reason: what follows the path in the message.
+    /// Creates an error for the value just read. `reason` follows the path in the message.
     pub fn wrong(reason: impl Into<String>) -> Self {
         Self {
             what: What::Wrong(reason.into()),
@@ -77,7 +79,8 @@ impl Problem {
                 "the body is not JSON: it ends too early".into()
             }
             What::Syntax(at) => {
-                // A place between two bytes of a letter is not reached: the reader stops before what it does not know.
+                // `at` is always on a character boundary, because the reader stops before any
+                // unrecognized byte.
                 let before = &text[..at];
                 let line = before.matches('\n').count() + 1;
                 let column = before.len() - before.rfind('\n').map_or(0, |end| end + 1) + 1;
@@ -87,7 +90,7 @@ impl Problem {
     }
 }
 
-/// A place in a body: before a value, which has to be read or skipped.
+/// A cursor in a body, positioned before a value that must be read or skipped.
 pub struct Reader<'a> {
     text: &'a str,
     at: usize,
@@ -95,7 +98,8 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Reads an object. `member` gets the name of each member and has to read or skip its value; of two with one name, the last counts.
+    /// Reads an object. `member` receives each member's name and must read or skip its value. For
+    /// duplicate names, the last one wins.
     pub fn object(
         &mut self,
         mut member: impl FnMut(&mut Self, &str) -> Result<(), Problem>,
@@ -169,7 +173,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a text.
+    /// Reads a string.
     pub fn text(&mut self) -> Result<String, Problem> {
         self.space();
         match self.peek() {
@@ -178,7 +182,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a truth.
+    /// Reads a boolean.
     pub fn boolean(&mut self) -> Result<bool, Problem> {
         self.space();
         match self.peek() {
@@ -188,7 +192,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads an integer of at most 32 bits, however it is written: `1.0` and `1e0` are 1.
+    /// Reads an integer of at most 32 bits in any notation: `1.0` and `1e0` are both 1.
     pub fn integer(&mut self) -> Result<i32, Problem> {
         const EXPECTED: &str = "an integer of at most 32 bits";
         self.space();
@@ -204,7 +208,7 @@ impl<'a> Reader<'a> {
             .ok_or_else(|| Problem::wrong(format!("must be {EXPECTED}, but is another number")))
     }
 
-    /// Passes over a value of any type.
+    /// Skips a value of any type.
     pub fn skip(&mut self) -> Result<(), Problem> {
         self.space();
         match self.peek() {
@@ -219,7 +223,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The problem that something else is next than `expected`.
+    /// Returns the error for a next value that is not of the `expected` type.
     fn wrong_type(&self, expected: &str) -> Problem {
         let actual = match self.peek() {
             Some(b'n') => "null",

@@ -1,4 +1,4 @@
-//! What the shop knows of an order from several services, and what follows from it.
+//! An order's combined state from several services, and the conclusions drawn from it.
 
 use crate::bindings::bookshop::platform::call_error::CallError;
 use crate::bindings::bookshop::shop::fulfilment::Shipment;
@@ -10,24 +10,24 @@ use crate::shipment;
 pub struct Known {
     /// The order.
     pub record: OrderRecord,
-    /// Its parcel, if there is one; an error if nobody could say.
+    /// The order's parcel, if any, or the error if the lookup failed.
     pub shipment: Result<Option<Shipment>, CallError>,
 }
 
-/// What happens to an order next.
+/// The next stage of an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
-    /// It is carried out: `orders` hears of it.
+    /// The order is executed, which is reported to `orders`.
     Execution,
-    /// Its parcel moves on: `fulfilment` hears of it.
+    /// The parcel advances, which is reported to `fulfilment`.
     Delivery,
-    /// Nothing.
+    /// The order is finished.
     Nothing,
 }
 
-/// What an order's history ends with.
+/// Returns the latest status in an order's history.
 pub fn status(record: &OrderRecord) -> Status {
-    // The history is never empty; what the decision says would be its first entry.
+    // The history is never empty. The fallback is the decision, which would be its first entry.
     let decided = match record.order.decision.outcome {
         Outcome::Approved(_) => Status::Approved,
         Outcome::Rejected(_) => Status::Rejected,
@@ -38,7 +38,7 @@ pub fn status(record: &OrderRecord) -> Status {
         .map_or(decided, |change| change.status)
 }
 
-/// Whether an order in this state can have a parcel. Others need not be asked about.
+/// Returns whether an order with this status can have a parcel. Other orders need no lookup.
 pub fn may_be_shipped(status: Status) -> bool {
     match status {
         Status::Approved | Status::Rejected | Status::Queued => false,
@@ -47,18 +47,19 @@ pub fn may_be_shipped(status: Status) -> bool {
 }
 
 impl Known {
-    /// The parcel, if there is one and it is known.
+    /// Returns the parcel, if it exists and the lookup succeeded.
     pub fn parcel(&self) -> Option<&Shipment> {
         self.shipment.as_ref().ok().and_then(Option::as_ref)
     }
 
-    /// Whether it is worth trying to cancel it. It may be decided meanwhile that it is carried out.
+    /// Returns whether cancelling is worth trying. The order's execution may still be decided
+    /// first.
     pub fn can_cancel(&self) -> bool {
         let is_open = matches!(status(&self.record), Status::Queued | Status::Processing);
         is_open && self.parcel().is_none()
     }
 
-    /// What happens next.
+    /// Returns the next stage.
     pub fn next(&self) -> Next {
         match (status(&self.record), &self.shipment) {
             (Status::Rejected | Status::Failed, _) => Next::Nothing,
@@ -67,7 +68,7 @@ impl Known {
                 Next::Delivery
             }
             (Status::Completed, Err(_)) => Next::Delivery,
-            // It arrived, or so long ago that nobody keeps its parcel.
+            // The parcel was delivered, possibly so long ago that its record is gone.
             (Status::Completed, Ok(_)) => Next::Nothing,
         }
     }
@@ -87,7 +88,7 @@ pub mod tests {
         suggestions: 0,
     };
 
-    /// An approved order that came to this status.
+    /// Returns an approved order that has reached `status`.
     pub fn order(status: Status) -> OrderRecord {
         let decision = Decision {
             order_id: "1-2".into(),
@@ -112,7 +113,7 @@ pub mod tests {
         }
     }
 
-    /// A parcel that came through these states.
+    /// Returns a parcel that has passed through `states`.
     pub fn parcel(states: &[State]) -> Shipment {
         let leg = |state: &State| Leg {
             state: *state,

@@ -1,7 +1,9 @@
-//! The shop's HTTP interface: turns requests into calls of the shop's services and their results into answers, and serves the shop page.
+//! The shop's HTTP interface. Translates requests into service calls and their results into
+//! responses, and serves the shop page.
 //!
-//! Called by the host for every HTTP request through `wasi:http/incoming-handler`.
-//! Refuses what is not a request. Whether an order is acceptable is not decided here: a bad order is an answer, not an error.
+//! Called by the host for every HTTP request through `wasi:http/incoming-handler`. Rejects
+//! malformed requests, but does not decide whether an order is acceptable: a rejected order is a
+//! normal response, not an error.
 
 mod account;
 mod answer;
@@ -67,18 +69,18 @@ impl Guest for Frontend {
     }
 }
 
-/// What a request is answered with.
+/// The response to a request.
 enum Response {
-    /// All that there is to say.
+    /// A complete response.
     Whole(Reply),
-    /// An order, and what becomes of it.
+    /// A stream of an order's updates.
     Live(Box<Watch>),
 }
 
 fn respond(request: &IncomingRequest, method: &str) -> Result<Response, Refusal> {
     let headers = &|name: &str| http::header(request, name);
     let path = request.path_with_query().unwrap_or_default();
-    // The identity of an order as the shop writes it, if the request may see that order.
+    // Normalizes an order ID and checks that the request may access that order.
     let own = |id: &str| {
         let id = id.to_ascii_lowercase();
         customers::check_access(headers, &id).map(|()| id)

@@ -1,6 +1,7 @@
-//! An order as the client writes it.
+//! Parses the JSON representation of an order.
 //!
-//! Checks types only: what is missing or `null` becomes empty or absent, for transaction verification to judge.
+//! Checks types only. Missing or `null` fields become empty or absent, and transaction verification
+//! validates them.
 
 use crate::bindings::bookshop::shop::types::{
     Address, Browser, CreditCard, Device, Item, Order, ShippingMethod, User,
@@ -18,7 +19,7 @@ pub fn parse(body: &[u8], id: String) -> Result<Order, Refusal> {
 
 fn order(reader: &mut Reader, id: String) -> Result<Order, Problem> {
     let mut order = empty(id);
-    // Cards and consents can be given in two places each.
+    // The card and the consent can each appear in two places.
     let (mut outer_card, mut inner_card) = (None, None);
     let (mut short_terms, mut long_terms) = (None, None);
     reader.object(|reader, name| {
@@ -55,17 +56,17 @@ fn order(reader: &mut Reader, id: String) -> Result<Order, Problem> {
         }
         Ok(())
     })?;
-    // The original page puts the card into the user.
+    // The original page nests the card inside the user.
     if let Some(card) = outer_card.or(inner_card) {
         order.credit_card = card;
     }
-    // Consent that is given under one name and denied under the other is not given.
+    // Consent given under one name and denied under the other counts as denied.
     order.terms_accepted =
         short_terms.or(long_terms).unwrap_or(false) && long_terms.unwrap_or(true);
     Ok(order)
 }
 
-/// An order of which only the identity is known.
+/// Returns an order with only its ID set.
 fn empty(id: String) -> Order {
     Order {
         id,
@@ -123,7 +124,7 @@ fn credit_card(reader: &mut Reader) -> Result<CreditCard, Problem> {
     })
 }
 
-/// A book's identity stands for its title where there is none.
+/// Reads a basket item. The book ID is used if there is no title.
 fn item(reader: &mut Reader) -> Result<Item, Problem> {
     let (mut title, mut book_id, mut quantity) = (None, None, 0);
     reader.object(|reader, name| {
@@ -176,7 +177,7 @@ fn text(reader: &mut Reader) -> Result<String, Problem> {
     Ok(reader.optional(Reader::text)?.unwrap_or_default())
 }
 
-/// An object's members with these names, each a text; empty where there is none.
+/// Reads the named string members of an object. Missing members are empty.
 fn texts<const COUNT: usize>(
     reader: &mut Reader,
     names: [&str; COUNT],
@@ -184,7 +185,7 @@ fn texts<const COUNT: usize>(
     Ok(optional_texts(reader, names)?.map(Option::unwrap_or_default))
 }
 
-/// An object's members with these names, each a text.
+/// Reads the named string members of an object.
 fn optional_texts<const COUNT: usize>(
     reader: &mut Reader,
     names: [&str; COUNT],

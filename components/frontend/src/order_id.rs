@@ -1,24 +1,25 @@
-//! The identity of an order.
+//! Order IDs.
 //!
-//! A guest's order has a random identity. That of an account's order is half random and half a hash of that half and the account, so it names its
-//! owner for as long as the order exists, without any stored state that could be evicted.
+//! A guest order has a random ID. The ID of an account's order is half random and half a hash of
+//! that random half and the account. It therefore identifies the owner for as long as the order
+//! exists, without stored state that could be evicted.
 
 use crate::bindings::bookshop::shop::accounts::Account;
 use sha2::{Digest, Sha256};
 
-/// The UUID versions (RFC 9562) of the two kinds: random, and custom.
+/// The UUID versions (RFC 9562) of the two kinds of ID: random and custom.
 const GUEST: u64 = 4;
 const OWNED: u64 = 8;
 
 /// The bits of the first half that hold the version.
 const VERSION: u64 = 0xf000;
 
-/// A version 4 UUID (RFC 9562) in lowercase from 128 random bits, six of which it overwrites.
+/// Formats 128 random bits as a lowercase version 4 UUID (RFC 9562), overwriting six of them.
 pub fn format(high: u64, low: u64) -> String {
     uuid(GUEST, high, low)
 }
 
-/// The identity of an order of this account, from 64 random bits.
+/// Creates an order ID for an account from 64 random bits.
 pub fn owned(random: u64, owner: &Account) -> String {
     let mut hash = Sha256::new();
     hash.update((random & !VERSION).to_be_bytes());
@@ -32,12 +33,12 @@ pub fn owned(random: u64, owner: &Account) -> String {
     uuid(OWNED, random, low)
 }
 
-/// Whether the order with this identity belongs to an account.
+/// Returns whether the order belongs to an account.
 pub fn has_owner(id: &str) -> bool {
     first_half(id).is_some_and(|high| high & VERSION == OWNED << 12)
 }
 
-/// Whether it belongs to this account.
+/// Returns whether the order belongs to `account`.
 pub fn is_owned_by(id: &str, account: &Account) -> bool {
     first_half(id).is_some_and(|high| owned(high, account) == id)
 }
@@ -59,7 +60,8 @@ fn uuid(version: u64, high: u64, low: u64) -> String {
     )
 }
 
-/// Whether a text can be the identity of an order, in whatever case people write it (RFC 9562, section 4). Others need not be looked for.
+/// Returns whether a string has the syntax of an order ID, in any letter case (RFC 9562, section
+/// 4). Other strings need no lookup.
 pub fn is_possible(text: &str) -> bool {
     let is_at_its_place = |(place, byte): (usize, u8)| match place {
         8 | 13 | 18 | 23 => byte == b'-',

@@ -1,13 +1,13 @@
-//! Orders as their customers see them: asks `orders`, `fulfilment` and `order-execution`.
+//! The customer's view of orders, using `orders`, `fulfilment` and `order-execution`.
 
 use crate::bindings::bookshop::shop::{fulfilment, order_execution, orders};
 use crate::known::{self, Known};
 use crate::refusal::Refusal;
 
-/// What is known of an order. What only `fulfilment` knows is missing if that does not answer.
+/// Fetches an order's state. Shipment data is missing if `fulfilment` does not respond.
 ///
 /// # Errors
-/// [`Refusal::UnknownOrder`], or why `orders` did not answer.
+/// [`Refusal::UnknownOrder`], or the failure of the call to `orders`.
 pub fn known(order_id: &str) -> Result<Known, Refusal> {
     let record = orders::get(order_id).map_err(|error| Refusal::of_call("orders", error))?;
     let record = record.ok_or(Refusal::UnknownOrder)?;
@@ -18,12 +18,13 @@ pub fn known(order_id: &str) -> Result<Known, Refusal> {
     Ok(Known { record, shipment })
 }
 
-/// Cancels an order, and tells what is known of it then.
+/// Cancels an order and returns its new state.
 ///
 /// # Errors
-/// As [`known`]; it is too late, or `order-execution` did not answer.
+/// See [`known`]. Also fails if it is too late to cancel, or `order-execution` did not respond.
 pub fn cancel(order_id: &str) -> Result<Known, Refusal> {
-    // Whoever asks for one that is not there is told that, and not that it is done with.
+    // Look the order up first, so that a missing order is reported as unknown rather than as
+    // closed.
     known(order_id)?;
     order_execution::cancel(order_id)?;
     known(order_id)

@@ -1,18 +1,18 @@
-//! The shop page and the description of this interface: files that are part of the component.
+//! Static files embedded in the component: the shop page and the API description.
 
 use crate::reply::Reply;
 
-/// A file that is given as it is.
+/// A static file.
 #[derive(Debug, PartialEq, Eq)]
 pub struct File {
-    /// Where it is served.
+    /// The URL path.
     path: &'static str,
-    /// What it is, as in `Content-Type`.
+    /// The `Content-Type` value.
     pub content_type: &'static str,
     body: &'static str,
 }
 
-/// What a browser may do for the page: nothing but what comes from this very server.
+/// Restricts the page to resources from this server.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
      img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
@@ -29,7 +29,7 @@ const fn file(path: &'static str, content_type: &'static str, body: &'static str
     }
 }
 
-/// A script of the page: its name becomes its address.
+/// Declares a page script, whose URL path is derived from its name.
 macro_rules! script {
     ($name:literal) => {
         file(
@@ -63,12 +63,13 @@ static FILES: [File; 16] = [
     script!("standing.js"),
 ];
 
-/// The file at this path.
+/// Returns the file at `path`.
 pub fn find(path: &str) -> Option<&'static File> {
     FILES.iter().find(|file| file.path == path)
 }
 
-/// The file as a response. A browser asks again each time: a swap of this component may have changed it.
+/// Builds the response for a file. Browsers must revalidate every time, because a hot swap of this
+/// component may change the file.
 pub fn reply(file: &'static File) -> Reply {
     let reply = Reply::new(200, file.content_type, file.body.as_bytes())
         .with_header("cache-control", "no-cache")
@@ -86,7 +87,7 @@ pub fn reply(file: &'static File) -> Reply {
 mod tests {
     use super::*;
 
-    /// Everything that the page names as a file of its own.
+    /// Returns the local files that `text` references.
     fn named(text: &str) -> impl Iterator<Item = &str> {
         text.split(['"', '\'', '`'])
             .filter(|part| part.starts_with("/page/") || part.starts_with("./"))

@@ -1,4 +1,4 @@
-//! A customer's orders as the client reads them: of each what a list needs.
+//! JSON representation of a customer's order list, with a summary of each order.
 
 use crate::bindings::bookshop::shop::orders::OrderRecord;
 use crate::bindings::bookshop::shop::types::Outcome;
@@ -8,20 +8,20 @@ use crate::refusal::Refusal;
 use crate::timestamp;
 use serde::Serialize;
 
-/// Bytes of a place to begin at.
+/// Maximum cursor length, in bytes.
 const PLACE_BYTES_MAX: usize = 200;
 
-/// The JSON answer to a customer who asks for the own orders.
+/// The JSON response that lists the customer's orders.
 #[derive(Serialize)]
 pub struct Purchases<'a> {
-    /// The newest first.
+    /// Newest first.
     pub orders: Vec<Purchase<'a>>,
-    /// What to give as `before` for those that follow.
+    /// The cursor to pass as `before` for the next page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
 
-/// One of them.
+/// Summary of one order.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Purchase<'a> {
@@ -51,10 +51,10 @@ impl<'a> From<&'a OrderRecord> for Purchase<'a> {
     }
 }
 
-/// Where to begin, from the query of a request.
+/// Decodes the cursor from the request's query.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: it is no text, or longer than 200 bytes.
+/// [`Refusal::InvalidRequest`]: the cursor is not UTF-8, or is longer than 200 bytes.
 pub fn place(written: Option<&str>) -> Result<Option<String>, Refusal> {
     let Some(written) = written else {
         return Ok(None);

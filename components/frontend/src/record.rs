@@ -1,4 +1,4 @@
-//! What is known of an order, as the client reads it.
+//! JSON representation of an order's state.
 
 use crate::answer::{Answer, Clock};
 use crate::bindings::bookshop::shop::orders::{Change, OrderRecord, Status};
@@ -8,7 +8,7 @@ use crate::shipment::Parcel;
 use crate::timestamp;
 use serde::Serialize;
 
-/// The JSON answer to the question for an order.
+/// The JSON response to an order lookup.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Record<'a> {
@@ -122,7 +122,7 @@ impl From<&Done> for DoneEvent {
     }
 }
 
-/// A status as programs read it.
+/// Returns the machine-readable name of a status.
 pub fn status(status: Status) -> &'static str {
     match status {
         Status::Approved => "approved",
@@ -134,7 +134,7 @@ pub fn status(status: Status) -> &'static str {
     }
 }
 
-/// As it is written in an order.
+/// Returns the method's name as it is written in an order.
 fn shipping_method(method: ShippingMethod) -> &'static str {
     match method {
         ShippingMethod::Standard => "Standard",

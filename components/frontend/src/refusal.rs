@@ -1,4 +1,4 @@
-//! Why a request got no decision, and how that is told over HTTP.
+//! Request errors and their HTTP representation.
 
 use crate::bindings::bookshop::platform::call_error::CallError;
 use crate::bindings::bookshop::shop::accounts::AccountError;
@@ -7,62 +7,63 @@ use crate::reply::Reply;
 use serde::Serialize;
 use std::fmt;
 
-/// One case for each thing that the client would do differently. Prints as the message that the client gets.
+/// A request error, with one variant per distinct client reaction. `Display` gives the message sent
+/// to the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
-    /// Ask for something else.
+    /// Request a different path.
     NotFound,
-    /// Ask in another way.
+    /// Use a different method.
     MethodNotAllowed {
-        /// The ways that there are, as in `Allow`.
+        /// The allowed methods, formatted for `Allow`.
         methods: &'static str,
     },
-    /// Send less.
+    /// Send a smaller body.
     BodyTooLarge,
-    /// Send something else; the text says what is wrong.
+    /// Fix the request. The message describes the problem.
     InvalidRequest(String),
-    /// Ask for another order, or not so long after it.
+    /// The order does not exist or is no longer retained.
     UnknownOrder,
-    /// Send another key, or the request that the key was for.
+    /// Use a new key, or resend the key's original request.
     IdempotencyKeyReused,
-    /// Look what came of the first request with the key.
+    /// Look up the outcome of the key's original request.
     IdempotencyKeyExpired,
     /// Log in, or use another address.
     AccountExists,
-    /// Look at what was typed.
+    /// Check the address and password.
     WrongCredentials,
-    /// Wait before the next password.
+    /// Wait before trying another password.
     TooManyAttempts {
-        /// How long, in seconds.
+        /// The delay, in seconds.
         retry_after_s: u64,
     },
     /// Log in.
     NoSession,
-    /// Wait for the parcel: the order is carried out.
+    /// Wait for the parcel: the order is being executed.
     TooLateToCancel,
-    /// Look what became of the order.
+    /// Look up the order's outcome.
     OrderNotOpen,
-    /// Come back later.
+    /// Retry later.
     Overloaded {
-        /// The service that has too much to do.
+        /// The overloaded service.
         service: String,
-        /// When, in seconds.
+        /// The delay, in seconds.
         retry_after_s: u64,
     },
-    /// Hope that somebody repairs it.
+    /// Wait for an operator to restore the service.
     ServiceUnavailable {
-        /// The service that is missing.
+        /// The unavailable service.
         service: String,
     },
     /// Try again: nothing was decided.
     DeadlineExceeded {
-        /// The service that took too long.
+        /// The service that timed out.
         service: String,
     },
 }
 
 impl Refusal {
-    /// The status code and the name for programs.
+    /// Returns the HTTP status and the machine-readable error code.
     fn status(&self) -> (u16, &'static str) {
         match self {
             Self::NotFound => (404, "NOT_FOUND"),
@@ -138,9 +139,10 @@ impl fmt::Display for Refusal {
 }
 
 impl Refusal {
-    /// Tells why the call to `callee` failed.
+    /// Converts the failure of a call to `callee`.
     ///
-    /// The messages of the failures stay inside: they are for operators, whose hosts log them.
+    /// Failure messages are not exposed to clients. They are meant for operators, and the hosts log
+    /// them.
     pub fn of_call(callee: &str, error: CallError) -> Self {
         match error {
             CallError::Overloaded(overload) => Self::Overloaded {
@@ -160,10 +162,10 @@ impl Refusal {
             CallError::Unavailable(unavailability) => Self::ServiceUnavailable {
                 service: unavailability.service,
             },
-            // Keys of calls are made from that of the request.
+            // The idempotency keys of calls are derived from the request's key.
             CallError::KeyReused(_) => Self::IdempotencyKeyReused,
             CallError::KeyExpired(_) => Self::IdempotencyKeyExpired,
-            // Neither names a service; both are about the one that this component calls.
+            // Neither variant names a service, and both concern the direct callee.
             CallError::Cancelled | CallError::Redirected(_) => Self::ServiceUnavailable {
                 service: callee.to_owned(),
             },
@@ -196,7 +198,7 @@ impl From<CancelError> for Refusal {
     }
 }
 
-/// Rounded up: who comes back too early is refused again.
+/// Rounds up, because a client that retries too early is refused again.
 fn whole_seconds(ms: u64) -> u64 {
     ms.div_ceil(1000).max(1)
 }

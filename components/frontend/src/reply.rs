@@ -3,19 +3,19 @@
 use serde::Serialize;
 use std::borrow::Cow;
 
-/// A response. Pages served from elsewhere may read every one of them.
+/// A response. Every response allows cross-origin reads.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
     /// The status code.
     pub status: u16,
-    /// Names in lowercase, and values.
+    /// Lowercase header names and their values.
     pub headers: Vec<(&'static str, Cow<'static, str>)>,
-    /// The body, whole.
+    /// The complete body.
     pub body: Cow<'static, [u8]>,
 }
 
 impl Reply {
-    /// A response with a body.
+    /// Creates a response with a body.
     pub fn new(
         status: u16,
         content_type: &'static str,
@@ -34,13 +34,13 @@ impl Reply {
         }
     }
 
-    /// A response with a JSON body, for whoever asks now: it may be about one person, and is out of date soon.
+    /// Creates an uncacheable JSON response: the body may be personal and goes stale quickly.
     pub fn json(status: u16, value: &impl Serialize) -> Self {
         let body = serde_json::to_vec(value).expect("answers have text keys");
         Self::new(status, "application/json", body).with_header("cache-control", "no-store")
     }
 
-    /// The beginning of a response that goes on with server-sent events.
+    /// Creates the head of a server-sent events response.
     pub fn events() -> Self {
         let headers = vec![
             ("access-control-allow-origin", Cow::Borrowed("*")),
@@ -54,12 +54,12 @@ impl Reply {
         }
     }
 
-    /// The answer to a browser that asks whether a page from elsewhere may send a request with one of `methods`.
+    /// Creates the response to a CORS preflight request, allowing `methods`.
     pub fn preflight(methods: &'static str) -> Self {
         let headers = vec![
             ("access-control-allow-origin", Cow::Borrowed("*")),
             ("access-control-allow-methods", Cow::Borrowed(methods)),
-            // The star is every header but this one.
+            // The wildcard does not cover `Authorization`.
             (
                 "access-control-allow-headers",
                 Cow::Borrowed("*, Authorization"),
@@ -74,7 +74,7 @@ impl Reply {
         }
     }
 
-    /// A response that says nothing but that it is done.
+    /// Creates an empty success response.
     pub fn done() -> Self {
         let headers = vec![("access-control-allow-origin", Cow::Borrowed("*"))];
         Self {
@@ -84,13 +84,14 @@ impl Reply {
         }
     }
 
-    /// The same with one more header.
+    /// Adds a header.
     pub fn with_header(mut self, name: &'static str, value: impl Into<Cow<'static, str>>) -> Self {
         self.headers.push((name, value.into()));
         self
     }
 
-    /// The same without a body, for the answer to HEAD, and without its length: the host takes that for a promise.
+    /// Removes the body for a HEAD response. Also removes the length, because the host would expect
+    /// a body of that size.
     pub fn without_body(mut self) -> Self {
         self.headers.retain(|(name, _)| *name != "content-length");
         self.body = Cow::Borrowed(&[]);

@@ -1,8 +1,9 @@
-//! Repeats a call that was under way when a host died. Only for calls that are safe to repeat.
+//! Retries a call that was in flight when a host died. Only for calls that are safe to repeat.
 
 use crate::bindings::bookshop::platform::call_error::CallError;
 
-/// Makes a call, and makes it once more if its answer was lost. `failure` finds the failure of the call in its error.
+/// Makes a call and retries it once if its response was lost. `failure` extracts the call error
+/// from the error type.
 pub fn once<T, E>(
     call: impl Fn() -> Result<T, E>,
     failure: fn(&E) -> Option<&CallError>,

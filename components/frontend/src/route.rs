@@ -1,55 +1,55 @@
-//! What a request is about, by its method and path.
+//! Request routing by method and path.
 
 use crate::order_id;
 use crate::page::{self, File};
 use crate::refusal::Refusal;
 
-/// Something this interface can do.
+/// An operation of this API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Route<'a> {
-    /// Give a file of the shop page, or the description of this interface.
+    /// Serve a file of the shop page, or the API description.
     File(&'static File),
     /// List the books.
     Books,
-    /// Tell what is known of the order with this identity.
+    /// Return the state of the order with this ID.
     Order(&'a str),
-    /// Tell it now and after every change.
+    /// Stream the order's state, initially and after every change.
     Events(&'a str),
-    /// Cancel the order with this identity.
+    /// Cancel the order with this ID.
     Cancel(&'a str),
-    /// Check an order out.
+    /// Check out an order.
     Checkout,
-    /// Make an account.
+    /// Create an account.
     Register,
-    /// Begin a session.
+    /// Start a session.
     LogIn,
     /// End the session.
     LogOut,
-    /// Tell whose session it is.
+    /// Return the logged-in customer.
     Me,
-    /// List the orders of whose session it is.
+    /// List the logged-in customer's orders.
     MyOrders {
-        /// Where to begin, as it stands in the query; the newest if it is not there.
+        /// The raw cursor from the query. Without one, the list starts at the newest order.
         before: Option<&'a str>,
     },
-    /// Tell a browser what a page from elsewhere may do.
+    /// Respond to a CORS preflight request.
     Preflight {
-        /// The methods that the path has, as in `Allow`.
+        /// The path's methods, formatted for `Allow`.
         methods: &'static str,
     },
 }
 
-/// Methods of paths, as in `Allow`.
+/// Method sets, formatted for `Allow`.
 const READ: &str = "GET, HEAD, OPTIONS";
 const SEND: &str = "POST, OPTIONS";
 const SEND_AND_DELETE: &str = "POST, DELETE, OPTIONS";
 
-/// Finds what `method` on `path_with_query` asks for.
+/// Returns the route for `method` and `path_with_query`.
 ///
 /// # Errors
 /// - [`Refusal::NotFound`]: there is no such path.
-/// - [`Refusal::UnknownOrder`]: the path is that of an order that cannot be.
-/// - [`Refusal::MethodNotAllowed`]: the path has other methods only.
+/// - [`Refusal::UnknownOrder`]: the path has a malformed order ID.
+/// - [`Refusal::MethodNotAllowed`]: the path does not support the method.
 pub fn find<'a>(method: &str, path_with_query: &'a str) -> Result<Route<'a>, Refusal> {
     let (path, query) = path_with_query
         .split_once('?')
@@ -78,7 +78,7 @@ pub fn find<'a>(method: &str, path_with_query: &'a str) -> Result<Route<'a>, Ref
     }
 }
 
-/// What can be done with an order, by what follows `/orders/`.
+/// Routes the part of the path after `/orders/`.
 fn of_order(rest: &str) -> Result<(Route<'_>, &'static str), Refusal> {
     match rest.split_once('/') {
         None if !rest.is_empty() => Ok((Route::Order(rest), READ)),
@@ -88,7 +88,7 @@ fn of_order(rest: &str) -> Result<(Route<'_>, &'static str), Refusal> {
     }
 }
 
-/// What can only be read at this path.
+/// Routes a read-only path.
 fn to_read<'a>(path: &str, query: &'a str) -> Result<Route<'a>, Refusal> {
     match path {
         "/books" => Ok(Route::Books),

@@ -1,26 +1,28 @@
-//! Who asks: the token of a session as requests bring it, and the cookie that keeps it.
+//! Session tokens in requests, and the cookies that store them.
 //!
-//! A browser also sends cookies for pages from other ports of the same machine, whatever `SameSite` says. So a cookie counts only where a page of
-//! this very shop asks; programs and pages from elsewhere use `Authorization`.
+//! Browsers also send cookies for pages from other ports of the same machine, regardless of
+//! `SameSite`. A cookie is therefore accepted only from this shop's own pages. API clients and
+//! pages from other origins use `Authorization`.
 
 use crate::reply::Reply;
 
-/// Its name. Every server on one machine sees the cookies of all others, so it says whose it is.
+/// Name of the session cookie. It is prefixed because all servers on a machine share cookies.
 const COOKIE: &str = "bookshop-session";
 
-/// Keeps the token of a session after its log-out, so that the browser is recognised at the next log-in.
+/// Cookie that retains the token after logout, so that the browser is recognised at the next login.
 const CLIENT_COOKIE: &str = "bookshop-client";
 
-/// How long both cookies last: a year. That is longer than a session, whose token is also recognised after it has expired.
+/// Lifetime of both cookies: a year. They outlive the session, because an expired token is still
+/// recognised.
 const COOKIE_SECONDS: u64 = 365 * 24 * 3_600;
 
-/// Bytes of a token; a longer one is none.
+/// Maximum token length, in bytes. Longer values are ignored.
 const TOKEN_BYTES_MAX: usize = 256;
 
-/// The values of a request's header with this name, in lowercase. `host` is always there.
+/// Looks up the values of a request header by its lowercase name. `host` is always present.
 pub type Headers<'a> = &'a dyn Fn(&str) -> Vec<Vec<u8>>;
 
-/// The token that a request brings: that of `Authorization: Bearer`, or else that of the cookie.
+/// Returns the request's token from `Authorization: Bearer`, or else from the cookie.
 pub fn token(headers: Headers) -> Option<String> {
     let bearer = first(headers, "authorization").and_then(|value| {
         let (scheme, token) = value.split_once(' ')?;
@@ -32,7 +34,7 @@ pub fn token(headers: Headers) -> Option<String> {
         .filter(|it| is_possible(it))
 }
 
-/// The token of the client's latest session, which may have ended.
+/// Returns the token of the client's latest session, which may have ended.
 pub fn earlier_token(headers: Headers) -> Option<String> {
     token(headers).or_else(|| cookie(headers, CLIENT_COOKIE).filter(|it| is_possible(it)))
 }
@@ -54,13 +56,15 @@ fn cookie(headers: Headers, wanted: &str) -> Option<String> {
     token.filter(|_| is_own_page(headers))
 }
 
-/// Whether a page of this shop asks, or no page at all, as far as the browser says.
+/// Returns whether the request comes from this shop's page or from no page at all, according to the
+/// browser's headers.
 fn is_own_page(headers: Headers) -> bool {
     if let Some(site) = first(headers, "sec-fetch-site") {
         return matches!(site.as_str(), "same-origin" | "none");
     }
-    // Browsers leave that header out where the connection is not safe, but always send `Origin`. A proxy may have replaced `Host`, so the page
-    // names its host in a header of its own. A foreign page can add headers only to requests without cookies: the preflight allows no credentials.
+    // Browsers omit that header on insecure connections, but always send `Origin`. A proxy may have
+    // replaced `Host`, so the page sends its host in a dedicated header. A foreign page can add
+    // headers only to requests without cookies, because the preflight does not allow credentials.
     let Some(origin) = first(headers, "origin") else {
         return true;
     };
@@ -70,7 +74,8 @@ fn is_own_page(headers: Headers) -> bool {
         .chain([forwarded(headers, "host")])
         .flatten();
     origin.split_once("://").is_some_and(|(_, origin)| {
-        // Each proxy of a chain adds to the list; the first saw the browser's request.
+        // Each proxy in a chain appends to the list, so the first entry is from the browser's
+        // request.
         hosts.any(|list| {
             list.split(',')
                 .next()
@@ -79,12 +84,12 @@ fn is_own_page(headers: Headers) -> bool {
     })
 }
 
-/// Gives the browser of a customer who has just logged in the token to keep.
+/// Sets the session cookie after a login.
 pub fn keep(reply: Reply, headers: Headers, token: &str) -> Reply {
     set_cookie(reply, headers, (COOKIE, token), COOKIE_SECONDS)
 }
 
-/// Has the browser stop sending the token as a session.
+/// Clears the session cookie.
 pub fn forget(reply: Reply, headers: Headers) -> Reply {
     let reply = set_cookie(reply, headers, (COOKIE, ""), 0);
     match cookie(headers, COOKIE).filter(|it| is_possible(it)) {
@@ -94,7 +99,7 @@ pub fn forget(reply: Reply, headers: Headers) -> Reply {
 }
 
 fn set_cookie(reply: Reply, headers: Headers, (name, token): (&str, &str), seconds: u64) -> Reply {
-    // Whoever has somebody else's browser log in would see what is bought there.
+    // Prevents login CSRF: an attacker who logs a victim's browser in would see its purchases.
     if !is_own_page(headers) {
         return reply;
     }
@@ -108,7 +113,8 @@ fn set_cookie(reply: Reply, headers: Headers, (name, token): (&str, &str), secon
     reply.with_header("set-cookie", cookie)
 }
 
-/// Whether the request came over TLS: hosts leave that to the proxy in front of them, which says so.
+/// Returns whether the request used TLS. Hosts leave TLS to a reverse proxy, which reports it in a
+/// header.
 fn is_encrypted(headers: Headers) -> bool {
     let schemes = [
         first(headers, "x-forwarded-proto"),
@@ -120,7 +126,7 @@ fn is_encrypted(headers: Headers) -> bool {
         .any(|scheme| scheme.eq_ignore_ascii_case("https"))
 }
 
-/// The first value of a parameter of `Forwarded` (RFC 7239).
+/// Returns the first value of a `Forwarded` parameter (RFC 7239).
 fn forwarded(headers: Headers, parameter: &str) -> Option<String> {
     let header = first(headers, "forwarded")?;
     let mut pairs = header

@@ -1,4 +1,4 @@
-//! A parcel as the client reads it.
+//! JSON representation of a parcel.
 
 use crate::bindings::bookshop::shop::fulfilment::{Leg, Shipment, State};
 use crate::timestamp;
@@ -42,7 +42,7 @@ impl From<&Leg> for Step {
     }
 }
 
-/// Whether the customer has it.
+/// Returns whether the parcel has been delivered.
 pub fn is_delivered(shipment: &Shipment) -> bool {
     let has_it = |leg: &Leg| leg.state == State::Delivered;
     shipment.legs.iter().any(has_it)

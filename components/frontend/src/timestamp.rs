@@ -1,10 +1,10 @@
-//! Points in time as people and programs read them.
+//! Timestamp formatting.
 
 const MS_PER_DAY: u64 = 24 * 60 * 60 * 1000;
 
 /// Formats milliseconds since 1970 as RFC 3339 in UTC: `2026-11-20T13:58:24.007Z`.
 ///
-/// Years after 9999 get more digits than the RFC has.
+/// Years after 9999 get more digits than the RFC allows.
 pub fn format(at_ms: u64) -> String {
     let (year, month, day) = date(at_ms / MS_PER_DAY);
     let ms = at_ms % MS_PER_DAY;
@@ -15,16 +15,18 @@ pub fn format(at_ms: u64) -> String {
     )
 }
 
-/// Year, month and day of the Gregorian calendar, from days since 1970-01-01.
+/// Converts days since 1970-01-01 to a Gregorian year, month and day.
 ///
-/// Counts from 0000-03-01, so that a leap day is the last of its year and every 400 years are alike.
+/// Counts from 0000-03-01, so that a leap day is the last day of its year and all 400-year cycles
+/// are identical.
 fn date(days: u64) -> (u64, u64, u64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days / 146_097, days % 146_097);
     let year_of_era =
         (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    // Months from March have 31, 30, 31, 30, 31 days, twice, and then what is left.
+    // From March, month lengths follow the pattern 31, 30, 31, 30, 31 twice, followed by the
+    // remaining days.
     let month_from_march = (5 * day_of_year + 2) / 153;
     let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
     let month = (month_from_march + 2) % 12 + 1;

@@ -1,4 +1,4 @@
-//! Keeps a client informed of an order: reads it, writes what is new, waits for the next change.
+//! Streams an order to a client: reads the order, writes any update, and waits for the next change.
 
 use crate::bindings::bookshop::platform::changes;
 use crate::bindings::wasi::clocks::monotonic_clock::{now, subscribe_duration};
@@ -11,19 +11,20 @@ use crate::refusal::Refusal;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// Longest wait for a change. With what reading and resting take, something is written at least every ten seconds; and it is less than
-/// the `limits.time` that each call here has.
+/// Maximum wait for a change. Including read and backoff time, something is written at least every
+/// ten seconds. It is also below the `limits.time` of each call made here.
 const WAIT_MS: u64 = 4000;
 
-/// How long to rest where nobody can say whether something changed.
+/// Polling interval while change notifications are unavailable.
 const REST_MS: u64 = 2000;
 
-/// An order that somebody watches.
+/// A watch on an order.
 pub struct Watch {
     order_id: String,
-    /// What is known, read after `position`.
+    /// The order's state, read after `position`.
     known: Known,
-    /// Where the service that hears of the next change was; none if it did not answer.
+    /// The change position of the service that will record the next change, or `None` if it did not
+    /// respond.
     position: Option<u64>,
 }
 
@@ -31,7 +32,7 @@ impl Watch {
     /// Reads the order for the first time.
     ///
     /// # Errors
-    /// As [`orders::known`].
+    /// See [`orders::known`].
     pub fn begin(order_id: &str) -> Result<Self, Refusal> {
         let position = position(Next::Execution);
         let known = orders::known(order_id)?;
@@ -42,10 +43,11 @@ impl Watch {
         })
     }
 
-    /// Tells the client what is known and what changes, until nothing will, or the stream has lasted long enough.
+    /// Sends the order's state and its changes until the order is finished or the stream reaches
+    /// its maximum lifetime.
     ///
     /// # Errors
-    /// The client went away.
+    /// The client disconnected.
     pub fn run(mut self, stream: &Stream) -> Result<(), StreamError> {
         let (begun, mut course) = (now(), Course::new());
         let is_old = || Course::is_old((now() - begun) / NS_PER_MS);
@@ -66,18 +68,19 @@ impl Watch {
                 }
                 rest(course.rest_ms());
             } else {
-                // Another service from here on: what it did before it was asked for its position has to be read.
+                // Switch to another service. The order must be re-read to catch changes made before
+                // this position.
                 self.position = position(next);
                 awaited = next;
             }
-            // A service that is missing for a while is no reason to leave the client: what is known stays true.
+            // A temporary outage does not end the stream, since the last known state remains valid.
             if let Ok(known) = orders::known(&self.order_id) {
                 self.known = known;
             }
         }
     }
 
-    /// Waits for a while. Returns whether the order has to be read again.
+    /// Waits for a bounded time. Returns whether the order must be read again.
     fn may_have_changed(&mut self, next: Next) -> bool {
         let before = self.position;
         self.position = match before {
@@ -91,12 +94,12 @@ impl Watch {
     }
 }
 
-/// Where the service is that hears of what happens next.
+/// Returns the change position of the service that records the next stage.
 fn position(next: Next) -> Option<u64> {
     changes::wait(service(next), 0, 0).ok()
 }
 
-/// Its name in the configuration.
+/// Returns the configured name of the service that records the next stage.
 fn service(next: Next) -> &'static str {
     match next {
         Next::Execution | Next::Nothing => "orders",

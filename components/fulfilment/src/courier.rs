@@ -1,18 +1,18 @@
-//! The courier, who is simulated: the configuration says how fast he is, and how often he refuses.
+//! The simulated courier, with configurable speed and refusal rate.
 
 use checkout::Misconfigured;
 use checkout::bindings::bookshop::shop::types::ShippingMethod;
 use keys::Rate;
 
-/// Longest leg of a standard parcel, in seconds.
+/// Maximum duration of a standard parcel's leg, in seconds.
 const LEG_MAX_S: u64 = 86_400;
 
-/// What the courier does.
+/// The courier's behaviour.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Courier {
-    /// How long each leg of a standard parcel takes.
+    /// Duration of each leg of a standard parcel.
     leg_ms: u64,
-    /// How many parcels he refuses.
+    /// Fraction of parcels that the courier refuses.
     refusing: Rate,
 }
 
@@ -26,10 +26,10 @@ impl Default for Courier {
 }
 
 impl Courier {
-    /// Reads the configuration; what is not there has its default.
+    /// Reads the configuration. Missing keys use their defaults.
     ///
     /// # Errors
-    /// A key that there is none of, or a value that makes no sense: the text names both.
+    /// A key is unknown or a value is invalid. The message includes both key and value.
     pub fn read(configuration: &[(String, String)]) -> Result<Self, String> {
         let mut courier = Self::default();
         for (key, value) in configuration {
@@ -54,7 +54,7 @@ impl Courier {
         Ok(courier)
     }
 
-    /// How long the next leg of a parcel takes.
+    /// Returns the duration of a parcel's next leg.
     pub fn leg_ms(&self, shipping_method: ShippingMethod) -> u64 {
         match shipping_method {
             ShippingMethod::Standard => self.leg_ms,
@@ -63,7 +63,7 @@ impl Courier {
         }
     }
 
-    /// Whether he takes the parcel of an order.
+    /// Returns whether the courier accepts an order's parcel.
     pub fn takes(&self, order_id: &str) -> bool {
         !self.refusing.hits(&["parcel", order_id])
     }

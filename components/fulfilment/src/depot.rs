@@ -1,7 +1,7 @@
-//! The parcels of the shop: one for each order, so nothing is sent twice.
+//! The shop's parcels. There is one per order, so nothing is shipped twice.
 //!
-//! Each parcel that is on its way has a timer, by the name of its order, that takes it one leg further. The oldest parcels are evicted when storage is
-//! full, except those that are on their way or pinned.
+//! Each parcel in transit has a timer, named after its order, that advances it by one leg. When
+//! storage is full, the oldest parcels are evicted, except those that are in transit or pinned.
 
 use crate::bindings::bookshop::shop::shipping_rates::Postage;
 use crate::bindings::exports::bookshop::shop::fulfilment::{Leg, Shipment, ShippingError, State};
@@ -12,7 +12,7 @@ use checkout::bindings::bookshop::shop::types::ShippingMethod;
 use keys::bytes::Unreadable;
 use keys::{Keys, Ledger, Pin, Retention, Timers, entry_bytes};
 
-/// What the keys of parcels begin with; the order's identity follows.
+/// Key prefix of parcels, followed by the order ID.
 const PARCEL: u8 = b'p';
 
 /// The depot in a service's storage.
@@ -23,7 +23,7 @@ pub struct Depot<'a, K, T> {
 }
 
 impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
-    /// Opens the depot at this time.
+    /// Opens the depot at time `now_ms`.
     pub fn open(keys: &'a K, timers: &'a T, now_ms: u64) -> Self {
         Self {
             ledger: Ledger::new(keys),
@@ -32,7 +32,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         }
     }
 
-    /// Gives the books of an order to the courier, unless he was asked before.
+    /// Hands an order to the courier, or returns the courier's earlier response.
     pub fn ship(
         &self,
         courier: &Courier,
@@ -45,7 +45,8 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         }
     }
 
-    /// The same, and pins the courier's answer. Returns none if the order may have been shipped and evicted at this revision or a later one.
+    /// Like `ship`, but pins the courier's response. Returns `None` if the order may have been
+    /// shipped and evicted at this revision or a later one.
     pub fn ship_pinned(
         &self,
         courier: &Courier,
@@ -65,10 +66,10 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         shipment.map(Some)
     }
 
-    /// Lets the courier's answer be evicted, unless it was pinned with a later revision.
+    /// Makes the courier's response evictable, unless it was pinned with a later revision.
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The stored record is in an unknown format.
     pub fn unpin(&self, order_id: &str, revision: u64) -> Result<(), Unreadable> {
         match self.find(order_id)? {
             Some((said, pin)) => self.replace(order_id, &said, pin.unpinned(revision)),
@@ -104,10 +105,10 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         answer(order_id, said)
     }
 
-    /// The parcel of an order; none if there is none.
+    /// Returns an order's parcel, if it has one.
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The stored record is in an unknown format.
     pub fn track(&self, order_id: &str) -> Result<Option<Shipment>, Unreadable> {
         Ok(match self.find(order_id)? {
             Some((Said::Taken(parcel), _)) => Some(shipment(order_id, parcel)),
@@ -115,10 +116,10 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         })
     }
 
-    /// What it costs to send an order; none if that is not known.
+    /// Returns an order's shipping cost, or `None` if it is unknown.
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The stored record is in an unknown format.
     pub fn cost(&self, order_id: &str) -> Result<Option<Postage>, Unreadable> {
         Ok(match self.find(order_id)? {
             Some((Said::Taken(parcel), _)) => parcel.postage,
@@ -126,12 +127,12 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         })
     }
 
-    /// Notes what it costs to send an order.
+    /// Records an order's shipping cost.
     ///
     /// # Errors
-    /// Something else wrote the parcel.
+    /// The stored record is in an unknown format.
     pub fn note_cost(&self, order_id: &str, postage: Postage) -> Result<(), Unreadable> {
-        // By now it may be so old that it has made room for others.
+        // The parcel may have been evicted by now.
         if let Some((Said::Taken(mut parcel), pin)) = self.find(order_id)? {
             parcel.postage = Some(postage);
             self.replace(order_id, &Said::Taken(parcel), pin);
@@ -139,10 +140,11 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
         Ok(())
     }
 
-    /// A leg of an order's parcel is over. Returns where it got to; none if it is not on its way.
+    /// Advances an order's parcel by one leg. Returns the new state, or `None` if the parcel is not
+    /// in transit.
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The stored record is in an unknown format.
     pub fn move_on(&self, courier: &Courier, order_id: &str) -> Result<Option<State>, Unreadable> {
         let Some((Said::Taken(mut parcel), pin)) = self.find(order_id)? else {
             return Ok(None);

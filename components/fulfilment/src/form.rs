@@ -1,4 +1,4 @@
-//! The form in which it is kept what the courier said to an order. The order is in its key.
+//! Storage format of the courier's response to an order. The order ID is in the key.
 
 use crate::bindings::bookshop::shop::shipping_rates::Postage;
 use crate::bindings::exports::bookshop::shop::fulfilment::{Leg, State};
@@ -6,39 +6,39 @@ use checkout::bindings::bookshop::shop::types::ShippingMethod;
 use keys::Pin;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The form that is written.
+/// Current format version.
 const FORM: u64 = 2;
 
-/// The one before, which did not know what sending costs.
+/// The previous format version, which has no shipping cost.
 const WITHOUT_POSTAGE: u64 = 1;
 
 /// Every entry is padded to this size, which holds a delivered parcel with its postage.
 pub const ENTRY_BYTES: usize = 72;
 
-/// What the courier said.
+/// The courier's response.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Said {
-    /// He took it.
+    /// The courier accepted the parcel.
     Taken(Parcel),
-    /// He did not: a sentence for the customer.
+    /// The courier refused the parcel. Holds a message for the customer.
     Refused(String),
 }
 
-/// A parcel of the courier's.
+/// A parcel accepted by the courier.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Parcel {
-    /// What he calls it.
+    /// The courier's tracking number.
     pub tracking_number: String,
-    /// How fast it travels.
+    /// The shipping speed.
     pub shipping_method: ShippingMethod,
-    /// Its steps so far, the oldest first.
+    /// The legs so far, oldest first.
     pub legs: Vec<Leg>,
-    /// What it costs to send it, as far as that is known.
+    /// The shipping cost, if known.
     pub postage: Option<Postage>,
 }
 
 impl Parcel {
-    /// Where it gets to next; none if it is there.
+    /// Returns the next state, or `None` if the parcel has been delivered.
     pub fn next(&self) -> Option<State> {
         match self.legs.last()?.state {
             State::Announced => Some(State::PickedUp),
@@ -50,7 +50,7 @@ impl Parcel {
 }
 
 impl Said {
-    /// Writes it with its pin.
+    /// Encodes the response together with its pin.
     pub fn to_bytes(&self, pin: Pin) -> Vec<u8> {
         let mut writer = Writer::with_capacity(ENTRY_BYTES);
         writer.number(FORM);
@@ -76,10 +76,10 @@ impl Said {
         pin.finish(writer, ENTRY_BYTES)
     }
 
-    /// Reads what [`Said::to_bytes`] wrote.
+    /// Decodes the output of [`Said::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &[u8]) -> Result<(Self, Pin), Unreadable> {
         let mut reader = Reader::new(bytes);
         Ok((Self::read(&mut reader)?, Pin::read(reader)))

@@ -1,7 +1,8 @@
-//! Ships what was paid for, by a courier, who is simulated.
+//! Ships paid orders with a simulated courier.
 //!
-//! Called by those who carry out orders, and by whoever shows where a parcel is, through `bookshop:shop/fulfilment`. Everything is in the host's storage,
-//! in bounded room, and the host's timers move the parcels.
+//! Called through `bookshop:shop/fulfilment` by order executors and by clients that track parcels.
+//! All state is in the host's storage and is bounded in size. The host's timers advance the
+//! parcels.
 
 #[allow(
     unsafe_code,
@@ -76,7 +77,8 @@ impl Guest for Fulfilment {
 }
 
 impl outbox_handler::Guest for Fulfilment {
-    /// Traps where the parcel cannot be read, so that the host calls it again once a version runs that can.
+    /// Traps if the parcel is unreadable, so that the host retries the call once a version that can
+    /// read it is running.
     fn on_reply(order_id: String, reply: Result<String, CallError>) {
         let noted = match postage::answer(reply) {
             Ok(postage) => open().note_cost(&order_id, postage),
@@ -97,7 +99,7 @@ impl outbox_handler::Guest for Fulfilment {
 }
 
 impl timer_handler::Guest for Fulfilment {
-    /// Traps where it cannot do what the timer is for, so that the host calls it again once somebody has helped.
+    /// Traps on failure, so that the host retries the timer once an operator has fixed the cause.
     fn on_timer(order_id: String, _payload: Vec<u8>) {
         let courier = courier().unwrap_or_else(|error| panic!("{error}"));
         match open().move_on(&courier, &order_id) {
@@ -114,7 +116,8 @@ impl timer_handler::Guest for Fulfilment {
     }
 }
 
-/// Checks the arguments of a shipment. Returns the courier, and whether the order has no parcel yet.
+/// Checks the arguments of a shipment. Returns the courier, and whether the order has no parcel
+/// yet.
 fn admit(order_id: &str, items: &[Item]) -> Result<(Courier, bool), ShippingError> {
     check_order_id(order_id)?;
     check_items(items)?;
@@ -127,6 +130,6 @@ fn open() -> Depot<'static, Storage, HostTimers> {
 }
 
 fn courier() -> Result<Courier, String> {
-    // A host that cannot say is like one that has nothing to say.
+    // Treat a failed read like an empty configuration.
     Courier::read(&config::get_all().unwrap_or_default())
 }

@@ -1,4 +1,4 @@
-//! Asks what it costs to send an order, where the cluster has a service that knows.
+//! Requests an order's shipping cost, if the cluster has a shipping rates service.
 
 use crate::bindings::bookshop::platform::outbox;
 use crate::bindings::bookshop::shop::shipping_rates::Postage;
@@ -7,11 +7,11 @@ use checkout::bindings::bookshop::platform::call_error::CallError;
 use checkout::bindings::bookshop::shop::types::{Item, ShippingMethod};
 use serde::{Deserialize, Serialize};
 
-/// Who knows.
+/// The interface and function that provide quotes.
 const INTERFACE: &str = "bookshop:shop/shipping-rates";
 const FUNCTION: &str = "quote";
 
-/// The arguments, as JSON has them.
+/// The call's arguments in JSON form.
 #[derive(Serialize)]
 struct Question<'a>(Vec<Line<'a>>, &'static str);
 
@@ -27,9 +27,10 @@ struct Quote {
     cents: u32,
 }
 
-/// Sends the question along with what the call writes. The answer comes with the order's identity.
+/// Sends the request through the outbox, atomically with the call's writes. The reply carries the
+/// order ID.
 pub fn ask(order_id: &str, items: &[Item], shipping_method: ShippingMethod) {
-    // A shop without such a service refuses it, and ships all the same.
+    // Without a rates service the send is refused, and the order ships anyway.
     let _ = outbox::send(
         INTERFACE,
         FUNCTION,
@@ -52,10 +53,10 @@ fn question(items: &[Item], shipping_method: ShippingMethod) -> String {
     question.expect("texts and numbers are always JSON")
 }
 
-/// What the service says.
+/// Parses the service's reply.
 ///
 /// # Errors
-/// Why it says nothing that can be used.
+/// The call failed or the reply is malformed. The message gives the reason.
 pub fn answer(reply: Result<String, CallError>) -> Result<Postage, String> {
     let answer = reply.map_err(|error| InWords(&error).to_string())?;
     let quote = serde_json::from_str::<[Quote; 1]>(&answer);

@@ -1,4 +1,4 @@
-//! What the interface's errors are made of.
+//! Argument checks and error constructors for the interface.
 
 use crate::bindings::exports::bookshop::shop::fulfilment::ShippingError;
 use checkout::bindings::bookshop::platform::call_error::{CallError, Overload};
@@ -6,26 +6,26 @@ use checkout::bindings::bookshop::shop::types::Item;
 use checkout::refusal::{self, check_length, incompatible};
 use keys::bytes::Unreadable;
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 
-/// Longest basket, in lines: what an approved order may have.
+/// Maximum number of basket lines, the same as for an approved order.
 const ITEMS_MAX: usize = 100;
 
-/// When to come back while there is no room: some parcels have to arrive first.
+/// Retry delay when storage is full. Some parcels must be delivered first.
 const PAUSE_MS: u64 = 1_000;
 
 /// # Errors
-/// The identity has not the size that the interface says.
+/// The ID's length is outside the range that the interface specifies.
 pub fn check_order_id(order_id: &str) -> Result<(), CallError> {
     check_length(SERVICE, "order-id", order_id, ORDER_ID_BYTES_MAX)
 }
 
 /// # Errors
-/// Nothing is to be shipped, or more than any order has.
+/// There are no items, or more than any order can have.
 pub fn check_items(items: &[Item]) -> Result<(), CallError> {
     let lines = items.len();
     if (1..=ITEMS_MAX).contains(&lines) {
@@ -35,7 +35,7 @@ pub fn check_items(items: &[Item]) -> Result<(), CallError> {
     Err(incompatible(SERVICE, message))
 }
 
-/// All room is taken by parcels that are on their way or pinned.
+/// Returns the error for storage that is filled with in-transit or pinned parcels.
 pub fn overloaded() -> ShippingError {
     ShippingError::Call(CallError::Overloaded(Overload {
         service: SERVICE.into(),
@@ -43,7 +43,7 @@ pub fn overloaded() -> ShippingError {
     }))
 }
 
-/// What is kept cannot be read.
+/// Returns the error for unreadable stored data.
 pub fn unreadable(_: Unreadable) -> CallError {
     refusal::unreadable(SERVICE)
 }

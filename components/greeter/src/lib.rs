@@ -1,4 +1,4 @@
-//! The smallest service that keeps something: docs/services.md explains it.
+//! A minimal stateful service, explained in docs/services.md.
 
 wit_bindgen::generate!({
     world: "example:greeter/greeter-service",

@@ -1,24 +1,24 @@
-//! What an order wants: books of the catalogue, each once.
+//! Resolves an order's items to catalogue books, with one line per book.
 
 use checkout::bindings::bookshop::shop::types::Item;
 use checkout::bytes::cut;
 
-/// How much of a title that nobody knows the customer is told, in bytes.
+/// Maximum bytes of an unknown title that are echoed to the customer.
 const TITLE_BYTES_MAX: usize = 200;
 
 /// Copies of one book.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// The book's identity in the catalogue.
+    /// The book's catalogue ID.
     pub book_id: String,
-    /// How many; at least 1.
+    /// Number of copies, at least 1.
     pub copies: u64,
 }
 
-/// Adds up the lines of each book, in the order in which the customer named them. The quantities are positive.
+/// Merges the items of each book, preserving the customer's order. Quantities must be positive.
 ///
 /// # Errors
-/// The shop has no such book: a sentence for the customer.
+/// A book is not in the catalogue. The error is a message for the customer.
 pub fn lines(items: &[Item]) -> Result<Vec<Line>, String> {
     let mut lines: Vec<Line> = Vec::new();
     for item in items {
@@ -38,7 +38,7 @@ pub fn lines(items: &[Item]) -> Result<Vec<Line>, String> {
     Ok(lines)
 }
 
-/// Tells the customer that there are fewer copies than the order wants.
+/// Returns the customer-facing message for insufficient stock.
 pub fn shortage(book_id: &str, available: u64) -> String {
     let title = catalogue::find(book_id).map_or(book_id, |book| book.title);
     match available {

@@ -1,22 +1,23 @@
-//! The functions of the database that are needed: the service's own, or a map in tests.
+//! The database functions that inventory needs, implemented by the database service or by a map in
+//! tests.
 
 use crate::bindings::bookshop::shop::database::{
     self, AccessError, Condition, Entry, Loaded, Operation, Outcome, Page, Pair, Selection,
     TransactionError,
 };
 
-/// Most entries that one page has.
+/// Maximum page size.
 const PAGE_MAX: u32 = 1_000;
 
-/// A database, as `bookshop:shop/database` has it.
+/// A database, as in `bookshop:shop/database`.
 pub trait Database {
-    /// What a key has.
+    /// Returns the entry for a key.
     async fn get(&self, key: &str) -> Result<Option<Entry>, AccessError>;
 
-    /// A page of the keys that begin with `prefix`.
+    /// Returns one page of the entries whose keys start with `prefix`.
     async fn scan(&self, prefix: &str, after: Option<String>) -> Result<Page, AccessError>;
 
-    /// Carries out `then` if all conditions hold, and `otherwise` if not.
+    /// Runs `then` if all conditions hold, and `otherwise` if not.
     async fn transaction(
         &self,
         conditions: Vec<Condition>,
@@ -24,11 +25,11 @@ pub trait Database {
         otherwise: Vec<Operation>,
     ) -> Result<Outcome, TransactionError>;
 
-    /// Gives values to those keys that have none.
+    /// Sets those keys that do not exist yet.
     async fn load(&self, pairs: Vec<Pair>) -> Result<Loaded, AccessError>;
 }
 
-/// The database of the shop.
+/// The shop's database.
 pub struct Service;
 
 impl Database for Service {

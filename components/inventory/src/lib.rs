@@ -1,7 +1,8 @@
-//! Knows how many copies of each book there are, and reserves and sells them.
+//! Tracks the stock of each book, and reserves and sells copies.
 //!
-//! Called by those who carry out orders, as a participant of their two-phase commits, and by whoever shows books, through `bookshop:shop/inventory`.
-//! Keeps nothing itself: every change is one transaction of `bookshop:shop/database`, so any number of instances may work at the same time.
+//! Called through `bookshop:shop/inventory` by order executors, as a participant in their two-phase
+//! commits, and by clients that list books. The service is stateless: every change is one
+//! `bookshop:shop/database` transaction, so any number of instances can run concurrently.
 
 mod basket;
 #[allow(

@@ -1,4 +1,4 @@
-//! What the interface's errors are made of.
+//! Argument checks and error constructors for the interface.
 
 use crate::bindings::bookshop::shop::database::{AccessError, TransactionError};
 use crate::bindings::exports::bookshop::shop::inventory::{Guard, InventoryError};
@@ -6,41 +6,42 @@ use checkout::bindings::bookshop::platform::call_error::{CallError, Overload};
 use checkout::bindings::bookshop::shop::types::Item;
 use checkout::refusal::{check_length, incompatible};
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 
-/// Longest key of the database, in bytes.
+/// Maximum length of a database key, in bytes.
 const KEY_BYTES_MAX: usize = 1_024;
 
-/// Longest basket, in lines: what an approved order may have. With all of them different, a reservation is within what a transaction may have.
+/// Maximum number of basket lines, the same as for an approved order. A reservation fits in one
+/// transaction even if all lines are different books.
 const ITEMS_MAX: usize = 100;
 
-/// The names of a basket's books, in bytes together: what the queue lets through.
+/// Maximum total size of a basket's book names, in bytes. Matches the queue's limit.
 const NAMES_BYTES_MAX: usize = 16_384;
 
-/// Most copies on one line: what an approved order may have.
+/// Maximum copies per line, the same as for an approved order.
 const QUANTITY_MAX: i32 = 1_000_000;
 
-/// When to come back after others were faster again and again.
+/// Retry delay after repeated write conflicts.
 const PAUSE_MS: u64 = 50;
 
 /// # Errors
-/// The identity has not the size that the interface says.
+/// The ID's length is outside the range that the interface specifies.
 pub fn check_order_id(order_id: &str) -> Result<(), CallError> {
     check_length(SERVICE, "order-id", order_id, ORDER_ID_BYTES_MAX)
 }
 
 /// # Errors
-/// The database has no such keys.
+/// The guard's key is not a valid database key.
 pub fn check_guard(guard: &Guard) -> Result<(), CallError> {
     check_length(SERVICE, "guard.key", &guard.key, KEY_BYTES_MAX)
 }
 
 /// # Errors
-/// No approved order has such a basket.
+/// The basket exceeds the limits of an approved order.
 pub fn check_items(items: &[Item]) -> Result<(), CallError> {
     let lines = items.len();
     if !(1..=ITEMS_MAX).contains(&lines) {
@@ -61,13 +62,14 @@ pub fn check_items(items: &[Item]) -> Result<(), CallError> {
     Ok(())
 }
 
-/// The order has a reservation of other books, so one of the two calls is about another order.
+/// Returns the error for an order that already has a reservation for different books. One of the
+/// two calls must refer to another order.
 pub fn other_books(order_id: &str) -> InventoryError {
     let message = format!("other books are reserved for order {order_id}");
     InventoryError::Call(incompatible(SERVICE, message))
 }
 
-/// Whatever was read had changed by the time it was to be written, several times.
+/// Returns the error for repeated conflicts between reading and writing.
 pub fn overtaken() -> InventoryError {
     InventoryError::Call(CallError::Overloaded(Overload {
         service: SERVICE.into(),
@@ -75,7 +77,7 @@ pub fn overtaken() -> InventoryError {
     }))
 }
 
-/// A key of the database has something that this service did not write.
+/// Returns the error for a database value that this service did not write.
 pub fn foreign(key: &str) -> InventoryError {
     InventoryError::Unusable(format!(
         "the database has something at {key} that inventory cannot read"

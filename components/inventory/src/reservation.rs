@@ -1,12 +1,12 @@
-//! The form in which the copies that an order has for itself are kept in the database.
+//! Database format of an order's reservation.
 
 use crate::basket::Line;
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// The only form so far.
+/// Format version.
 const FORM: u64 = 1;
 
-/// Writes what is reserved.
+/// Encodes a reservation.
 pub fn to_bytes(lines: &[Line]) -> Vec<u8> {
     let mut writer = Writer::with_capacity(256);
     writer.number(FORM);
@@ -17,10 +17,10 @@ pub fn to_bytes(lines: &[Line]) -> Vec<u8> {
     writer.finish()
 }
 
-/// Reads what [`to_bytes`] wrote.
+/// Decodes the output of [`to_bytes`].
 ///
 /// # Errors
-/// Something else wrote it.
+/// The bytes are not in this format.
 pub fn from_bytes(bytes: &[u8]) -> Result<Vec<Line>, Unreadable> {
     let mut reader = Reader::new(bytes);
     if reader.number()? != FORM {

@@ -1,43 +1,44 @@
-//! Conditions and operations of transactions, and the keys that they are about.
+//! Builders for transaction conditions and operations, and the keys they use.
 
 use crate::bindings::bookshop::shop::database::{
     Addition, Condition, Entry, Operation, OperationResult, Pair, Test,
 };
 use crate::bindings::exports::bookshop::shop::inventory::Guard;
 
-/// What the keys of numbers of copies begin with; the book's identity follows.
+/// Key prefix of stock counts, followed by the book ID.
 pub const STOCK: &str = "stock/";
 
-/// What the keys of pairs begin with that were sold together; both identities follow, with a slash between them.
+/// Key prefix of book pairs sold together, followed by both IDs separated by a slash.
 pub const TOGETHER: &str = "sold-together/";
 
-/// The key of the number of copies that can be ordered.
+/// Returns the key of a book's available stock.
 pub fn stock_key(book_id: &str) -> String {
     format!("{STOCK}{book_id}")
 }
 
-/// The key of what an order has for itself.
+/// Returns the key of an order's reservation.
 pub fn reservation_key(order_id: &str) -> String {
     format!("reservation/{order_id}")
 }
 
-/// The key of the number of orders in which two books were sold; the same in whichever order they are given.
+/// Returns the key that counts the orders containing both books. The argument order does not
+/// matter.
 pub fn together_key(one: &str, other: &str) -> String {
     format!("{TOGETHER}{}/{}", one.min(other), one.max(other))
 }
 
-/// The guard's key has not changed.
+/// Builds the condition that the guard's key is unchanged.
 pub fn unchanged(guard: &Guard) -> Condition {
     condition(&guard.key, Test::AtRevision(guard.revision))
 }
 
-/// What a key must be like.
+/// Builds a condition on a key.
 pub fn condition(key: &str, test: Test) -> Condition {
     let key = key.into();
     Condition { key, test }
 }
 
-/// Adds to a number, or takes from it.
+/// Adds a signed amount to an integer.
 pub fn add(key: String, amount: i64) -> Operation {
     Operation::Add(Addition { key, amount })
 }
@@ -47,13 +48,13 @@ pub fn get(key: &str) -> Operation {
     Operation::Get(key.into())
 }
 
-/// Gives a key a value.
+/// Sets a key's value.
 pub fn set(key: &str, value: Vec<u8>) -> Operation {
     let key = key.into();
     Operation::Set(Pair { key, value })
 }
 
-/// What was read, in the order of the operations.
+/// Returns the results of the get operations, in order.
 pub fn read(results: Vec<OperationResult>) -> impl Iterator<Item = Option<Entry>> {
     results.into_iter().filter_map(|result| match result {
         OperationResult::Got(entry) => Some(entry),

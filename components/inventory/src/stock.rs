@@ -1,7 +1,8 @@
-//! How many copies there are, and which orders have some of them for themselves.
+//! Stock levels and reservations.
 //!
-//! A copy is in exactly one place: the number of its book, a reservation, or sold. Each change is one transaction, so it moves as a whole or not at all,
-//! whoever else works at the same time. A database that has no number for a book gets the catalogue's.
+//! A copy is in exactly one place: its book's stock count, a reservation, or sold. Each change is
+//! one transaction, so copies move atomically even under concurrency. A book without a count in the
+//! database gets the catalogue's initial stock.
 
 use crate::basket::{Line, shortage};
 use crate::bindings::bookshop::shop::database::{Entry, Operation, Pair as Loading, Test};
@@ -18,34 +19,36 @@ use crate::steps::{
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// How often something is tried that others can change between reading and writing. They can only do so by finishing the order or by giving a book its
-/// number, so two are enough unless somebody plays.
+/// Maximum attempts when another caller can change the data between read and write. That only
+/// happens by finishing the order or initializing a book's count, so two attempts suffice unless
+/// the database is tampered with.
 const TRIES_MAX: u32 = 5;
 
-/// Of how many books of an order pairs are counted: ten make 45, which is room enough in a transaction, and no order fills the database.
+/// Maximum number of books per order for which pairs are counted. Ten books make 45 pairs, which
+/// fit in a transaction and keep one order from filling the database.
 const PAIRED_MAX: usize = 10;
 
-/// Most pairs that are told.
+/// Maximum number of pairs returned.
 const PAIRS_MAX: usize = 1_000;
 
-/// Most keys that the database loads at once.
+/// Maximum number of keys per database load.
 const LOADED_MAX: usize = 1_000;
 
-/// The stock that is kept in a database.
+/// The stock stored in a database.
 pub struct Stock<'a, D>(pub &'a D);
 
-/// Why copies were not reserved.
+/// The reason a reservation failed.
 enum Obstacle {
-    /// They are already, or other books are.
+    /// The order already has a reservation, for these or other books.
     Reserved(Entry),
-    /// A book has no number yet.
+    /// A book has no stock count yet.
     NotLoaded,
-    /// There are too few: a sentence for the customer.
+    /// The stock is insufficient. Holds a message for the customer.
     Shortage(String),
 }
 
 impl<D: Database> Stock<'_, D> {
-    /// Reserves copies for an order, unless it has them.
+    /// Reserves copies for an order, unless they are already reserved.
     pub async fn reserve(
         &self,
         order_id: &str,
@@ -80,19 +83,19 @@ impl<D: Database> Stock<'_, D> {
         Err(overtaken())
     }
 
-    /// Takes what is reserved for an order out of the shop, and counts which books left together.
+    /// Sells an order's reserved copies and counts which books were sold together.
     pub async fn sell(&self, order_id: &str) -> Result<(), InventoryError> {
         self.settle(order_id, None, pairs).await
     }
 
-    /// Has what is reserved for an order ordered again.
+    /// Returns an order's reserved copies to the available stock.
     pub async fn release(&self, order_id: &str, guard: &Guard) -> Result<(), InventoryError> {
         let back = |line: &Line| add(stock_key(&line.book_id), signed(line.copies));
         let settle = |lines: &[Line]| lines.iter().map(back).collect();
         self.settle(order_id, Some(guard), settle).await
     }
 
-    /// The number of every book of the catalogue.
+    /// Returns the stock of every book in the catalogue.
     pub async fn levels(&self) -> Result<Vec<Level>, InventoryError> {
         let mut numbers = self.numbers(STOCK).await?;
         let is_missing = |numbers: &BTreeMap<String, u64>| {
@@ -110,7 +113,7 @@ impl<D: Database> Stock<'_, D> {
         Ok(levels.collect())
     }
 
-    /// The pairs that were sold most often.
+    /// Returns the pairs most often sold together.
     pub async fn sold_together(&self) -> Result<Vec<Pair>, InventoryError> {
         let numbers = self.numbers(TOGETHER).await?.into_iter();
         let pair = |(books, times): (String, u64)| {
@@ -122,13 +125,14 @@ impl<D: Database> Stock<'_, D> {
             })
         };
         let mut pairs: Vec<Pair> = numbers.filter_map(pair).collect();
-        // The order of equals is that of their keys, so that equal shops say the same.
+        // Ties stay in key order, so the result is deterministic.
         pairs.sort_by_key(|pair| Reverse(pair.times));
         pairs.truncate(PAIRS_MAX);
         Ok(pairs)
     }
 
-    /// Ends a reservation, if there is one, together with what `operations` makes of it; with a guard only if that has not changed.
+    /// Deletes a reservation, if it exists, in one transaction with the result of `operations`. A
+    /// guard, if given, must be unchanged.
     async fn settle(
         &self,
         order_id: &str,
@@ -156,7 +160,7 @@ impl<D: Database> Stock<'_, D> {
         Err(overtaken())
     }
 
-    /// The numbers below a prefix, by what follows it.
+    /// Returns the integers under a prefix, keyed by the rest of the key.
     async fn numbers(&self, prefix: &str) -> Result<BTreeMap<String, u64>, InventoryError> {
         let mut numbers = BTreeMap::new();
         let mut after = None;
@@ -173,7 +177,7 @@ impl<D: Database> Stock<'_, D> {
         }
     }
 
-    /// Gives each book that has no number the catalogue's.
+    /// Initializes missing stock counts from the catalogue.
     async fn load(&self) -> Result<(), InventoryError> {
         for books in catalogue::books().chunks(LOADED_MAX) {
             let pair = |book: &catalogue::Book| Loading {
@@ -186,7 +190,8 @@ impl<D: Database> Stock<'_, D> {
     }
 }
 
-/// Why a reservation failed: what its transaction read says it. None if nothing was in the way, which a transaction that sees one state never finds.
+/// Determines why a reservation failed, from the entries that its transaction read. Returns `None`
+/// if there is no obstacle, which cannot happen when the transaction sees a consistent state.
 fn obstacle(
     lines: &[Line],
     guard: &Guard,
@@ -217,7 +222,7 @@ fn check_unchanged(guard: &Guard, entry: Option<Entry>) -> Result<(), InventoryE
     }
 }
 
-/// Counts each pair of an order's books once.
+/// Returns operations that count each pair of an order's books once.
 fn pairs(lines: &[Line]) -> Vec<Operation> {
     let books = &lines[..lines.len().min(PAIRED_MAX)];
     let with_others = |(place, one): (usize, &Line)| {
@@ -240,7 +245,7 @@ fn number(entry: &Entry) -> Result<u64, InventoryError> {
         .map_err(|_| foreign(&entry.key))
 }
 
-/// No order has so many copies that they do not fit: 100 lines of a million each.
+/// Never saturates in practice: an order has at most 100 lines of a million copies each.
 fn signed(copies: u64) -> i64 {
     i64::try_from(copies).unwrap_or(i64::MAX)
 }

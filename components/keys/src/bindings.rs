@@ -1,4 +1,4 @@
-//! The host's storage and timers, generated from a world of their own.
+//! The host's storage and timers, generated from a dedicated world.
 
 wit_bindgen::generate!({
     path: ["../../wit/platform"],

@@ -1,23 +1,25 @@
-//! A compact form for what the services keep: numbers of variable length, texts and lists with their lengths before them.
+//! A compact encoding for the services' stored data: variable-length integers, and length-prefixed
+//! strings and lists.
 //!
-//! It has no names and no types, so whoever writes it puts a version in front. Reading never panics: bytes that are not what
-//! was expected, from a version that wrote something else, are [`Unreadable`].
+//! The encoding is not self-describing, so writers add a version prefix. Reading never panics:
+//! unexpected bytes, such as those written by another version, yield [`Unreadable`].
 
-/// The bytes do not hold what was expected of them.
+/// The bytes are not in the expected format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unreadable;
 
-/// Appends values to a list of bytes.
+/// Appends values to a byte buffer.
 #[derive(Debug, Default)]
 pub struct Writer(Vec<u8>);
 
 impl Writer {
-    /// An empty one with room for so many bytes.
+    /// Creates an empty writer with the given capacity.
     pub fn with_capacity(bytes: usize) -> Self {
         Self(Vec::with_capacity(bytes))
     }
 
-    /// A number: seven bits in each byte, the lowest first, with the eighth set in all but the last.
+    /// Writes a varint: seven bits per byte, least significant first, with the high bit set on all
+    /// but the last byte.
     pub fn number(&mut self, value: u64) {
         let mut rest = value;
         while rest >= 0x80 {
@@ -27,28 +29,28 @@ impl Writer {
         self.0.push(rest as u8);
     }
 
-    /// Eight bytes, the lowest first.
+    /// Writes a float as eight little-endian bytes.
     pub fn float(&mut self, value: f64) {
         self.0.extend_from_slice(&value.to_le_bytes());
     }
 
-    /// A byte.
+    /// Writes a boolean as one byte.
     pub fn flag(&mut self, value: bool) {
         self.0.push(u8::from(value));
     }
 
-    /// Its length, and the bytes.
+    /// Writes a length-prefixed byte string.
     pub fn bytes(&mut self, value: &[u8]) {
         self.number(value.len() as u64);
         self.0.extend_from_slice(value);
     }
 
-    /// Its length in bytes, and the text in UTF-8.
+    /// Writes a UTF-8 string, prefixed with its length in bytes.
     pub fn text(&mut self, value: &str) {
         self.bytes(value.as_bytes());
     }
 
-    /// Whether there is a value, and then the value.
+    /// Writes a presence flag, followed by the value if present.
     pub fn option<T>(&mut self, value: Option<T>, write: impl FnOnce(&mut Self, T)) {
         self.flag(value.is_some());
         if let Some(value) = value {
@@ -56,7 +58,7 @@ impl Writer {
         }
     }
 
-    /// The number of values, and the values.
+    /// Writes the number of values, followed by the values.
     pub fn list<T>(&mut self, values: &[T], mut write: impl FnMut(&mut Self, &T)) {
         self.number(values.len() as u64);
         for value in values {
@@ -64,23 +66,23 @@ impl Writer {
         }
     }
 
-    /// The bytes as they are: the rest of the whole.
+    /// Writes the remainder of the record as raw bytes.
     pub fn rest(&mut self, bytes: &[u8]) {
         self.0.extend_from_slice(bytes);
     }
 
-    /// All that was written.
+    /// Returns the written bytes.
     pub fn finish(self) -> Vec<u8> {
         self.0
     }
 }
 
-/// Takes values off the front of a list of bytes, in the order in which they were written.
+/// Reads values from a byte slice in the order in which they were written.
 #[derive(Debug, Clone, Copy)]
 pub struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// Reads these bytes.
+    /// Creates a reader over `bytes`.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self(bytes)
     }
@@ -88,7 +90,7 @@ impl<'a> Reader<'a> {
     /// See [`Writer::number`].
     ///
     /// # Errors
-    /// The bytes end, or the number has more than 64 bits.
+    /// The input is truncated, or the number has more than 64 bits.
     pub fn number(&mut self) -> Result<u64, Unreadable> {
         let mut value = 0;
         for shift in (0..64).step_by(7) {
@@ -103,10 +105,10 @@ impl<'a> Reader<'a> {
         Err(Unreadable)
     }
 
-    /// A [`Reader::number`] of a smaller type.
+    /// Reads a [`Reader::number`] into a smaller type.
     ///
     /// # Errors
-    /// The bytes end, or the number is too large for the type.
+    /// The input is truncated, or the number is too large for the type.
     pub fn small<T: TryFrom<u64>>(&mut self) -> Result<T, Unreadable> {
         self.number()?.try_into().map_err(|_| Unreadable)
     }
@@ -114,7 +116,7 @@ impl<'a> Reader<'a> {
     /// See [`Writer::float`].
     ///
     /// # Errors
-    /// The bytes end.
+    /// The input is truncated.
     pub fn float(&mut self) -> Result<f64, Unreadable> {
         let (bytes, rest) = self.0.split_first_chunk().ok_or(Unreadable)?;
         self.0 = rest;
@@ -124,7 +126,7 @@ impl<'a> Reader<'a> {
     /// See [`Writer::flag`].
     ///
     /// # Errors
-    /// The bytes end, or the byte is neither 0 nor 1.
+    /// The input is truncated, or the byte is neither 0 nor 1.
     pub fn flag(&mut self) -> Result<bool, Unreadable> {
         match self.byte()? {
             0 => Ok(false),
@@ -136,7 +138,7 @@ impl<'a> Reader<'a> {
     /// See [`Writer::bytes`].
     ///
     /// # Errors
-    /// The bytes end.
+    /// The input is truncated.
     pub fn bytes(&mut self) -> Result<&'a [u8], Unreadable> {
         let length = self.small()?;
         let (bytes, rest) = self.0.split_at_checked(length).ok_or(Unreadable)?;
@@ -147,7 +149,7 @@ impl<'a> Reader<'a> {
     /// See [`Writer::text`].
     ///
     /// # Errors
-    /// The bytes end, or are not UTF-8.
+    /// The input is truncated or not UTF-8.
     pub fn text(&mut self) -> Result<&'a str, Unreadable> {
         str::from_utf8(self.bytes()?).map_err(|_| Unreadable)
     }
@@ -155,7 +157,7 @@ impl<'a> Reader<'a> {
     /// See [`Writer::option`].
     ///
     /// # Errors
-    /// Those of the value.
+    /// The flag or the value is unreadable.
     pub fn option<T>(
         &mut self,
         read: impl FnOnce(&mut Self) -> Result<T, Unreadable>,
@@ -170,20 +172,21 @@ impl<'a> Reader<'a> {
     /// See [`Writer::list`].
     ///
     /// # Errors
-    /// Those of the values.
+    /// The count or a value is unreadable.
     pub fn list<T>(
         &mut self,
         mut read: impl FnMut(&mut Self) -> Result<T, Unreadable>,
     ) -> Result<Vec<T>, Unreadable> {
         let count: usize = self.small()?;
-        // A value has at least one byte, so a wrong count cannot ask for more memory than the bytes are worth.
+        // Every value takes at least one byte, so this check keeps a corrupt count from causing an
+        // oversized allocation.
         if count > self.0.len() {
             return Err(Unreadable);
         }
         (0..count).map(|_| read(self)).collect()
     }
 
-    /// What is left.
+    /// Returns the remaining bytes.
     pub fn rest(self) -> &'a [u8] {
         self.0
     }
@@ -195,7 +198,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The beginning of a text that has more than `bytes_max` bytes; never a part of a character.
+/// Truncates a string to at most `bytes_max` bytes, at a character boundary.
 pub fn cut(text: &str, bytes_max: usize) -> &str {
     &text[..text.floor_char_boundary(bytes_max)]
 }

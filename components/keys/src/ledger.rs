@@ -1,35 +1,41 @@
-//! Entries in insertion order, within `limits.storage`. The oldest entries that the service does not need are evicted to make room.
+//! Entries in insertion order, within `limits.storage`. The oldest entries that the service does
+//! not need are evicted to free space.
 //!
-//! An entry is a key with its value; the key begins with neither `q` nor `t`. Each entry has a line in a queue, which records the order, and there is
-//! one total. Relies on storage to run one call at a time and to let all writes of a call take effect, or none.
+//! An entry is a key and its value. The key must not start with `q` or `t`. Each entry has a row in
+//! a queue that records the order, and a single record holds the totals. Relies on storage running
+//! one call at a time and applying each call's writes atomically.
 
 use crate::bytes::{Reader, Unreadable, Writer};
 use crate::{Bytes, Direction, Keys};
 
-/// Where the total is.
+/// Key of the totals record.
 const TOTAL: &[u8] = b"t";
 
-/// What keys of the queue begin with; the entry's number follows, its highest byte first.
+/// Key prefix of queue rows, followed by the big-endian entry number.
 const QUEUE: u8 = b'q';
 
-/// What an entry takes beside its key and value: its line of the queue, and the host's own bookkeeping for both.
+/// Per-entry overhead beyond key and value: the queue row, and the host's bookkeeping for both.
 const ENTRY_BYTES: u64 = 192;
 
-/// The form of a line, before the entry's key. In the first form the entry's size was here, which was never below [`ENTRY_BYTES`]; an
-/// entry may change its size, so it is looked at instead.
+/// Format version of a queue row, which precedes the entry's key. The first format stored the
+/// entry's size here, which was never below [`ENTRY_BYTES`]. Entries can change size, so the size
+/// is taken from the entry itself.
 const LINE_FORM: u64 = 2;
 
-/// The most lines that are looked at for one list.
+/// Maximum number of queue rows scanned for one listing.
 const LINES_MAX: u32 = 1_000;
 
-/// Entries that one call examines for eviction at most, so that it changes little: a lowered limit takes effect over several calls.
+/// Maximum number of entries that one call examines for eviction, to keep its write set small. A
+/// lowered limit takes effect over several calls.
 const EXAMINED_MAX: u32 = 128;
 
-/// How many of those are entries that were skipped before. They are the oldest, so they are examined first.
+/// Number of those examinations spent on previously skipped entries. These are the oldest, so they
+/// are examined first.
 const REVISITED: u32 = 8;
 
-/// New entries may exceed the eviction threshold by this fraction of the limit. One pass over all entries adds less than that, so new work is
-/// not refused while an evictable entry is still to be found.
+/// New entries may exceed the eviction threshold by this fraction of the limit. One pass over all
+/// entries adds less than that, so new work is not refused while an evictable entry is still to be
+/// found.
 const SLACK_PART: u64 = 32;
 
 /// Whether an entry may be evicted.
@@ -46,37 +52,39 @@ pub struct Ledger<'a, K> {
     keys: &'a K,
 }
 
-/// What the ledger knows of all its entries. Earlier versions wrote only the first two or three fields, and ignore the rest.
+/// The ledger's totals and cursors. Earlier versions wrote only the first two or three fields, and
+/// ignore the rest.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Total {
-    /// What they take.
+    /// Total size of all entries.
     bytes: u64,
-    /// The number of the next one.
+    /// Number of the next entry.
     next: u64,
-    /// The number of the first that [`Ledger::look_through`] has not returned.
+    /// Number of the first entry that [`Ledger::look_through`] has not returned.
     looked: u64,
-    /// The number of the first that eviction has not examined. Entries before it were skipped.
+    /// Number of the first entry that eviction has not examined. Entries before it were skipped.
     frontier: u64,
-    /// The number at which the next search among skipped entries begins.
+    /// Number at which the next search among skipped entries starts.
     revisit: u64,
     /// See [`Ledger::fence`].
     fence: u64,
 }
 
 impl<'a, K: Keys> Ledger<'a, K> {
-    /// The ledger that is kept in `keys`.
+    /// Opens the ledger stored in `keys`.
     pub fn new(keys: &'a K) -> Self {
         Self { keys }
     }
 
-    /// Evicts entries until `bytes` more fit (see [`entry_bytes`]), and returns whether they do. If not, the caller has to refuse the new work.
+    /// Evicts entries until `bytes` more fit (see [`entry_bytes`]), and returns whether they do. If
+    /// not, the caller has to refuse the new work.
     pub fn make_room(&self, bytes: u64, retention: impl Fn(&[u8], &[u8]) -> Retention) -> bool {
         let usage = self.keys.usage();
         let Some(target) = usage.bytes_to_fill().checked_sub(bytes) else {
             return false;
         };
         let before = self.total();
-        // The service may keep other data beside the ledger.
+        // The service may store other data outside the ledger.
         let other = usage.bytes.saturating_sub(before.bytes);
         let (mut total, mut may_wrap) = (before, true);
         for step in 0..EXAMINED_MAX {
@@ -106,7 +114,8 @@ impl<'a, K: Keys> Ledger<'a, K> {
         total.bytes + other <= target + usage.bytes_max / SLACK_PART
     }
 
-    /// The highest revision among evicted entries. A call with this revision or a lower one may be about an entry that is gone.
+    /// Returns the highest revision among evicted entries. A call with this revision or a lower one
+    /// may refer to an evicted entry.
     pub fn fence(&self) -> u64 {
         self.total().fence
     }
@@ -120,17 +129,18 @@ impl<'a, K: Keys> Ledger<'a, K> {
         }
     }
 
-    /// Whether eviction has passed over this entry, so that newer ones may be gone.
+    /// Returns whether eviction has skipped this entry, in which case newer ones may be gone.
     pub fn was_skipped(&self, number: u64) -> bool {
         number < self.total().frontier
     }
 
-    /// The value of an entry.
+    /// Returns the value of an entry.
     pub fn get(&self, key: &[u8]) -> Option<Bytes> {
         self.keys.get(key)
     }
 
-    /// Adds an entry that is not there yet, and returns its number. Call [`Ledger::make_room`] first.
+    /// Adds an entry that does not exist yet, and returns its number. Call [`Ledger::make_room`]
+    /// first.
     pub fn add(&self, key: &[u8], value: &[u8]) -> u64 {
         let mut total = self.total();
         self.keys.set(key, value);
@@ -140,14 +150,15 @@ impl<'a, K: Keys> Ledger<'a, K> {
         line.rest(key);
         self.keys.set(&line_key(number), &line.finish());
         total.bytes += entry_bytes(key, value);
-        // There is nothing to look for in what this version adds.
+        // Entries added by this version do not need to go through `look_through`.
         total.looked += u64::from(total.looked == total.next);
         total.next += 1;
         self.set_total(total);
         number
     }
 
-    /// Gives an entry that is there another value. Its place in the queue stays; what it takes more, the next entry makes room for.
+    /// Replaces the value of an existing entry without moving it in the queue. Any growth is offset
+    /// by eviction when the next entry is added.
     pub fn replace(&self, key: &[u8], value: &[u8]) {
         let Some(old) = self.keys.get(key) else {
             return;
@@ -159,8 +170,9 @@ impl<'a, K: Keys> Ledger<'a, K> {
         self.set_total(total);
     }
 
-    /// The keys of the newest entries whose keys begin with `prefix`, from before the one with the number `before`, the newest first; and, if there
-    /// may be more, the number to go on from. Entries of other kinds are between them, so there may be fewer than `limit` and still more.
+    /// Returns the keys of the entries that start with `prefix` and precede number `before`, newest
+    /// first, and a cursor if there may be more. Entries of other kinds are interleaved, so a page
+    /// may be shorter than `limit` and still have a cursor.
     pub fn newest(
         &self,
         prefix: u8,
@@ -195,12 +207,12 @@ impl<'a, K: Keys> Ledger<'a, K> {
         )
     }
 
-    /// The number that the next entry will have.
+    /// Returns the number of the next entry.
     pub fn next_number(&self) -> u64 {
         self.total().next
     }
 
-    /// Removes an entry before its time.
+    /// Removes an entry without waiting for eviction.
     pub fn remove(&self, number: u64) {
         let mut total = self.total();
         let line_key = line_key(number);
@@ -210,13 +222,14 @@ impl<'a, K: Keys> Ledger<'a, K> {
         }
     }
 
-    /// Whether entries are there that an earlier version added, and nobody has looked at since.
+    /// Returns whether there are unprocessed entries added by an earlier version.
     pub fn has_unseen(&self) -> bool {
         let total = self.total();
         total.looked < total.next
     }
 
-    /// The keys of up to `limit` such entries, the oldest first. None is returned twice.
+    /// Returns the keys of up to `limit` unprocessed entries, oldest first. No key is returned
+    /// twice.
     pub fn look_through(&self, limit: u32) -> Vec<Bytes> {
         let mut total = self.total();
         let (low, high) = (line_key(total.looked), [QUEUE + 1]);
@@ -237,7 +250,7 @@ impl<'a, K: Keys> Ledger<'a, K> {
         Some((number, line))
     }
 
-    /// Goes through the skipped entries in a circle, but returns to the oldest only once in a call.
+    /// Cycles through the skipped entries, wrapping around to the oldest at most once per call.
     fn next_skipped(&self, total: &mut Total, may_wrap: &mut bool) -> Option<(u64, Bytes)> {
         let mut found = self.first_line(total.revisit, total.frontier);
         if found.is_none() && std::mem::take(may_wrap) {
@@ -248,7 +261,7 @@ impl<'a, K: Keys> Ledger<'a, K> {
         Some((number, line))
     }
 
-    /// The first line with a number from `low` up to, but without, `high`.
+    /// Returns the first queue row with a number in `low..high`.
     fn first_line(&self, low: u64, high: u64) -> Option<(u64, Bytes)> {
         let (key, line) = self.keys.first(&line_key(low), Some(&line_key(high)))?;
         Some((u64::from_be_bytes(*key.last_chunk()?), line))
@@ -283,7 +296,7 @@ impl<'a, K: Keys> Ledger<'a, K> {
     }
 }
 
-/// The key of the entry that a line is of.
+/// Returns the entry key in a queue row.
 fn line_entry(line: &[u8]) -> Option<&[u8]> {
     let mut reader = Reader::new(line);
     reader.number().ok()?;
@@ -302,7 +315,7 @@ fn read_total(bytes: &[u8]) -> Result<Total, Unreadable> {
     })
 }
 
-/// The room that an entry takes.
+/// Returns the storage size of an entry.
 pub fn entry_bytes(key: &[u8], value: &[u8]) -> u64 {
     (2 * key.len() + value.len()) as u64 + ENTRY_BYTES
 }

@@ -1,10 +1,12 @@
-//! What services that keep state share: ordered keys, timers, a ledger in bounded room, and a compact form for values.
+//! Shared code for stateful services: ordered keys, timers, a size-bounded ledger, and a compact
+//! value encoding.
 //!
-//! A library that becomes part of `orders`, `order-queue`, `database`, `payment` and `fulfilment`. Their logic is written against [`Keys`] and
-//! [`Timers`], which are the host's in the component and a [`Memory`] and [`Alarms`] in native tests. The time is no part of it: whoever opens
-//! the state passes in what `bookshop:platform/context.now-ms` said.
+//! This library is linked into `orders`, `order-queue`, `database`, `payment` and `fulfilment`.
+//! Their logic is written against [`Keys`] and [`Timers`], which the host implements in the
+//! component, and [`Memory`] and [`Alarms`] implement in native tests. It has no clock: the code
+//! that opens the state passes in the result of `bookshop:platform/context.now-ms`.
 //!
-//! Without the feature `host` there is only [`bytes`], which needs no bindings.
+//! Without the `host` feature, only [`bytes`] is available, which needs no bindings.
 
 #[cfg(feature = "host")]
 #[allow(

@@ -1,22 +1,25 @@
-//! Pins: how the coordinator of an order keeps a participant from evicting what it knows of that order.
+//! Pins, with which an order's coordinator stops a participant from evicting its entry for that
+//! order.
 //!
-//! The coordinator passes the revision of its own record of the order. Revisions only grow, so a participant that has evicted an entry can still
-//! recognise late calls about it: see [`Ledger::fence`](crate::Ledger::fence).
+//! The coordinator passes the revision of its record of the order. Revisions only increase, so a
+//! participant that has evicted an entry can still recognise late calls about it: see
+//! [`Ledger::fence`](crate::Ledger::fence).
 
 use crate::Retention;
 use crate::bytes::{Reader, Writer};
 
-/// Whether an entry is pinned. It follows the entry's own fields, where earlier versions ignore it.
+/// An entry's pin state. It is stored after the entry's own fields, where earlier versions ignore
+/// it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Pin {
-    /// The highest revision with which the entry was pinned or unpinned; 0 if it never was.
+    /// The highest revision with which the entry was pinned or unpinned, or 0 if it never was.
     pub revision: u64,
-    /// Whether it is pinned now.
+    /// Whether the entry is currently pinned.
     pub is_pinned: bool,
 }
 
 impl Pin {
-    /// The state after a call with this revision pinned the entry. Older calls change nothing.
+    /// Returns the state after pinning with `revision`. Stale calls have no effect.
     #[must_use]
     pub fn pinned(self, revision: u64) -> Self {
         Self {
@@ -25,7 +28,7 @@ impl Pin {
         }
     }
 
-    /// The state after a call with this revision unpinned the entry. Older calls change nothing.
+    /// Returns the state after unpinning with `revision`. Stale calls have no effect.
     #[must_use]
     pub fn unpinned(self, revision: u64) -> Self {
         Self {
@@ -34,7 +37,7 @@ impl Pin {
         }
     }
 
-    /// Whether the entry may be evicted, if the service itself no longer needs it.
+    /// Returns the entry's retention, assuming that the service itself no longer needs it.
     pub fn retention(self) -> Retention {
         match self.is_pinned {
             true => Retention::Needed,
@@ -42,7 +45,8 @@ impl Pin {
         }
     }
 
-    /// Ends an entry with the pin, and pads it to `bytes`. An entry that never grows can be updated however full the storage is.
+    /// Appends the pin to an entry and pads it to `bytes`. An entry that never grows can be updated
+    /// even when storage is full.
     pub fn finish(self, mut writer: Writer, bytes: usize) -> Vec<u8> {
         writer.number(self.revision);
         writer.flag(self.is_pinned);
@@ -51,7 +55,7 @@ impl Pin {
         entry
     }
 
-    /// Reads the end of an entry. Entries of earlier versions have no pin.
+    /// Reads the pin at the end of an entry. Entries from earlier versions have no pin.
     pub fn read(mut reader: Reader) -> Self {
         Self {
             revision: reader.number().unwrap_or(0),

@@ -1,31 +1,34 @@
-//! How often something happens to simulated partners of the shop, such as card networks.
+//! Probabilities for the shop's simulated partners, such as card networks.
 //!
-//! Whether it does is a matter of the case, not of the moment: the same call finds the same again, on every host and after every crash.
+//! The outcome depends only on the input, so the same call gets the same result on every host and
+//! after every crash.
 
-/// A share of all cases, 0 to 1.
+/// A fraction of all cases, from 0 to 1.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Rate(f64);
 
 impl Rate {
-    /// Reads a value of the configuration; none if it is not from 0 to 1.
+    /// Parses a configuration value. Returns `None` unless it is a number from 0 to 1.
     pub fn read(text: &str) -> Option<Self> {
         let rate = text.parse().ok()?;
         (0.0..=1.0).contains(&rate).then_some(Self(rate))
     }
 
-    /// Whether this case, told by texts that no other case has, is one of them.
+    /// Returns whether a case falls within the fraction. The strings in `case` must identify it
+    /// uniquely.
     pub fn hits(self, case: &[&str]) -> bool {
-        // The upper 53 bits of a hash, which is what fits into the fraction of a float.
+        // Use the top 53 bits of the hash, which fit in a float's mantissa.
         let place = (hash(case) >> 11) as f64 / (1_u64 << 53) as f64;
         place < self.0
     }
 }
 
-/// FNV-1a, and the last step of MurmurHash3, since FNV moves the upper bits too little for short texts.
+/// FNV-1a followed by the MurmurHash3 finalizer, since FNV mixes the high bits poorly for short
+/// strings.
 fn hash(texts: &[&str]) -> u64 {
     let mut hash = 0xcbf2_9ce4_8422_2325_u64;
     for text in texts {
-        // No text has this byte, so none runs into the next.
+        // This byte never occurs in UTF-8, so it separates the strings unambiguously.
         for byte in text.bytes().chain([u8::MAX]) {
             hash = (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
         }

@@ -1,17 +1,17 @@
-//! Where a service keeps everything: the host's storage, or a map in tests.
+//! A service's storage: the host's storage, or a map in tests.
 
 use crate::bindings::bookshop::platform::storage;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// A key, or a value.
+/// A key or a value.
 pub type Bytes = Vec<u8>;
 
-/// The most pairs that one scan returns: what the host allows.
+/// Maximum number of pairs that one scan returns. This is the host's limit.
 pub const SCAN_MAX: u32 = 10_000;
 
-/// The order in which a scan goes through its keys.
+/// Scan direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
     /// From the first key to the last.
@@ -20,48 +20,50 @@ pub enum Direction {
     Backward,
 }
 
-/// How much a service stores, and how much it may, in bytes.
+/// A service's storage usage and limit, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Usage {
-    /// What it stored when the call began.
+    /// Usage at the start of the call.
     pub bytes: u64,
-    /// What it may store.
+    /// The storage limit.
     pub bytes_max: u64,
 }
 
 impl Usage {
-    /// Of who may store as much as there is.
+    /// Usage of a store without a limit.
     pub const UNBOUNDED: Self = Self {
         bytes: 0,
         bytes_max: u64::MAX,
     };
 
-    /// What may be filled. The rest, an eighth, is for what becomes of what is there: a lease, a line of a history, a note of a deletion.
+    /// Returns the capacity available for new data. The remaining eighth is reserved for updates to
+    /// existing data, such as leases, history rows and deletion records.
     pub fn bytes_to_fill(self) -> u64 {
         self.bytes_max - self.bytes_max / 8
     }
 
-    /// Whether that is filled: nothing should come that can come later, and what can be spared should go.
+    /// Returns whether usage exceeds that capacity. If so, deferrable writes should wait and
+    /// expendable data should be evicted.
     pub fn is_tight(self) -> bool {
         self.bytes > self.bytes_to_fill()
     }
 }
 
-/// Ordered keys with values, as `bookshop:platform/storage` has them.
+/// An ordered key-value store, as in `bookshop:platform/storage`.
 ///
-/// One call has them for itself, and all its writes take effect together, or none.
+/// Each call has exclusive access, and its writes are applied atomically.
 pub trait Keys {
-    /// The value of a key.
+    /// Returns the value of a key.
     fn get(&self, key: &[u8]) -> Option<Bytes>;
 
-    /// Gives a key a value, whatever it had.
+    /// Sets a key, overwriting any existing value.
     fn set(&self, key: &[u8], value: &[u8]);
 
     /// Deletes a key. Returns whether it had a value.
     fn delete(&self, key: &[u8]) -> bool;
 
-    /// The keys from `low` up to, but without, `high` (for none: to the last) with their values, at most `limit` and at most
-    /// [`SCAN_MAX`] of them. Empty if `high` is not after `low`.
+    /// Returns the pairs from `low` (inclusive) to `high` (exclusive, or unbounded if `None`), up
+    /// to `limit` and at most [`SCAN_MAX`]. Empty if `high` is not after `low`.
     fn scan(
         &self,
         low: &[u8],
@@ -70,21 +72,22 @@ pub trait Keys {
         direction: Direction,
     ) -> Vec<(Bytes, Bytes)>;
 
-    /// How much is stored, and how much may be.
+    /// Returns the current usage and the limit.
     fn usage(&self) -> Usage;
 
-    /// The first of the keys from `low` up to, but without, `high`.
+    /// Returns the first pair from `low` (inclusive) to `high` (exclusive).
     fn first(&self, low: &[u8], high: Option<&[u8]>) -> Option<(Bytes, Bytes)> {
         self.scan(low, high, 1, Direction::Forward).pop()
     }
 
-    /// The last of the keys from `low` up to, but without, `high`.
+    /// Returns the last pair from `low` (inclusive) to `high` (exclusive).
     fn last(&self, low: &[u8], high: Option<&[u8]>) -> Option<(Bytes, Bytes)> {
         self.scan(low, high, 1, Direction::Backward).pop()
     }
 }
 
-/// Where the keys that begin with `prefix` end: the first key after all of them. None if there is no such key.
+/// Returns the first key after all keys that start with `prefix`, or `None` if there is no such
+/// key.
 pub fn prefix_end(prefix: &[u8]) -> Option<Bytes> {
     let last = prefix.iter().rposition(|&byte| byte != u8::MAX)?;
     let mut end = prefix[..=last].to_vec();
@@ -92,7 +95,7 @@ pub fn prefix_end(prefix: &[u8]) -> Option<Bytes> {
     Some(end)
 }
 
-/// The storage of the host.
+/// The host's storage.
 #[derive(Debug, Clone, Copy)]
 pub struct Storage;
 
@@ -173,12 +176,12 @@ impl Keys for Memory {
     }
 }
 
-/// Keys and values in a map that may take so many bytes, for native tests of what happens near that.
+/// A map with a storage limit, for native tests of behaviour near that limit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Bounded {
     /// The keys.
     pub keys: Memory,
-    /// What they may take, counted as the host does.
+    /// The storage limit. Usage is counted the same way as on the host.
     pub bytes_max: u64,
 }
 

@@ -1,19 +1,19 @@
-//! What wakes a service later: the host's timers, or a map in tests.
+//! Timers that wake a service: the host's timers, or a map in tests.
 
 use crate::bindings::bookshop::platform::timers;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-/// Alarms, as `bookshop:platform/timers` has them.
+/// Timers, as in `bookshop:platform/timers`.
 pub trait Timers {
-    /// Sets the timer of this key to go off in so many milliseconds, whatever it was set to before.
+    /// Sets the timer for `key` to fire in `after_ms` milliseconds, replacing any previous setting.
     fn set(&self, key: &str, after_ms: u64, payload: &[u8]);
 
     /// Cancels a timer. Returns whether it was set.
     fn cancel(&self, key: &str) -> bool;
 }
 
-/// The timers of the host.
+/// The host's timers.
 #[derive(Debug, Clone, Copy)]
 pub struct HostTimers;
 
@@ -27,17 +27,17 @@ impl Timers for HostTimers {
     }
 }
 
-/// Timers in a map, for native tests. They go off when somebody takes them.
+/// Timers in a map, for native tests. They fire when the test takes them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Alarms {
-    /// The time that timers are set from, in milliseconds.
+    /// The current time in milliseconds, from which timers are set.
     pub now_ms: Cell<u64>,
-    /// When each is due, and its payload.
+    /// Each timer's due time and payload.
     pub set: RefCell<BTreeMap<String, (u64, Vec<u8>)>>,
 }
 
 impl Alarms {
-    /// Takes the timer that is due first out, if it is due now. Of those due at the same time the first key goes first.
+    /// Removes and returns the earliest timer, if it is due. Ties are broken by key order.
     pub fn take_due(&self) -> Option<(String, Vec<u8>)> {
         let mut set = self.set.borrow_mut();
         let due = set.iter().filter(|(_, alarm)| alarm.0 <= self.now_ms.get());
@@ -46,7 +46,7 @@ impl Alarms {
             .map(|(key, (_, payload))| (key, payload))
     }
 
-    /// When the next one is due.
+    /// Returns the time at which the next timer is due.
     pub fn next_due_ms(&self) -> Option<u64> {
         self.set.borrow().values().map(|alarm| alarm.0).min()
     }

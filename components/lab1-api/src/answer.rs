@@ -1,16 +1,16 @@
-//! What clients are told.
+//! Responses to clients.
 
 use checkout::InWords;
 use checkout::bindings::bookshop::platform::call_error::CallError;
 use serde::Serialize;
 use std::time::Duration;
 
-/// A status and a text in JSON.
+/// An HTTP status and a JSON body.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// Of HTTP.
+    /// The HTTP status code.
     pub status: u16,
-    /// One line with its end.
+    /// A single newline-terminated line.
     pub body: String,
 }
 
@@ -37,7 +37,7 @@ struct Reason<'a> {
 }
 
 impl Answer {
-    /// The worker is done, so long after the request came.
+    /// Builds the success response. `latency` is the time since the request arrived.
     pub fn processed(status: &str, latency: Duration) -> Self {
         let hundredths = (latency.as_secs_f64() * 100.0).round();
         let processed = Processed {
@@ -47,7 +47,8 @@ impl Answer {
         Self::new(200, &processed)
     }
 
-    /// A service that is needed did not do its part. `kept` is the number of the request if it is kept.
+    /// Builds the response for a failed call to a required service. `kept` is the request's number
+    /// if it was stored.
     pub fn failed(error: &CallError, service: &str, kept: Option<u64>) -> Self {
         let (status, code) = match error {
             CallError::Unavailable(_) | CallError::Redirected(_) => (503, "SERVICE_UNAVAILABLE"),
@@ -71,13 +72,13 @@ impl Answer {
         Self::refused(status, code, &format!("{service} {what} ({reason}){kept}"))
     }
 
-    /// There is nothing at this path.
+    /// Builds the response for an unknown path.
     pub fn not_found(path: &str) -> Self {
         let message = format!("there is nothing at {path}; ask for /process");
         Self::refused(404, "NOT_FOUND", &message)
     }
 
-    /// It was asked in another way than by `GET`.
+    /// Builds the response for a method other than `GET`.
     pub fn wrong_method() -> Self {
         Self::refused(405, "METHOD_NOT_ALLOWED", "ask for /process with GET")
     }

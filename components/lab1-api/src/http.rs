@@ -1,11 +1,11 @@
-//! Answers as `wasi:http` has them.
+//! Conversion to `wasi:http` responses.
 
 use crate::answer::Answer;
 use wasip3::http::types::{Fields, Response};
 use wasip3::wit_bindgen::spawn_local;
 use wasip3::{wit_future, wit_stream};
 
-/// An answer, whose body is written while it leaves.
+/// Builds a response whose body is streamed in the background.
 pub fn response(answer: Answer) -> Response {
     let headers = Fields::new();
     let json = b"application/json".to_vec();
@@ -19,7 +19,7 @@ pub fn response(answer: Answer) -> Response {
         .set_status_code(answer.status)
         .expect("it is a status that exists");
     spawn_local(async move {
-        // What a client that is gone does not take is lost to nobody.
+        // If the client has disconnected, the unwritten bytes can be dropped.
         body.write_all(answer.body.into_bytes()).await;
     });
     response

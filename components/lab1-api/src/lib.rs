@@ -1,6 +1,7 @@
-//! Answers the requests of the application lab1, which docs/courses.md explains: keeps each in `db`, and has `worker` process it.
+//! The HTTP API of the lab1 application (see docs/courses.md). Stores each request in `db` and has
+//! `worker` process it.
 //!
-//! Keeps nothing itself, so it answers also while the others are down.
+//! Stateless, so it responds even while the other services are down.
 
 mod answer;
 #[allow(
@@ -41,7 +42,7 @@ impl Guest for Api {
     }
 }
 
-/// Keeps the request first: it is there whatever becomes of the work.
+/// Stores the request first, so that it persists even if the work fails.
 async fn process(target: &str) -> Answer {
     let began_ns = monotonic_clock::now();
     let number = match requests::add(target.to_owned()).await {

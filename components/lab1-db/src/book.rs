@@ -1,30 +1,30 @@
-//! The requests, below their numbers, in as much room as [`KEPT_MAX`] of them take.
+//! The request log, keyed by number and limited to [`KEPT_MAX`] requests.
 
 use keys::{Direction, Keys};
 use std::fmt;
 
-/// Requests that are kept; the oldest make room.
+/// Number of requests retained. The oldest are evicted.
 const KEPT_MAX: u64 = 10_000;
-/// The most that [`latest`] returns.
+/// Maximum number of requests that [`latest`] returns.
 const LATEST_MAX: u32 = 100;
-/// The longest path, in bytes.
+/// Maximum path length, in bytes.
 const PATH_BYTES_MAX: usize = 1024;
 
-/// Bytes of a number as part of a key or value, with the highest first, so that keys are in the order of the numbers.
+/// Size of an integer in a key or value. Integers are big-endian, so that keys sort numerically.
 const NUMBER_BYTES: usize = size_of::<u64>();
 
-/// A request that is kept.
+/// A stored request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// From 1.
+    /// Sequence number, starting at 1.
     pub number: u64,
-    /// What was asked for.
+    /// The requested path.
     pub path: String,
-    /// When, in milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of receipt, in milliseconds since 1970-01-01T00:00:00Z.
     pub received_at_ms: u64,
 }
 
-/// The path is longer than is kept: its length in bytes.
+/// The path exceeds the limit. Holds its length in bytes.
 #[derive(Debug, PartialEq, Eq)]
 pub struct PathTooLong(usize);
 
@@ -38,10 +38,10 @@ impl fmt::Display for PathTooLong {
     }
 }
 
-/// Keeps a request and returns its number.
+/// Stores a request and returns its number.
 ///
 /// # Errors
-/// Its path is too long; nothing is kept.
+/// The path is too long. Nothing is stored.
 pub fn add(keys: &impl Keys, path: &str, now_ms: u64) -> Result<u64, PathTooLong> {
     if path.len() > PATH_BYTES_MAX {
         return Err(PathTooLong(path.len()));
@@ -56,7 +56,7 @@ pub fn add(keys: &impl Keys, path: &str, now_ms: u64) -> Result<u64, PathTooLong
     Ok(number)
 }
 
-/// The last requests, the newest first: at most `limit`, and at most [`LATEST_MAX`].
+/// Returns the latest requests, newest first, up to `limit` and at most [`LATEST_MAX`].
 pub fn latest(keys: &impl Keys, limit: u32) -> Vec<Entry> {
     let pairs = keys.scan(&[], None, limit.min(LATEST_MAX), Direction::Backward);
     let entries = pairs.into_iter().map(|(key, value)| {
@@ -70,7 +70,7 @@ pub fn latest(keys: &impl Keys, limit: u32) -> Vec<Entry> {
     entries.collect()
 }
 
-/// What [`add`] wrote; 0 for anything else.
+/// Decodes an integer written by [`add`]. Returns 0 for anything else.
 fn number(bytes: &[u8]) -> u64 {
     bytes.try_into().map_or(0, u64::from_be_bytes)
 }

@@ -1,6 +1,7 @@
-//! Keeps the requests of the application lab1, which docs/courses.md explains.
+//! Stores the requests of the lab1 application (see docs/courses.md).
 //!
-//! Called by its `api`, and by people. On how many hosts the requests are is said by the configuration.
+//! Called by the application's `api` and by users. The configuration determines how many hosts
+//! store the requests.
 
 #[allow(
     unsafe_code,

@@ -1,4 +1,5 @@
-//! Keeps the requests of the application lab1 in PostgreSQL, in the place of `lab1-db`: docs/courses.md explains both.
+//! Stores the requests of the lab1 application in PostgreSQL, as a replacement for `lab1-db`. Both
+//! are explained in docs/courses.md.
 
 #[allow(
     unsafe_code,
@@ -12,18 +13,18 @@ use bindings::bookshop::platform::context;
 use bindings::bookshop::platform::postgres::{self, Error, Outcome, Transaction, Value};
 use bindings::exports::bookshop::courses::requests::{Guest, Request};
 
-/// What the configuration calls the database.
+/// Name of the database in the configuration.
 const DATABASE: &str = "default";
 
-/// Requests that are kept; the oldest make room.
+/// Number of requests retained. The oldest are evicted.
 const KEPT_MAX: i64 = 10_000;
-/// The most that `latest` returns.
+/// Maximum number of requests that `latest` returns.
 const LATEST_MAX: u32 = 100;
-/// The longest path, in bytes.
+/// Maximum path length, in bytes.
 const PATH_BYTES_MAX: usize = 1024;
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS lab1_requests (number bigint PRIMARY KEY, path text NOT NULL, received_at_ms bigint NOT NULL)";
-/// Readers go on; who adds a request waits for its number.
+/// Serializes writers, so that each gets a unique number. Readers are not blocked.
 const LOCK: &str = "LOCK TABLE lab1_requests IN EXCLUSIVE MODE";
 const ADD: &str = "INSERT INTO lab1_requests SELECT coalesce(max(number), 0) + 1, $1::text, $2::bigint FROM lab1_requests RETURNING number";
 const FORGET: &str = "DELETE FROM lab1_requests WHERE number <= $1::bigint";
@@ -32,7 +33,7 @@ const LATEST: &str =
 
 /// SQLSTATEs.
 const NO_TABLE: &str = "42P01";
-/// Somebody else has just made the table.
+/// Another session has just created the table.
 const IS_THERE: [&str; 2] = ["23505", "42P07"];
 
 /// The component.
@@ -79,7 +80,7 @@ fn number(outcome: &Outcome) -> i64 {
     }
 }
 
-/// Does something with the table, which is made if it is not there.
+/// Runs `work`, creating the table if it does not exist.
 fn with_table<T>(work: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
     match work() {
         Err(Error::Refused(refusal)) if refusal.code == NO_TABLE => {}
@@ -114,7 +115,7 @@ fn request(row: Vec<Value>) -> Request {
     request
 }
 
-/// What the api is told.
+/// Converts a database error to the call error returned to the API.
 fn failed(error: Error) -> CallError {
     let (message, maybe_executed) = match error {
         Error::Unavailable(outage) => (outage.message, outage.maybe_executed),

@@ -1,16 +1,16 @@
-//! How long the work takes.
+//! The duration of the simulated work.
 
 use std::time::Duration;
 
-/// Unless it is configured.
+/// Default delay.
 const DEFAULT: Duration = Duration::from_secs(2);
-/// The longest that a call of any service may take.
+/// Maximum duration of a call to any service.
 const SECONDS_MAX: f64 = 3600.0;
 
-/// What `delay-seconds` says, in nanoseconds.
+/// Parses `delay-seconds` into nanoseconds.
 ///
 /// # Errors
-/// It is no number from 0 to 3600; the text is for the operator.
+/// The value is not a number from 0 to 3600. The message is for the operator.
 pub fn nanoseconds(configured: Option<&str>) -> Result<u64, String> {
     let delay = match configured {
         None => DEFAULT,

@@ -1,4 +1,4 @@
-//! Does the work of the application lab1, which docs/courses.md explains: it lets time pass.
+//! The worker of the lab1 application (see docs/courses.md). Simulates work by sleeping.
 
 #[allow(
     unsafe_code,

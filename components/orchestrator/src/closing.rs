@@ -1,6 +1,7 @@
-//! The end of a checkout: the services forget the order.
+//! Checkout cleanup: the services delete their state for the order.
 //!
-//! Happens after the answer, so the customer does not wait for it; only the deadline of the checkout still holds.
+//! Runs after the response is sent, so the customer does not wait for it. Only the checkout's
+//! deadline still applies.
 
 use crate::bindings::wasi::logging::logging::{Level, log};
 use crate::in_flight::InFlight;
@@ -8,9 +9,9 @@ use crate::services;
 use checkout::bindings::bookshop::shop::types::{ClearError, VectorClock};
 use checkout::{InWords, Service};
 
-/// Lets the holders of an order forget it, all at the same time.
+/// Clears an order from all its holders concurrently.
 ///
-/// One that does not is reported; it forgets by itself after a while.
+/// Failures are logged. The order then expires from that holder after a while.
 pub async fn close(order_id: String, final_clock: VectorClock, holders: Vec<Service>) {
     let mut in_flight = InFlight::new();
     for service in holders {

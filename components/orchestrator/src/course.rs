@@ -1,6 +1,8 @@
-//! The course of a checkout: asks for each event as soon as it may happen, until all are done or one of them ends it.
+//! Runs a checkout: requests each event as soon as its prerequisites are met, until all are done or
+//! one ends the checkout.
 //!
-//! Knows nothing of how services are reached ([`Services`]), nor which event needs which others ([`Plan`]).
+//! Independent of how services are called ([`Services`]) and of the dependencies between events
+//! ([`Plan`]).
 
 use crate::in_flight::{Call, InFlight};
 use crate::plan::{GivenUp, Plan, Work};
@@ -10,47 +12,48 @@ use checkout::bindings::bookshop::shop::types::{
 };
 use checkout::{InWords, Service};
 
-/// What a service says when a part of the checkout is done.
+/// A service's response to one step of the checkout.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Answer {
     /// The service's clock.
     pub clock: VectorClock,
-    /// What it thinks of the order. Accepted where there is nothing to think.
+    /// The service's verdict on the order. Accepted for steps that make no judgement.
     pub verdict: Verdict,
-    /// What the fraud model thinks, where it is asked.
+    /// The fraud model's assessment, if the step uses the model.
     pub assessment: Option<Assessment>,
-    /// Suggestions, where they are asked for.
+    /// Suggested books, if the step requests them.
     pub books: Vec<Book>,
 }
 
-/// The services of the checkout of one order.
+/// The services involved in one order's checkout.
 pub trait Services {
-    /// Asks for a part of the checkout.
+    /// Requests one step of the checkout.
     fn call(&self, work: Work, progress: Progress) -> Call<'_, Result<Answer, EventError>>;
 
-    /// Tells the operator that something did not go as planned, though the checkout goes on.
+    /// Logs a problem that does not stop the checkout.
     fn notice(&self, text: &str);
 }
 
-/// A checkout that is over.
+/// A finished checkout.
 #[derive(Debug, PartialEq)]
 pub struct Ended {
-    /// How, or why it has no outcome.
+    /// The outcome, or the error that prevented one.
     pub outcome: Result<Outcome, CallError>,
-    /// The orchestrator's clock after that.
+    /// The orchestrator's final clock.
     pub clock: VectorClock,
-    /// The events that were done, in the order in which the answers came.
+    /// The completed events, in the order in which their responses arrived.
     pub events: Vec<Done>,
-    /// What the fraud model thought, if it was asked.
+    /// The fraud model's assessment, if it ran.
     pub assessment: Option<Assessment>,
-    /// The services that have the order.
+    /// The services that hold the order.
     pub holders: Vec<Service>,
 }
 
-/// Takes an order through all its events.
+/// Runs all events of an order.
 ///
-/// After the first rejection or failure nothing more is asked for, but what is under way is waited for: its clock belongs into the final
-/// one, and of several rejections the one of the earliest event of the list decides, so that equal orders are refused alike.
+/// No new calls start after the first rejection or failure, but calls in flight are awaited. Their
+/// clocks must be merged into the final clock. Also, if several events reject the order, the
+/// earliest in the list wins, so that identical orders get identical rejections.
 pub async fn run(services: &impl Services) -> Ended {
     let mut course = Course::new();
     let mut in_flight = InFlight::new();
@@ -79,7 +82,7 @@ struct Course {
 }
 
 impl Course {
-    /// The order has come.
+    /// Creates the state for a newly received order.
     fn new() -> Self {
         Self {
             plan: Plan::new(),
@@ -94,7 +97,8 @@ impl Course {
         }
     }
 
-    /// Every message that leaves and every answer that comes is an event of the orchestrator.
+    /// Advances the clock. Every sent request and received response is an event at the
+    /// orchestrator.
     fn tick(&mut self) {
         self.progress.clock = self.progress.clock.tick(Service::Orchestrator);
     }
@@ -161,7 +165,7 @@ impl Course {
         self.failure.get_or_insert(error);
     }
 
-    /// Nothing is under way and nothing can start.
+    /// Finishes the checkout once nothing is in flight and nothing can start.
     fn end(mut self) -> Ended {
         self.tick();
         let outcome = match (self.rejection, self.failure) {
@@ -183,7 +187,7 @@ impl Course {
     }
 }
 
-/// Services demand an order of events that nobody can keep.
+/// Returns the error for an unsatisfiable event order demanded by the services.
 fn stuck(plan: &Plan) -> CallError {
     let is_left = |event: &Event| !plan.is_done(Work::Event(*event));
     let left = Event::ALL

@@ -1,7 +1,8 @@
-//! Takes an order through everything that has to happen before it is approved.
+//! Runs an order through all the steps required for approval.
 //!
-//! Called by the frontend through `bookshop:shop/orchestrator`. Checks nothing itself and keeps nothing: it asks transaction verification,
-//! fraud detection and suggestions for their events in the order of the shop, has the decision recorded by orders, and says what they said.
+//! Called by the frontend through `bookshop:shop/orchestrator`. It is stateless and performs no
+//! checks itself. It requests the events from transaction verification, fraud detection and
+//! suggestions in the shop's event order, records the decision in orders, and returns the result.
 
 #[allow(
     unsafe_code,
@@ -36,13 +37,14 @@ impl Guest for Orchestrator {
         let holders = std::mem::take(&mut ended.holders);
         let closing = closing::close(order.id.clone(), ended.clock, holders);
         let decided = decide(order, ended).await;
-        // It begins when this function has returned, which is when the answer leaves.
+        // The task starts after this function returns, which is when the response is sent.
         wit_bindgen::spawn_local(closing);
         decided.map_err(CheckoutError::Call)
     }
 }
 
-/// Has the decision recorded. The one that stands is another if somebody decided the same order before.
+/// Records the decision. If the order was already decided, the earlier decision stands and is
+/// returned.
 async fn decide(order: Order, ended: Ended) -> Result<Decision, CallError> {
     let copies = copies(&order.items);
     let decision = Decision {
@@ -60,7 +62,7 @@ async fn decide(order: Order, ended: Ended) -> Result<Decision, CallError> {
     let (earlier, retries) =
         retry::call(async || orders::record_decision(decided.clone()).await).await;
     let earlier = earlier?;
-    // A repeated call finds what the first one recorded.
+    // A retry finds the decision that the first attempt recorded.
     if earlier
         .as_ref()
         .is_none_or(|earlier| retries > 0 && *earlier == decision)
@@ -74,7 +76,7 @@ fn copies(items: &[Item]) -> f64 {
     items.iter().map(|item| f64::from(item.quantity)).sum()
 }
 
-/// Counts a decision that is new. Numbers of copies make sense only in orders that are approved.
+/// Records metrics for a new decision. Copy counts are meaningful only for approved orders.
 fn count(outcome: &Outcome, copies: f64) {
     let (outcome, reason) = match outcome {
         Outcome::Approved(_) => {

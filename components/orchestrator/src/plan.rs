@@ -1,28 +1,30 @@
-//! What of a checkout may start when: the partial order of the events, made into a plan.
+//! Schedules the steps of a checkout according to the partial order of its events.
 //!
-//! Pure: it is told what has finished, and says what may start. The services check the same order themselves, and may be stricter:
-//! an event that one of them refuses waits for what it misses.
+//! The plan is pure: it receives completions and returns the steps that may start. The services
+//! enforce the same order themselves and may be stricter. An event that a service refuses waits for
+//! the missing prerequisites.
 
 use crate::retry::should_retry;
 use checkout::Service;
 use checkout::bindings::bookshop::platform::call_error::CallError;
 use checkout::bindings::bookshop::shop::types::Event;
 
-/// How often parts of one checkout may be asked for again. A service that keeps losing orders would otherwise keep it busy
-/// until its deadline. A host that dies or returns can cost one repeat for each event.
+/// Maximum number of repeated steps per checkout. Otherwise a service that keeps losing orders
+/// would occupy the checkout until its deadline. A host that dies or comes back can cost one repeat
+/// per event.
 const REPEATS_MAX: u32 = 8;
 
 /// One call of a checkout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Work {
-    /// Handing the order over to a service.
+    /// Sending the order to a service.
     Init(Service),
     /// An event.
     Event(Event),
 }
 
 impl Work {
-    /// All of them. Those that may start together start in this order.
+    /// All steps. Steps that are ready together start in this order.
     pub const ALL: [Self; 9] = [
         Self::Init(Service::TransactionVerification),
         Self::Init(Service::FraudDetection),
@@ -35,7 +37,7 @@ impl Work {
         Self::Event(Event::Suggest),
     ];
 
-    /// The service that does it.
+    /// Returns the service that performs the step.
     pub fn service(self) -> Service {
         match self {
             Self::Init(service) => service,
@@ -43,7 +45,7 @@ impl Work {
         }
     }
 
-    /// The place in [`Work::ALL`].
+    /// Returns the index in [`Work::ALL`].
     fn place(self) -> usize {
         match self {
             Self::Init(service) => service as usize - 1,
@@ -52,7 +54,7 @@ impl Work {
     }
 }
 
-/// How far a part of the plan is.
+/// The state of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Waiting,
@@ -60,24 +62,24 @@ enum State {
     Done,
 }
 
-/// There were too many repeats; the checkout has to fail.
+/// There were too many retries, so the checkout must fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GivenUp;
 
-/// How far a checkout is.
+/// The progress of a checkout.
 #[derive(Debug)]
 pub struct Plan {
     states: [State; Work::ALL.len()],
-    /// What a service demanded beyond the plan: the first event only after the second.
+    /// Extra dependencies demanded by services: the first event must run after the second.
     demanded: Vec<(Event, Event)>,
     repeats_left: u32,
-    /// How often each part was repeated after a failed call.
+    /// Number of retries of each step after failed calls.
     retries: [u32; Work::ALL.len()],
     is_stopped: bool,
 }
 
 impl Plan {
-    /// Nothing has started.
+    /// Creates a plan in which nothing has started.
     pub fn new() -> Self {
         Self {
             states: [State::Waiting; Work::ALL.len()],
@@ -88,33 +90,34 @@ impl Plan {
         }
     }
 
-    /// Starts one more part, if one may start now.
+    /// Starts and returns the next step that is ready, if any.
     pub fn start(&mut self) -> Option<Work> {
         let work = Work::ALL.into_iter().find(|work| self.may_start(*work))?;
         self.states[work.place()] = State::Running;
         Some(work)
     }
 
-    /// A part is done.
+    /// Marks a step as done.
     pub fn finish(&mut self, work: Work) {
         self.states[work.place()] = State::Done;
     }
 
-    /// The service did not know the order when it was asked for the event: it gets the order again, and then does the event.
+    /// Handles a service that did not have the order: schedules resending the order, followed by
+    /// the event.
     ///
     /// # Errors
     /// [`GivenUp`].
     pub fn repeat(&mut self, event: Event) -> Result<(), GivenUp> {
         self.states[Work::Event(event).place()] = State::Waiting;
         let handover = &mut self.states[Work::Init(event.service()).place()];
-        // Another event may have found out before, and the order be on its way.
+        // Another event may have failed the same way, so the order may already be in flight.
         if *handover == State::Done {
             *handover = State::Waiting;
         }
         self.count_repeat()
     }
 
-    /// The service refused to do the event before `missing`: it does it after them.
+    /// Reschedules an event that the service refused, to run after the events in `missing`.
     ///
     /// # Errors
     /// [`GivenUp`].
@@ -125,7 +128,7 @@ impl Plan {
         self.count_repeat()
     }
 
-    /// The call of a part failed: it starts again if that can help.
+    /// Reschedules a step whose call failed, if a retry can help.
     ///
     /// # Errors
     /// [`GivenUp`].
@@ -139,19 +142,19 @@ impl Plan {
         Ok(())
     }
 
-    /// Starts nothing any more.
+    /// Prevents any further steps from starting.
     pub fn stop(&mut self) {
         self.is_stopped = true;
     }
 
-    /// Whether every event is done.
+    /// Returns whether every event is done.
     pub fn is_complete(&self) -> bool {
         Event::ALL
             .into_iter()
             .all(|event| self.is_done(Work::Event(event)))
     }
 
-    /// Whether a part is done.
+    /// Returns whether a step is done.
     pub fn is_done(&self, work: Work) -> bool {
         self.states[work.place()] == State::Done
     }

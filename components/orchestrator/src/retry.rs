@@ -1,25 +1,30 @@
-//! Which failed calls of a checkout are repeated.
+//! Retry policy for a checkout's calls.
 //!
-//! The host repeats a call only if it cannot have been executed or has an idempotency key. Every call of a checkout is safe to repeat, so the
-//! orchestrator also repeats those that were under way when their host died.
+//! The host retries a call only if it cannot have been executed or has an idempotency key. Every
+//! checkout call is safe to repeat, so the orchestrator also retries calls that were in flight when
+//! their host died.
 
 use checkout::bindings::bookshop::platform::call_error::CallError;
 
-/// How often one call is repeated. A dead host fails it once; the rest is for hosts that die one after another.
+/// Maximum retries per call. A dead host fails a call once. The rest covers hosts that die in
+/// succession.
 const RETRIES_MAX: u32 = 3;
 
-/// Whether to repeat a call that failed with `error` after `retries` repeats.
+/// Returns whether to retry a call that failed with `error` after `retries` retries.
 pub fn should_retry(error: &CallError, retries: u32) -> bool {
     match error {
-        // Otherwise the host has already tried every place where the service runs.
+        // If the call was not executed, the host has already tried every host that runs the
+        // service.
         CallError::Unavailable(failure) => failure.maybe_executed && retries < RETRIES_MAX,
-        // A machine that loses power is silent until probes notice. Only once, so that a slow service gets little extra load.
+        // A machine that loses power is silent until probes detect it. Retry only once, to limit
+        // the extra load on a slow service.
         CallError::DeadlineExceeded(_) => retries == 0,
         _ => false,
     }
 }
 
-/// Makes a call, and repeats it as far as [`should_retry`] allows. Returns its last result and how often it was repeated.
+/// Makes a call and retries it as long as [`should_retry`] allows. Returns the last result and the
+/// number of retries.
 pub async fn call<T>(call: impl AsyncFn() -> Result<T, CallError>) -> (Result<T, CallError>, u32) {
     let mut retries = 0;
     loop {

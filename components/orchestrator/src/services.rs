@@ -1,4 +1,4 @@
-//! The services of a checkout as they are reached: through the component's imports.
+//! Calls the checkout services through the component's imports.
 
 use crate::bindings::bookshop::shop::{fraud_detection, suggestions, transaction_verification};
 use crate::bindings::wasi::logging::logging::{Level, log};
@@ -34,14 +34,14 @@ impl Services for Imports<'_> {
     }
 }
 
-/// Suggestions are about books only: nothing of the customer goes there.
+/// Sends the order to a service. Suggestions receives only the books, never customer data.
 async fn init(
     order: &Order,
     service: Service,
     progress: Progress,
 ) -> Result<VectorClock, CallError> {
     match service {
-        // It has the order from whoever called it.
+        // The orchestrator already has the order from its caller.
         Service::Orchestrator => Ok(progress.clock),
         Service::TransactionVerification => {
             transaction_verification::init(order.clone(), progress).await
@@ -86,7 +86,7 @@ async fn perform(id: String, event: Event, progress: Progress) -> Result<Answer,
     }
 }
 
-/// Lets a service forget an order that is over.
+/// Deletes a service's state for a finished order.
 pub async fn clear(
     order_id: String,
     service: Service,

@@ -1,64 +1,67 @@
-//! What an execution asks for, and what it can hear.
+//! The calls that an execution requests, and their possible results.
 
 use crate::execution::Outcome;
 
-/// What to do next.
+/// The driver's next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step<Done = Outcome> {
-    /// Make these calls, in any order or at the same time.
+    /// Make these calls, in any order or concurrently.
     Calls(Vec<Call>),
-    /// Let so many milliseconds pass.
+    /// Wait this many milliseconds.
     Wait(u64),
     /// Nothing is left to do.
     Done(Done),
 }
 
-/// A call of another service. All calls are about the one order; its record is at [`key`](crate::key) in the database.
+/// A call to another service. All calls concern the same order, whose record is at
+/// [`key`](crate::key) in the database.
 ///
-/// To each of them [`Answer::Failed`] is an answer: an error that does not say whether anything was done, or that somebody else has to put right. The call is then
-/// made again.
+/// Any call can result in [`Answer::Failed`], for an error that leaves the outcome unknown or needs
+/// outside intervention. The call is then retried.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Call {
     /// `database.get` of the record. [`Answer::Record`].
     Read,
-    /// `database.compare-and-swap` of the record. [`Answer::Written`]; for a conflict [`Answer::Record`].
+    /// `database.compare-and-swap` of the record. [`Answer::Written`]; for a conflict
+    /// [`Answer::Record`].
     Swap {
-        /// The revision that it must have; none for that there must be no record.
+        /// The expected revision, or `None` if the record must not exist.
         expected: Option<u64>,
-        /// What it gets; none to delete it.
+        /// The new value, or `None` to delete the record.
         value: Option<Vec<u8>>,
     },
     /// `order-queue.find`. [`Answer::Found`].
     Find,
     /// `order-queue.extend`. [`Answer::Extended`], [`Answer::Stale`].
     Extend {
-        /// The token of the lease.
+        /// The lease token.
         token: u64,
     },
     /// `order-queue.ack`. [`Answer::Done`], [`Answer::Stale`].
     Ack {
-        /// The token of the lease.
+        /// The lease token.
         token: u64,
     },
     /// `order-queue.nack`. [`Answer::Returned`], [`Answer::Stale`].
     Nack {
-        /// The token of the lease.
+        /// The lease token.
         token: u64,
-        /// Why.
+        /// The reason for returning the order.
         reason: String,
     },
     /// `order-queue.discard`. [`Answer::Done`]; for `not-dead` [`Answer::Stale`].
     Discard,
-    /// `orders.advance`. [`Answer::Done`], also if the order is not known.
+    /// `orders.advance`. [`Answer::Done`], even if the order is unknown.
     Advance {
-        /// What has become of the order.
+        /// The order's new status.
         status: Status,
         /// The token of the attempt.
         attempt: u64,
-        /// Why it failed.
+        /// The reason for a failure.
         reason: Option<String>,
     },
-    /// `payment.prepare-pinned`. [`Answer::Done`] for yes, [`Answer::Refused`] for no, [`Answer::Stale`], [`Answer::Forgotten`].
+    /// `payment.prepare-pinned`. [`Answer::Done`] for yes, [`Answer::Refused`] for no,
+    /// [`Answer::Stale`], [`Answer::Forgotten`].
     PreparePayment {
         /// The amount in cents.
         amount_cents: u64,
@@ -81,7 +84,8 @@ pub enum Call {
         /// The revision of the record.
         revision: u64,
     },
-    /// `inventory.prepare`. [`Answer::Done`] for yes, [`Answer::Refused`] for no, [`Answer::Stale`].
+    /// `inventory.prepare`. [`Answer::Done`] for yes, [`Answer::Refused`] for no,
+    /// [`Answer::Stale`].
     PrepareStock {
         /// The revision of the record, for the guard.
         revision: u64,
@@ -105,66 +109,67 @@ pub enum Call {
     },
 }
 
-/// What an order's history can say of its execution.
+/// An execution status in an order's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// Somebody carries it out.
+    /// A worker is executing the order.
     Processing,
-    /// It was carried out.
+    /// The order was executed.
     Completed,
-    /// It could not be carried out.
+    /// The order could not be executed.
     Failed,
 }
 
-/// The answer to a call.
+/// The result of a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// It is done.
+    /// The call succeeded.
     Done,
-    /// It will never be done: one sentence for the customer.
+    /// The call was permanently refused. Holds a one-sentence message for the customer.
     Refused(String),
-    /// The token or the guard is that of an earlier attempt, or, for `discard`, the order is not dead.
+    /// The token or guard belongs to an earlier attempt. For `discard`, the order is not dead.
     Stale,
-    /// The participant did nothing, because it may have evicted what it knew of the order.
+    /// The participant did nothing, because it may have evicted its record of the order.
     Forgotten,
-    /// The record as it is now; none if there is none.
+    /// The current record, if it exists.
     Record(Option<Entry>),
-    /// The record was written, and has this revision.
+    /// The record was written with this revision.
     Written(u64),
-    /// The lease runs out at this time.
+    /// The lease was extended.
     Extended {
-        /// By the queue's clock.
+        /// The new expiry time, by the queue's clock.
         expires_at_ms: u64,
     },
-    /// The order is in the queue again.
+    /// The order is back in the queue.
     Returned {
-        /// It has had all its attempts.
+        /// Whether the order has exhausted its attempts.
         is_dead: bool,
     },
-    /// Where the order stands in the queue.
+    /// The order's state in the queue.
     Found(Standing),
-    /// Nobody knows whether anything was done, or somebody has to put something right: why, for people to read.
+    /// The outcome is unknown, or the error needs outside intervention. Holds a human-readable
+    /// reason.
     Failed(String),
 }
 
 /// A value in the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// The revision that gave the key this value.
+    /// The revision that set this value.
     pub revision: u64,
     /// The value.
     pub value: Vec<u8>,
 }
 
-/// Where an order stands in the queue.
+/// An order's state in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
-    /// It is not there.
+    /// The order is not in the queue.
     Absent,
-    /// It is dead.
+    /// The order is a dead letter.
     Dead,
-    /// A worker has it, under a lease with this token.
+    /// A worker holds the order under a lease with this token.
     Leased(u64),
-    /// It waits.
+    /// The order is waiting.
     Waiting,
 }

@@ -1,29 +1,30 @@
-//! A customer does not want an order any more.
+//! Cancellation of an order by the customer.
 //!
-//! Only the record is changed, and the history of the order: the worker that has the order, or gets it, does the rest.
+//! Only changes the record and the order's history. The worker that holds the order, or receives it
+//! next, does the rest.
 
 use crate::call::{Answer, Call, Entry, Standing, Status, Step};
 use crate::record::{CANCELLED, Record, State};
 
-/// What came of it.
+/// The outcome of a cancellation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cancelled {
-    /// The order fails.
+    /// The order is cancelled and will fail.
     Done,
-    /// The order is not in the queue, or is failing already.
+    /// The order is not in the queue, or is already failing.
     NotOpen,
-    /// The order is carried out.
+    /// The order's execution is already committed.
     TooLate,
-    /// A call failed, for this reason. Trying again is safe.
+    /// A call failed for this reason. Retrying is safe.
     Unknown(String),
 }
 
-/// The attempt to cancel an order. Driven like an [`Execution`](crate::Execution), and never waits.
+/// An attempt to cancel an order. Driven like an [`Execution`](crate::Execution), but never waits.
 #[derive(Debug, Clone)]
 pub struct Cancellation {
-    /// The attempt that is under way; 0 if there is none.
+    /// Token of the attempt in progress, or 0 if there is none.
     token: u64,
-    /// Whether the record says so.
+    /// Whether the record is marked as cancelled.
     is_written: bool,
     next: Step<Cancelled>,
 }
@@ -39,15 +40,15 @@ impl Default for Cancellation {
 }
 
 impl Cancellation {
-    /// What to do next: one call, or nothing more.
+    /// Returns the next action: a single call, or the outcome.
     pub fn next(&self) -> Step<Cancelled> {
         self.next.clone()
     }
 
-    /// The call was answered.
+    /// Handles the result of a call.
     ///
     /// # Panics
-    /// The call has no such answer: see [`Call`].
+    /// The result is not valid for the call: see [`Call`].
     pub fn heard(&mut self, call: &Call, answer: Answer) {
         self.next = match (call, answer) {
             (_, Answer::Failed(reason)) => Step::Done(Cancelled::Unknown(reason)),
@@ -66,7 +67,7 @@ impl Cancellation {
         match standing {
             Standing::Leased(_) | Standing::Waiting if self.is_written => self.tell(),
             Standing::Leased(_) | Standing::Waiting => Step::Calls(vec![Call::Read]),
-            // What was written too late is found, and cleared up, like any record that nobody cares for.
+            // A record written too late is found and cleaned up like any other orphaned record.
             Standing::Absent | Standing::Dead => Step::Done(Cancelled::NotOpen),
         }
     }
@@ -79,7 +80,7 @@ impl Cancellation {
             let reason = "a later version has written the order's record";
             return Step::Done(Cancelled::Unknown(reason.into()));
         };
-        // The attempt whose reservations are to be given back.
+        // The attempt whose reservations must be released.
         self.token = record.token;
         match record.state {
             State::Begun | State::Postponed(_) => self.write(Some(revision)),
@@ -89,7 +90,8 @@ impl Cancellation {
         }
     }
 
-    /// The record says so. But the order may have been finished since it was found, and the record be that of somebody else who comes too late.
+    /// Checks the queue again once the record is marked as cancelled. The order may have finished
+    /// since it was found, and the record may come from another caller that was too late.
     fn look_again(&mut self) -> Step<Cancelled> {
         self.is_written = true;
         Step::Calls(vec![Call::Find])

@@ -1,7 +1,9 @@
-//! An order on its way from the queue to the customer: which call comes next, and what its answer means.
+//! The state machine that takes an order from the queue to the customer: it selects each call and
+//! interprets the result.
 //!
-//! The stages are those of a two-phase commit: begin, reserve, process, decide, settle. Each ends with a change of the record, and whoever reads the record can go on
-//! from there, so the same code begins an order, takes it over, and clears up behind it.
+//! The stages are those of a two-phase commit: begin, reserve, process, decide, settle. Each ends
+//! by updating the record, and any reader of the record can resume from there. The same code
+//! therefore starts an order, takes it over, and cleans up after it.
 
 use crate::call::{Answer, Call, Entry, Standing, Status, Step};
 use crate::lease::Lease;
@@ -10,73 +12,76 @@ use crate::record::{CANCELLED, Record, State};
 use crate::settlement::{Decided, Place, QUEUED, Settlement};
 use crate::stage::Stage;
 
-/// The pause before a call that failed is made again. It doubles with each failure.
+/// Initial backoff before a failed call is retried. It doubles with each failure.
 const PAUSE_MS: u64 = 100;
 
-/// The longest pause.
+/// Maximum backoff.
 const PAUSE_MAX_MS: u64 = 5_000;
 
-/// How long an attempt tries to reserve money and books before it is given up. An attempt that is given up counts, and an order has few of them; a service that is
-/// away takes longer than others to come back.
+/// How long an attempt tries to reserve money and books before it is abandoned. Generous, because
+/// abandoned attempts count against the order's few attempts, and an unavailable service may be
+/// slow to return.
 const PATIENCE_MS: u64 = 60_000;
 
-/// What is left to process when the worker has to finish, and still is processed. In milliseconds.
+/// A stopping worker still finishes an order if at most this much processing remains, in
+/// milliseconds.
 const FINISHED_WITHIN_MS: u64 = 2_000;
 
-/// Why an order is left alone.
+/// Reasons for leaving an order alone.
 const TAKEN_OVER: &str = "another attempt at the order has begun";
 const LATER_VERSION: &str = "a later version has written the order's record";
 const NOT_REFUNDED: &str = "payment does not know the charge that is to be refunded";
 
-/// How the work on an order goes, which is simulated.
+/// The simulated work on an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Work {
-    /// How long it takes.
+    /// The duration of the work.
     pub duration_ms: u64,
-    /// Whether it fails, so that the order has to be tried again.
+    /// Whether the work fails, so that the order must be retried.
     pub fails: bool,
 }
 
-/// What an execution came to.
+/// The outcome of an execution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// The order is carried out.
+    /// The order was executed.
     Completed,
-    /// The order has failed, for this reason.
+    /// The order failed for this reason.
     Failed(String),
-    /// The queue has the order again, for this reason.
+    /// The order was returned to the queue for this reason.
     Returned(String),
-    /// The order is left to somebody else, for this reason: another worker, or whoever looks for records that nobody cares for.
+    /// The order was left, for this reason, to another worker or to the recovery of orphaned
+    /// records.
     Left(String),
 }
 
-/// An order that is carried out, or cleared up.
+/// The execution or cleanup of one order.
 #[derive(Debug, Clone)]
 pub struct Execution {
     order: Order,
     work: Work,
-    /// Of the attempt: that of the lease, or of the record that was found.
+    /// The attempt's token, from the lease or from the record that was found.
     token: u64,
-    /// None if nobody leases the order, or no longer.
+    /// `None` if this execution holds no lease, or has released it.
     lease: Option<Lease>,
-    /// Where the queue has the order if this execution has no lease.
+    /// The order's place in the queue if this execution has no lease.
     place: Place,
     /// The last record that was read or written.
     state: State,
-    /// The record's revision, none if there is no record.
+    /// The record's revision, or `None` if there is no record.
     revision: Option<u64>,
     stage: Stage,
-    /// Calls of this stage that are not answered.
+    /// This stage's outstanding calls.
     open: Vec<Call>,
     now_ms: u64,
-    /// What to wait before the open calls are made again.
+    /// Backoff before the outstanding calls are retried.
     pause_ms: Option<u64>,
     failures: u32,
     is_stopping: bool,
 }
 
 impl Execution {
-    /// Begins with an order that a worker has leased.
+    /// Starts executing an order that a worker has leased.
     pub fn leased(order: Order, lease: Lease, work: Work, now_ms: u64) -> Self {
         let mut execution = Self::new(order, lease.token, now_ms);
         execution.work = work;
@@ -84,9 +89,9 @@ impl Execution {
         execution
     }
 
-    /// Begins with a record that was found in the database. Does nothing if it is still of use.
+    /// Starts from a record found in the database. Does nothing if the record is still in use.
     pub fn found(order_id: &str, entry: Entry, now_ms: u64) -> Self {
-        // What else has to be known of the order is in the record if it is needed.
+        // Any other order data that is needed comes from the record.
         let order = Order::unknown(order_id);
         let mut execution = Self::new(order, 0, now_ms);
         match Record::from_bytes(&entry.value) {
@@ -120,12 +125,12 @@ impl Execution {
         }
     }
 
-    /// The order that all calls are about.
+    /// Returns the order that all calls concern.
     pub fn order(&self) -> &Order {
         &self.order
     }
 
-    /// What to do next.
+    /// Returns the next action.
     pub fn next(&self) -> Step {
         match (&self.stage, self.pause_ms) {
             (Stage::Over(outcome), _) => Step::Done(outcome.clone()),
@@ -139,7 +144,7 @@ impl Execution {
         }
     }
 
-    /// The time that [`Step::Wait`] asked for is over.
+    /// Reports that the time requested by [`Step::Wait`] has passed.
     pub fn waited(&mut self, now_ms: u64) {
         self.now_ms = now_ms;
         self.pause_ms = None;
@@ -147,17 +152,18 @@ impl Execution {
         self.keep_lease();
     }
 
-    /// The worker has to finish: what is decided or nearly done is finished if nothing is in the way, the rest goes back to the queue.
+    /// Signals that the worker must stop. Decided or nearly processed orders are finished unless a
+    /// call fails. All others return to the queue.
     pub fn stop(&mut self) {
         self.is_stopping = true;
         self.pause_ms = None;
         self.work_on();
     }
 
-    /// A call was answered. An answer that nobody waits for any more changes nothing.
+    /// Handles the result of a call. Results of calls that are no longer outstanding are ignored.
     ///
     /// # Panics
-    /// The call has no such answer: see [`Call`].
+    /// The result is not valid for the call: see [`Call`].
     pub fn heard(&mut self, now_ms: u64, call: &Call, answer: Answer) {
         self.now_ms = now_ms;
         let Some(place) = self.open.iter().position(|open| open == call) else {
@@ -177,7 +183,7 @@ impl Execution {
 
     fn answered(&mut self, call: &Call, answer: Answer) {
         match (call, answer) {
-            // Whoever has written another record since looks after it.
+            // If the record has been rewritten since, its writer is responsible for it.
             (Call::Swap { value: None, .. }, Answer::Written(_) | Answer::Record(_)) => {}
             (Call::Swap { .. }, Answer::Written(revision)) => {
                 self.revision = Some(revision);
@@ -191,7 +197,7 @@ impl Execution {
                 self.place = match standing {
                     Standing::Absent => Place::Absent,
                     Standing::Dead => Place::Dead,
-                    // Every worker may be waiting for the room that this order's pins take.
+                    // All workers may be waiting for the capacity that this order's pins occupy.
                     Standing::Waiting if self.state.has_pins() => Place::Waiting,
                     Standing::Waiting | Standing::Leased(_) => return self.leave(QUEUED),
                 };
@@ -212,7 +218,7 @@ impl Execution {
                     (*rest, *outcome) = (left, Outcome::Failed(reason.clone()));
                 }
             }
-            // The customer may have cancelled the order in between: the record says.
+            // The customer may have cancelled the order, so re-read the record.
             (Call::PrepareStock { .. } | Call::AbortStock { .. }, Answer::Stale) => {
                 self.go_to(Stage::Reading, vec![Call::Read]);
             }
@@ -224,13 +230,15 @@ impl Execution {
                 | Call::PreparePayment { .. },
                 Answer::Stale,
             ) => self.leave(TAKEN_OVER),
-            // What this attempt had reserved is with a later one, which looks after it.
+            // A later attempt has taken over this attempt's reservation.
             (Call::AbortPayment { .. }, Answer::Stale) => {}
-            // Writing the record again proves that the order is not finished, and gives it a newer revision.
+            // Rewriting the record proves that the order is not finished, and gives it a newer
+            // revision.
             (Call::PreparePayment { .. } | Call::Ship { .. }, Answer::Forgotten) => {
                 self.write(self.state.clone());
             }
-            // A hold is never evicted, so the order was charged. Versions without pins evicted charges of unshipped orders.
+            // A hold is never evicted, so the order was charged. Versions without pins evicted
+            // charges of unshipped orders.
             (Call::CommitPayment, Answer::Forgotten) => {}
             (Call::RefundPayment, Answer::Forgotten) => self.leave(NOT_REFUNDED),
             (Call::Ship { .. }, Answer::Done) => self.write(State::Shipped),
@@ -258,11 +266,11 @@ impl Execution {
         }
     }
 
-    /// A call brought nothing: it is made again, unless it is time to give up.
+    /// Handles a failed call: retries it, unless it is time to give up.
     fn failed(&mut self, reason: String) {
         let is_deletion = |call: &Call| matches!(call, Call::Swap { value: None, .. });
         match (&self.stage, self.lease) {
-            // All is done but to delete the record. It is found again, and deleted then.
+            // Only deleting the record remains. Recovery will find and delete it.
             (Stage::Settling { outcome, .. }, None) if self.open.iter().all(is_deletion) => {
                 self.go_to(Stage::Over(outcome.clone()), Vec::new());
             }
@@ -276,7 +284,7 @@ impl Execution {
             (_, Some(_)) if self.is_stopping => self.give_back(reason),
             (_, Some(lease)) if self.pause_ms.is_none() => {
                 let pause_ms = PAUSE_MS << self.failures.min(6);
-                // A pause that outlasts a short lease would use up an attempt.
+                // A backoff that outlasts a short lease would use up an attempt.
                 let pause_max_ms = lease.rest_ms(self.now_ms).clamp(PAUSE_MS, PAUSE_MAX_MS);
                 self.pause_ms = Some(pause_ms.min(pause_max_ms));
                 self.failures += 1;
@@ -285,7 +293,7 @@ impl Execution {
         }
     }
 
-    /// Everything that the stage asked for is answered.
+    /// Advances once all of the stage's calls have completed.
     fn go_on(&mut self) {
         match &mut self.stage {
             Stage::Announcing { until_ms } => match self.order.amount_cents() {
@@ -330,12 +338,12 @@ impl Execution {
                 self.write(failed);
             }
             Stage::Returning(reason) => self.stage = Stage::Over(Outcome::Returned(reason.clone())),
-            // These go on with the answer itself.
+            // These stages advance when the result itself is handled.
             Stage::Finding(_) | Stage::Reading | Stage::Writing(_) | Stage::Over(_) => {}
         }
     }
 
-    /// Decides, once the work is done.
+    /// Records the decision once the work is done.
     fn work_on(&mut self) {
         let Stage::Processing {
             until_ms,
@@ -358,7 +366,7 @@ impl Execution {
         }
     }
 
-    /// Does what the record says.
+    /// Acts on the record that was read.
     fn read(&mut self, entry: Option<Entry>) {
         let Some(Entry { revision, value }) = entry else {
             if self.revision.is_some() || self.lease.is_none() {
@@ -452,7 +460,8 @@ impl Execution {
         self.failures = 0;
     }
 
-    /// Has the lease extended when it is time, whatever else is under way. An order that leaves the queue needs none.
+    /// Extends the lease when it is due, regardless of other outstanding calls. An order that is
+    /// leaving the queue needs no extension.
     fn keep_lease(&mut self) {
         let needs_none = |call: &Call| {
             matches!(

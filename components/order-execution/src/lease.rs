@@ -1,22 +1,22 @@
-//! For how long an order is a worker's, as far as the worker knows.
+//! A worker's view of how long it holds an order.
 
-/// The shortest and the longest time that a lease is taken to last, whatever its end looks like by a clock that is wrong.
+/// Bounds on the assumed lease duration, in case clock skew distorts the expiry time.
 const SHORTEST_MS: u64 = 1_000;
 const LONGEST_MS: u64 = 60_000;
 
-/// A lease of an order.
+/// A lease on an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lease {
-    /// Its token.
+    /// The lease token.
     pub token: u64,
-    /// When half of it is over, and it has to be extended.
+    /// The halfway point, at which the lease must be extended.
     extend_at_ms: u64,
-    /// When it runs out.
+    /// The expiry time.
     over_at_ms: u64,
 }
 
 impl Lease {
-    /// A lease with this token that the queue takes to run out at `expires_at_ms`.
+    /// Creates a lease that expires at `expires_at_ms` by the queue's clock.
     pub fn new(token: u64, expires_at_ms: u64, now_ms: u64) -> Self {
         let left_ms = expires_at_ms.saturating_sub(now_ms);
         let left_ms = left_ms.clamp(SHORTEST_MS, LONGEST_MS);
@@ -27,12 +27,12 @@ impl Lease {
         }
     }
 
-    /// For how long nothing has to be done about it.
+    /// Returns the time until the lease must be extended.
     pub fn rest_ms(&self, now_ms: u64) -> u64 {
         self.extend_at_ms.saturating_sub(now_ms)
     }
 
-    /// Whether it has run out, unless it was extended.
+    /// Returns whether the lease has expired, assuming that it was not extended.
     pub fn is_over(&self, now_ms: u64) -> bool {
         now_ms >= self.over_at_ms
     }
@@ -50,7 +50,7 @@ mod tests {
             assert!(lease.is_over(over_at_ms) && !lease.is_over(over_at_ms - 1));
         };
         check(130_000, 15_000, 130_000);
-        // The clocks differ by more than the lease.
+        // The clock skew exceeds the lease duration.
         check(90_000, 500, 101_000);
         check(990_000, 30_000, 160_000);
     }

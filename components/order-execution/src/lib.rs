@@ -1,21 +1,29 @@
-//! How an approved order is carried out once, whatever dies: decisions without input or output.
+//! Executes an approved order exactly once despite crashes. This crate holds only the decision
+//! logic and does no I/O.
 //!
-//! The coordinator of a two-phase commit between payment and inventory. What it decided about an order is a [`Record`] in the database, changed by
-//! compare-and-swap only, so whoever takes the order over finds out what is left to do. The component `order-executor` and the simulator both drive this:
+//! It coordinates a two-phase commit between payment and inventory. Its decision for an order is a
+//! [`Record`] in the database, updated only by compare-and-swap, so a worker that takes over can
+//! determine what remains to be done. Both the `order-executor` component and the simulator drive
+//! it as follows:
 //!
-//! 1. A worker that leased an order makes an [`Execution::leased`] of it. Somebody who finds a record in the database, below [`KEY_PREFIX`], makes an
-//!    [`Execution::found`], once a minute: it finishes what nobody leases any more, and leaves undecided orders to the queue.
-//! 2. Ask [`Execution::next`]. It changes nothing, and says the same until something is heard.
-//!    - [`Step::Calls`]: make all of these calls, or any of them, at the same time or one after the other, and give each answer to [`Execution::heard`],
-//!      with the call. [`Call`] says which function is meant, and which answers there are.
-//!    - [`Step::Wait`]: let the time pass, then call [`Execution::waited`].
-//!    - [`Step::Done`]: that was all. Drop it.
-//! 3. A worker that has to finish calls [`Execution::stop`], at any time, and goes on as before until it is done.
+//! 1. A worker that has leased an order calls [`Execution::leased`]. Once a minute, recovery calls
+//!    [`Execution::found`] for each record under [`KEY_PREFIX`] in the database. This finishes
+//!    orders that are no longer leased, and leaves undecided orders to the queue.
+//! 2. Call [`Execution::next`]. It has no side effects, and returns the same step until a result is
+//!    reported.
+//!    - [`Step::Calls`]: make any or all of these calls, concurrently or sequentially, and pass
+//!      each call and its result to [`Execution::heard`]. [`Call`] documents each function and its
+//!      possible results.
+//!    - [`Step::Wait`]: wait, then call [`Execution::waited`].
+//!    - [`Step::Done`]: the execution is finished and can be dropped.
+//! 3. A worker that must stop calls [`Execution::stop`] at any time, and continues driving until
+//!    the execution is done.
 //!
-//! Dropping an execution at any point is a crash of its worker, and does no harm: that is what all this is for. A customer's wish to cancel an order is a
-//! [`Cancellation`], which is driven in the same way.
+//! Dropping an execution at any point is equivalent to a worker crash, and is safe by design. A
+//! customer's request to cancel an order is a [`Cancellation`], which is driven in the same way.
 //!
-//! All times are of one clock, which should be near that of the queue: milliseconds since 1970-01-01T00:00:00Z.
+//! All times are milliseconds since 1970-01-01T00:00:00Z on a single clock, which should be close
+//! to the queue's.
 
 mod call;
 mod cancellation;

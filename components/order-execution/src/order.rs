@@ -1,38 +1,39 @@
-//! What has to be known of an order to carry it out.
+//! The order data needed for execution.
 
-/// An order, as the queue has it.
+/// An order as stored in the queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Order {
-    /// Its identity, 1 to 64 bytes.
+    /// The order ID, 1 to 64 bytes.
     pub id: String,
     /// The basket.
     pub items: Vec<Item>,
-    /// How fast the books travel.
+    /// The shipping speed.
     pub shipping_method: ShippingMethod,
 }
 
 /// One line of a basket.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
-    /// A book, by its title.
+    /// The book's title.
     pub name: String,
-    /// How many copies.
+    /// The number of copies.
     pub quantity: i32,
 }
 
-/// How fast books travel.
+/// Shipping speed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ShippingMethod {
     /// The slowest.
     Standard,
-    /// Before standard.
+    /// Takes priority over standard.
     Express,
-    /// Before all others.
+    /// Takes priority over all others.
     NextDay,
 }
 
 impl Order {
-    /// An order of which only the identity is known. That is enough for every call but to prepare and to ship.
+    /// Creates an order with only its ID set, which is enough for all calls except preparing and
+    /// shipping.
     pub fn unknown(id: &str) -> Self {
         Self {
             id: id.into(),
@@ -41,10 +42,10 @@ impl Order {
         }
     }
 
-    /// What the customer pays, in cents: the prices of the catalogue.
+    /// Returns the total at catalogue prices, in cents.
     ///
     /// # Errors
-    /// The order cannot be filled, now or later: one sentence for the customer.
+    /// The order can never be filled. The error is a one-sentence message for the customer.
     pub fn amount_cents(&self) -> Result<u64, String> {
         let mut sum = 0_u64;
         for Item { name, quantity } in &self.items {
@@ -55,7 +56,7 @@ impl Order {
             let Some(copies) = copies else {
                 return Err(format!("{quantity} copies of {name:?} cannot be sold."));
             };
-            // A hundred lines of the largest numbers there are have far less than 64 bits.
+            // Even a hundred lines with maximum values stay far below 64 bits.
             sum = sum.saturating_add(copies * u64::from(book.price_cents));
         }
         Ok(sum)

@@ -1,60 +1,63 @@
-//! What the database keeps about an order while it is carried out: the decision.
+//! The database record that holds the decision for an order during its execution.
 
 use crate::order::{Item, Order, ShippingMethod};
 use keys::bytes::{Reader, Unreadable, Writer, cut};
 
-/// What the keys of all records begin with.
+/// Key prefix of all records.
 pub const KEY_PREFIX: &str = "execution/";
 
-/// What the history of a cancelled order says.
+/// The reason shown in a cancelled order's history.
 pub const CANCELLED: &str = "cancelled by the customer";
 
-/// The form in which records are written.
+/// Format version of records.
 const FORM: u64 = 1;
 
-/// Longest reason that is kept, in bytes.
+/// Maximum length of a stored reason, in bytes.
 const REASON_BYTES_MAX: usize = 1_024;
 
-/// The key of an order's record.
+/// Returns the key of an order's record.
 pub fn key(order_id: &str) -> String {
     format!("{KEY_PREFIX}{order_id}")
 }
 
-/// How far an order is.
+/// An order's execution progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// The token of the attempt that wrote this; for [`State::Cancelled`], of the attempt that was under way, and 0 if there was none.
+    /// Token of the attempt that wrote the record. For [`State::Cancelled`], the token of the
+    /// attempt in progress, or 0 if there was none.
     pub token: u64,
-    /// What is decided.
+    /// The decision.
     pub state: State,
 }
 
-/// What is decided about an order.
+/// The decision for an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum State {
-    /// Nothing. Money and books may be reserved.
+    /// Undecided. Money and books may be reserved.
     Begun,
-    /// This attempt is given up, for this reason. Another may begin.
+    /// This attempt was abandoned for this reason. Another may start.
     Postponed(String),
-    /// The order is carried out. Everything that is needed for it is here, since the queue may have lost the order by then.
+    /// The order will be executed. The record holds all required data, because the queue may have
+    /// lost the order by then.
     Committed {
-        /// What the customer pays, in cents.
+        /// The amount to charge, in cents.
         amount_cents: u64,
         /// The order.
         order: Order,
     },
-    /// The order fails, for this reason.
+    /// The order fails for this reason.
     Aborted(String),
-    /// The order fails: its customer does not want it any more.
+    /// The order fails because the customer cancelled it.
     Cancelled,
-    /// The order was committed and fails nevertheless: the courier refuses it, for this reason. The customer gets the money back.
+    /// The order was committed, but the courier refused it for this reason. The customer is
+    /// refunded.
     Refused(String),
-    /// The order is paid and the courier has it. Neither step is repeated from now on.
+    /// The order is paid and has been handed to the courier. Neither step is repeated from now on.
     Shipped,
 }
 
 impl State {
-    /// Whether a participant may have a charge or a parcel pinned for the order.
+    /// Returns whether a participant may have a charge or a parcel pinned for the order.
     pub(crate) fn has_pins(&self) -> bool {
         match self {
             Self::Committed { .. } | Self::Shipped | Self::Refused(_) | Self::Aborted(_) => true,
@@ -64,7 +67,7 @@ impl State {
 }
 
 impl Record {
-    /// The form in which it is kept.
+    /// Encodes the record for storage.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut writer = Writer::with_capacity(64);
         writer.number(FORM);
@@ -92,10 +95,10 @@ impl Record {
         writer.finish()
     }
 
-    /// Reads what [`Record::to_bytes`] wrote.
+    /// Decodes the output of [`Record::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it, most likely a later version.
+    /// The bytes are in another format, most likely from a later version.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         if reader.number()? != FORM {
@@ -126,7 +129,7 @@ fn write_order(writer: &mut Writer, order: &Order) {
     writer.text(&order.id);
     writer.list(&order.items, |writer, item| {
         writer.text(&item.name);
-        // Copies are counted from 1; the bits of another number come back as they were.
+        // Valid quantities are positive, but the cast also round-trips other values.
         writer.number(u64::from(item.quantity.cast_unsigned()));
     });
     writer.number(match order.shipping_method {

@@ -1,50 +1,52 @@
-//! What follows from a decision: the calls that make it true, in their order. Each may be made again, by whoever takes the order over.
+//! The ordered calls that carry out a decision. A worker that takes over the order may safely
+//! repeat any of them.
 
 use crate::call::{Call, Status};
 use crate::execution::Outcome;
 use std::collections::VecDeque;
 
-/// Why an order is left to the workers.
+/// The reason for leaving an order to the workers.
 pub const QUEUED: &str = "the queue has the order";
 
-/// Calls, those of each group at the same time.
+/// Groups of calls. The calls within a group run concurrently.
 pub type Groups = VecDeque<Vec<Call>>;
 
-/// What is left to do about an order whose decision is recorded.
+/// The remaining work for an order whose decision is recorded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settlement {
-    /// The calls.
+    /// The remaining calls.
     pub rest: Groups,
-    /// What it comes to when they are done.
+    /// The outcome once the calls are done.
     pub outcome: Outcome,
 }
 
-/// The record of a decision, and how its order leaves the queue.
+/// A recorded decision, and the order's place in the queue, which determines how it is removed.
 #[derive(Debug, Clone, Copy)]
 pub struct Decided {
     /// The token of the attempt.
     pub token: u64,
     /// The revision of the record.
     pub revision: u64,
-    /// Where the queue has the order.
+    /// The order's place in the queue.
     pub place: Place,
 }
 
-/// Where the queue has an order.
+/// An order's place in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// Leased to whoever settles it.
+    /// Leased to the worker that is settling it.
     Leased,
-    /// Waiting for a worker, which takes it out of the queue and deletes its record.
+    /// Waiting for a worker, which will remove it from the queue and delete its record.
     Waiting,
-    /// Among the dead.
+    /// A dead letter.
     Dead,
-    /// Nowhere.
+    /// Not in the queue.
     Absent,
 }
 
 impl Decided {
-    /// The order is committed: it is charged, then shipped. The courier's answer decides what is recorded next.
+    /// Settles a committed order: charges it, then ships it. The courier's response determines what
+    /// is recorded next.
     pub fn committed(self) -> Settlement {
         let revision = self.revision;
         Settlement {
@@ -53,7 +55,7 @@ impl Decided {
         }
     }
 
-    /// The order is shipped.
+    /// Settles a shipped order.
     pub fn completed(self) -> Settlement {
         let revision = self.revision;
         let calls = vec![
@@ -65,19 +67,20 @@ impl Decided {
         self.finish(Groups::from([calls]), Outcome::Completed)
     }
 
-    /// The courier refused the order. After these calls it fails like one that was never paid.
+    /// Refunds an order that the courier refused. After these calls it fails like an unpaid order.
     pub fn refund(self) -> Vec<Call> {
         let revision = self.revision;
         vec![Call::RefundPayment, Call::UnpinParcel { revision }]
     }
 
-    /// The order fails for good.
+    /// Settles an order that has failed permanently.
     pub fn failed(self, reason: &str) -> Settlement {
         let rest = Groups::from([self.give_up(), self.report_failure(reason)]);
         self.finish(rest, Outcome::Failed(reason.into()))
     }
 
-    /// The attempt is given up. If it was the last one, the order stays among the dead, where somebody can look at it and have it tried again.
+    /// Settles an abandoned attempt. After the last attempt the order remains a dead letter, which
+    /// an operator can inspect and redrive.
     pub fn postponed(self, reason: &str) -> Settlement {
         let mut rest = Groups::from([self.give_up()]);
         if self.place != Place::Leased {
@@ -97,7 +100,7 @@ impl Decided {
         }
     }
 
-    /// What is left to do about an order that is dead once nothing is reserved for it.
+    /// Returns the remaining calls for a dead order whose reservations have been released.
     pub fn died(self, reason: &str) -> Groups {
         [self.report_failure(reason), vec![self.delete()]].into()
     }
@@ -123,7 +126,8 @@ impl Decided {
         }
     }
 
-    /// An order that is done with leaves the queue before its record goes: otherwise it would be carried out again.
+    /// Removes a finished order from the queue before deleting its record. Otherwise it would be
+    /// executed again.
     fn finish(self, mut rest: Groups, outcome: Outcome) -> Settlement {
         let token = self.token;
         match self.place {

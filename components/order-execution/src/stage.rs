@@ -5,38 +5,39 @@ use crate::execution::Outcome;
 use crate::record::State;
 use std::collections::VecDeque;
 
-/// What an execution is doing.
+/// The current stage of an execution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stage {
-    /// Asks whether anybody cares for this record.
+    /// Checks whether a worker is responsible for this record.
     Finding(Entry),
     /// Reads the record.
     Reading,
     /// Writes the record.
     Writing(State),
-    /// Proves that the lease is still out, now that the record is written: so nobody else can have finished the order before.
+    /// Confirms that the lease is still held after the record was written, which proves that no
+    /// other worker finished the order earlier.
     Announcing {
         until_ms: u64,
     },
-    /// Has money and books reserved.
+    /// Reserves money and books.
     Preparing {
         until_ms: u64,
         amount_cents: u64,
         refusal: Option<String>,
     },
-    /// Works.
+    /// Performs the work.
     Processing {
         until_ms: u64,
         amount_cents: u64,
     },
-    /// Does what was decided: call by call, or several at the same time.
+    /// Carries out the decision, one group of concurrent calls at a time.
     Settling {
         rest: VecDeque<Vec<Call>>,
         outcome: Outcome,
     },
     /// Refunds an order that the courier refused for this reason.
     Refunding(String),
-    /// Gives the order back to the queue as it is.
+    /// Returns the order to the queue unchanged.
     Returning(String),
     Over(Outcome),
 }

@@ -1,32 +1,34 @@
-//! Crashes, lost answers, calls that come late and workers that sleep through their lease, between every two calls of every course that an order can take.
+//! Injects crashes, lost responses, delayed calls and workers that sleep through their lease,
+//! between every two calls of every path that an order can take.
 
 mod shop;
 
 use crate::{Answer, Call, Cancellation, Cancelled, Execution, Outcome, Status, Step, Work};
 use shop::{COPIES, LEASE_MS, Money, Queued, STOCK, Shop, Trouble};
 
-/// What goes wrong.
+/// An injected fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Fault {
-    /// The worker dies.
+    /// The worker crashes.
     Crash,
-    /// The call takes effect, and nobody hears of it.
+    /// The call takes effect, but its response is lost.
     LostAnswer,
-    /// The call takes effect after so many others.
+    /// The call takes effect after this many other calls.
     Late(usize),
-    /// The worker sleeps until its lease has run out, and others have the order meanwhile.
+    /// The worker sleeps until its lease expires, and other workers handle the order in that time.
     Sleep,
-    /// The same, and its clock has stood still, so that it does not know.
+    /// Like `Sleep`, but the worker's clock also stops, so it does not notice.
     Freeze,
-    /// The worker is told to finish.
+    /// The worker is signalled to stop.
     Stop,
     /// The customer cancels the order.
     Cancel,
-    /// The same, and after so many calls nothing is heard of it until the order is done with.
+    /// Like `Cancel`, but the cancellation stalls after this many calls until the order is
+    /// finished.
     CancelSlowly(usize),
 }
 
-/// The shop, with faults at some of the calls that are made.
+/// The shop, with faults injected at some calls.
 struct Run {
     shop: Shop,
     faults: Vec<(usize, Fault)>,
@@ -50,7 +52,7 @@ impl Run {
         }
     }
 
-    /// A worker takes the order if it can have it.
+    /// Runs a worker on the order, if it can be leased.
     fn work(&mut self) {
         if let Some((order, lease)) = self.shop.dequeue() {
             let execution = Execution::leased(order, lease, self.work, self.shop.now_ms);
@@ -58,14 +60,14 @@ impl Run {
         }
     }
 
-    /// Somebody looks after records that nobody cares for.
+    /// Runs the recovery of orphaned records.
     fn clear_up(&mut self) {
         if let Some(entry) = self.shop.record.clone() {
             self.drive(Execution::found("order", entry, self.shop.now_ms));
         }
     }
 
-    /// Ends when the execution does, or its worker.
+    /// Drives an execution until it ends or its worker crashes.
     fn drive(&mut self, mut execution: Execution) -> Option<Outcome> {
         loop {
             match execution.next() {
@@ -84,7 +86,7 @@ impl Run {
         }
     }
 
-    /// Makes a call, and has something go wrong with it. None if the worker dies.
+    /// Makes a call and injects any scheduled fault. Returns `None` if the worker crashes.
     fn call(&mut self, execution: &mut Execution, call: &Call) -> Option<Answer> {
         let number = self.calls;
         self.calls += 1;
@@ -146,7 +148,7 @@ impl Run {
         self.cancelling.push(cancellation);
     }
 
-    /// Others go on until nothing is left to do.
+    /// Runs further workers until nothing is left to do.
     fn finish(&mut self) {
         for _ in 0..100 {
             self.work();
@@ -169,7 +171,8 @@ impl Run {
         panic!("it is never done: {:?}", self.shop);
     }
 
-    /// Money, stock and history say the same, and there is one effect or none. Returns whether it was carried out.
+    /// Checks that money, stock and history agree, and that the order took effect at most once.
+    /// Returns whether it was executed.
     fn balance(&self) -> bool {
         let shop = &self.shop;
         let stock = if shop.trouble.is_out_of_stock {
@@ -181,7 +184,7 @@ impl Run {
             Some((Status::Completed, _)) => true,
             Some((Status::Failed, _)) => false,
             Some((Status::Processing, _)) => panic!("nobody processes it"),
-            // The only worker that ever had it died at once.
+            // The only worker that ever held the order crashed immediately.
             None => shop.queued != Queued::Dead,
         };
         assert_eq!(shop.available + shop.sold, stock, "no copy is lost");
@@ -198,7 +201,7 @@ impl Run {
     }
 }
 
-/// Tries these faults, and returns whether the order was carried out, and how many calls there were.
+/// Runs with these faults. Returns whether the order was executed, and the number of calls.
 fn run(trouble: Trouble, work: Work, faults: &[(usize, Fault)]) -> (bool, usize) {
     let tried = std::panic::catch_unwind(|| {
         let mut run = Run::new(trouble, work, faults);
@@ -238,7 +241,7 @@ const WORK: Work = Work {
     fails: false,
 };
 
-/// One fault at each call, and each two faults at each two calls.
+/// Tries every fault at every call, and every pair of faults at every pair of calls.
 #[track_caller]
 fn check(trouble: Trouble, is_completed: bool) {
     let (was_completed, calls) = run(trouble, WORK, &[]);
@@ -247,7 +250,7 @@ fn check(trouble: Trouble, is_completed: bool) {
         for fault in FAULTS {
             let (was_completed, calls) = run(trouble, WORK, &[(first, fault)]);
             let may_fail = matches!(fault, Fault::Cancel | Fault::CancelSlowly(_));
-            // An order that has one attempt may lose it.
+            // An order with a single attempt may lose it.
             let must_complete = is_completed && !may_fail && trouble.attempts_max > 1;
             assert!(was_completed || !must_complete, "{first} {fault:?}");
             assert!(is_completed || !was_completed, "{first} {fault:?}");

@@ -26,7 +26,7 @@ wit_bindgen::generate!({
     generate_all,
 });
 
-// Natively, where only tests run, the names of the exports are more than a linker can read.
+// Native builds only run tests, and the native linker cannot parse the export names.
 #[cfg(target_arch = "wasm32")]
 export!(OrderExecutor);
 #[cfg(target_arch = "wasm32")]

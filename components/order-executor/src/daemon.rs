@@ -1,4 +1,4 @@
-//! The daemon: takes orders from the queue while it has workers, and carries them out at the same time.
+//! The daemon: takes orders from the queue while workers are free, and executes them concurrently.
 
 use crate::SERVICE;
 use crate::bindings::bookshop::platform::context;
@@ -11,17 +11,17 @@ use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use order_execution::{Answer, Call, Execution, Lease, Order, Outcome, Step};
 
-/// What has happened.
+/// The completion of one of the daemon's tasks.
 enum Event {
-    /// There is an order; none if no more are taken.
+    /// An order was dequeued, or `None` if dequeuing has stopped.
     Taken(Option<(Order, Lease)>),
-    /// An order is done with, in one way or another.
+    /// An execution ended, with any outcome.
     Executed,
-    /// Nobody looks for forgotten orders any more.
+    /// The recovery task ended.
     Recovered,
 }
 
-/// Runs until the host wants it to finish, and nothing is under way.
+/// Runs until the host requests a stop and no work is in flight.
 pub async fn run(settings: Settings) {
     let stop = Stop::new();
     let mut under_way: FuturesUnordered<LocalBoxFuture<'_, Event>> = FuturesUnordered::new();
@@ -45,7 +45,7 @@ pub async fn run(settings: Settings) {
                 }
             }
             Event::Executed => {
-                // With all workers busy nobody had asked for more.
+                // No dequeue was pending while all workers were busy.
                 if busy == settings.workers {
                     under_way.push(take());
                 }
@@ -56,7 +56,7 @@ pub async fn run(settings: Settings) {
     }
 }
 
-/// Carries out an order that a worker has leased.
+/// Executes an order that a worker has leased.
 async fn execute(execution: Execution, stop: Stop) {
     let order_id = execution.order().id.clone();
     let (level, text) = match drive(execution, &stop).await {
@@ -68,7 +68,7 @@ async fn execute(execution: Execution, stop: Stop) {
     log(level, SERVICE, &format!("order {order_id}: {text}"));
 }
 
-/// Takes an execution as far as it gets.
+/// Drives an execution until it is done.
 pub async fn drive(mut execution: Execution, stop: &Stop) -> Outcome {
     let mut is_told = false;
     let mut problem = String::new();
@@ -92,7 +92,7 @@ pub async fn drive(mut execution: Execution, stop: &Stop) -> Outcome {
                 }
             }
             Step::Wait(time_ms) => {
-                // Once the daemon has to finish, only time ends a pause.
+                // Once the daemon is stopping, waits are no longer cut short.
                 if is_told {
                     stop::pass(time_ms).await;
                 } else {
@@ -110,7 +110,7 @@ async fn answer(order: &Order, call: &Call) -> Answer {
     answer.unwrap_or_else(|error| Answer::Failed(InWords(&error).to_string()))
 }
 
-/// Tells the operator what is in the way of an order: once, however often it is tried.
+/// Logs why an order is blocked. Repeats of the same reason are logged only once.
 fn report(order_id: &str, problem: &mut String, reason: &str) {
     if problem != reason {
         reason.clone_into(problem);

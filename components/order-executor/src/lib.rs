@@ -1,7 +1,8 @@
-//! Carries out approved orders, many at a time, and survives whatever dies meanwhile.
+//! Executes approved orders concurrently, and tolerates crashes at any point.
 //!
-//! A daemon, and `bookshop:shop/order-execution` for the frontend. What has to be done about an order, and in which order, is decided by the library
-//! `order-execution`; this makes the calls and lets the time pass. Keeps nothing itself.
+//! Runs as a daemon, and exports `bookshop:shop/order-execution` for the frontend. The
+//! `order-execution` library decides the steps and their order. This component makes the calls and
+//! does the waiting. It is stateless.
 
 #[allow(
     unsafe_code,
@@ -25,17 +26,17 @@ use checkout::refusal;
 use order_execution::{Cancellation, Cancelled, Order, Step};
 use settings::Settings;
 
-/// The service's name, as errors and logs have it.
+/// Service name used in errors and logs.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 
 /// The component.
 pub struct OrderExecutor;
 
 impl Run for OrderExecutor {
-    /// Ends when the host wants it to; at once, and with an error, if the configuration makes no sense.
+    /// Runs until the host requests a stop. Fails immediately if the configuration is invalid.
     async fn run() -> Result<(), ()> {
         let configuration = store::get_all().map_err(|error| report(&format!("{error:?}")))?;
         let settings =

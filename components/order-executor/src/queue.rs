@@ -1,4 +1,4 @@
-//! Orders as they come from the queue.
+//! Dequeues orders.
 
 use crate::SERVICE;
 use crate::bindings::bookshop::platform::{changes, context};
@@ -13,15 +13,16 @@ use order_execution::{Item, Lease as Held, Order, ShippingMethod};
 /// The queue's name in the configuration.
 const QUEUE: &str = "order-queue";
 
-/// How long to wait for a change of the queue before it is asked all the same.
+/// Maximum wait for a queue change before polling anyway.
 const WAIT_MS: u64 = 30_000;
 
-/// The next order, whenever there is one; none if the daemon has to finish.
+/// Waits for the next order. Returns `None` if the daemon must stop.
 ///
-/// One at a time asks the queue, however many could work: each change of the queue would wake them all, for one order.
+/// Only one task polls the queue, however many workers are free. Otherwise each queue change would
+/// wake all of them for a single order.
 pub async fn next(stop: Stop) -> Option<(Order, Held)> {
     let mut pauses = Pauses::default();
-    // How far the queue was before it was asked.
+    // The queue's change position before the dequeue.
     let mut position = None;
     while !stop.is_wanted() {
         match order_queue::dequeue(SERVICE.into()).await {
@@ -42,7 +43,8 @@ pub async fn next(stop: Stop) -> Option<(Order, Held)> {
     None
 }
 
-/// Returns the position of the queue; if one is known, once it has moved on.
+/// Returns the queue's change position. If `position` is given, first waits for the queue to move
+/// past it.
 async fn watch(position: Option<u64>) -> Result<u64, CallError> {
     match position {
         Some(position) => changes::wait(QUEUE.into(), position, WAIT_MS).await,

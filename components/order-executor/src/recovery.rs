@@ -1,7 +1,8 @@
-//! Looks for orders that nobody looks after, and finishes what was decided about them.
+//! Finds orphaned orders and carries out their recorded decisions.
 //!
-//! An order whose last attempt died with its worker is one, and one that was taken from the queue while it was dead. A decided order that
-//! waits for a worker is taken as far as possible too, because its pins take room in `payment` and `fulfilment`.
+//! An order is orphaned if its worker crashed during the last attempt, or if it was discarded from
+//! the queue while dead. A decided order that is waiting for a worker is also advanced as far as
+//! possible, because its pins occupy capacity in `payment` and `fulfilment`.
 
 use crate::SERVICE;
 use crate::bindings::bookshop::platform::context;
@@ -13,10 +14,10 @@ use crate::stop::Stop;
 use checkout::InWords;
 use order_execution::{Entry, Execution, KEY_PREFIX, Outcome};
 
-/// Records that are read at a time.
+/// Number of records read per page.
 const PAGE: u32 = 100;
 
-/// Looks now, and again each time that so much has passed, until the daemon has to finish.
+/// Scans immediately and then every `every_ms` milliseconds, until the daemon must stop.
 pub async fn run(stop: Stop, every_ms: u64) {
     while !stop.is_wanted() {
         if let Err(error) = look(&stop).await {
@@ -46,7 +47,7 @@ async fn look(stop: &Stop) -> Result<(), AccessError> {
             let text = match drive(execution, stop).await {
                 Outcome::Completed => "was left behind, and is completed".into(),
                 Outcome::Failed(reason) => format!("was left behind, and has failed: {reason}"),
-                // Somebody has it, or it is for the next time.
+                // A worker holds the order, or the next scan will handle it.
                 Outcome::Returned(_) | Outcome::Left(_) => continue,
             };
             log(Level::Info, SERVICE, &format!("order {order_id} {text}"));

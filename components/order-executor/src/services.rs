@@ -1,4 +1,4 @@
-//! The calls that an execution asks for, as they are made through the component's imports.
+//! Makes an execution's calls through the component's imports.
 
 use crate::bindings::bookshop::shop::database::{self, AccessError, SwapError};
 use crate::bindings::bookshop::shop::fulfilment::{self, ShippingError};
@@ -13,10 +13,10 @@ use checkout::bindings::bookshop::shop::types::{Item, ShippingMethod as Shipping
 use checkout::telemetry::Running;
 use order_execution::{Answer, Call, Entry, Order, ShippingMethod, Standing, Status, key};
 
-/// Makes a call about an order.
+/// Makes a call for an order.
 ///
 /// # Errors
-/// It brought no answer, or one that somebody has to put right.
+/// The call got no response, or failed in a way that needs outside intervention.
 pub async fn perform(order: &Order, call: &Call) -> Result<Answer, CallError> {
     let id = order.id.clone();
     let done = |()| Answer::Done;
@@ -181,7 +181,7 @@ fn unstocked(error: InventoryError) -> Result<Answer, CallError> {
     }
 }
 
-/// The database could not be read.
+/// Converts a database access error to a call error.
 pub fn unreadable(error: AccessError) -> CallError {
     match error {
         AccessError::Call(error) => error,
@@ -196,7 +196,7 @@ pub fn unreadable(error: AccessError) -> CallError {
     }
 }
 
-/// A service answers, and does not work.
+/// Returns the error for a service that responds but cannot work.
 pub fn unusable(service: &str, message: String) -> CallError {
     CallError::Unavailable(Unavailability {
         service: service.into(),

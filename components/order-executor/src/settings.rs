@@ -1,4 +1,4 @@
-//! What the configuration says about carrying out orders.
+//! Configuration of order execution.
 
 use checkout::Misconfigured;
 use std::ops::RangeInclusive;
@@ -7,19 +7,19 @@ use std::ops::RangeInclusive;
 ///
 /// | key | default | range | |
 /// |---|---|---|---|
-/// | `workers` | 16 | 0 to 256 | orders that are carried out at the same time, on each host; with 0 they wait in the queue, and can only be cancelled |
-/// | `processing-seconds` | 0.05..0.3 | 0 to 3,600 | how long the work on an order takes, which is simulated: a number, or two with `..` between them |
-/// | `failure-rate` | 0 | 0 to 1 | how many attempts fail after the work, and are tried again |
-/// | `recovery-seconds` | 60 | 1 to 86,400 | how often it is looked for orders that nobody looks after |
+/// | `workers` | 16 | 0 to 256 | orders executed concurrently on each host; with 0, orders wait in the queue and can only be cancelled |
+/// | `processing-seconds` | 0.05..0.3 | 0 to 3,600 | duration of the simulated work on an order: a number, or a range written with `..` |
+/// | `failure-rate` | 0 | 0 to 1 | fraction of attempts that fail after the work and are retried |
+/// | `recovery-seconds` | 60 | 1 to 86,400 | interval between scans for orphaned orders |
 #[derive(Debug, Clone, PartialEq)]
 pub struct Settings {
-    /// Orders at the same time.
+    /// Number of orders executed concurrently.
     pub workers: usize,
-    /// How long the work takes, in seconds.
+    /// Duration of the work, in seconds.
     pub processing_s: RangeInclusive<f64>,
-    /// How many attempts fail.
+    /// Fraction of attempts that fail.
     pub failure_rate: f64,
-    /// The time between two looks.
+    /// Interval between recovery scans.
     pub recovery_ms: u64,
 }
 
@@ -35,10 +35,10 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Reads the settings of a service; what is not there has its default.
+    /// Reads a service's settings. Missing keys use their defaults.
     ///
     /// # Errors
-    /// A key that there is none of, or a value out of its range.
+    /// A key is unknown, or a value is out of range.
     pub fn read(configuration: &[(String, String)]) -> Result<Self, Misconfigured> {
         let mut settings = Self::default();
         for (key, value) in configuration {
@@ -70,7 +70,7 @@ fn whole(value: &str, range: RangeInclusive<u64>) -> Option<u64> {
     value.parse().ok().filter(|number| range.contains(number))
 }
 
-/// Not infinite, and not `NaN`, which is in no range.
+/// Parses a number within `range`. This also rejects infinity and `NaN`.
 fn number(value: &str, range: RangeInclusive<f64>) -> Option<f64> {
     value
         .trim()

@@ -1,4 +1,4 @@
-//! Time that passes until the host wants the daemon to finish.
+//! The host's stop signal, interruptible waits, and backoff.
 
 use crate::bindings::bookshop::platform::lifecycle;
 use crate::bindings::wasi::clocks0_3_0::monotonic_clock;
@@ -6,49 +6,49 @@ use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, Shared, select};
 use std::pin::pin;
 
-/// The pause after a first failure, and the longest.
+/// Initial and maximum backoff.
 const PAUSE_MS: u64 = 100;
 const PAUSE_MAX_MS: u64 = 5_000;
 
-/// Whether the host wants the daemon to finish. All who wait share one question to the host.
+/// The host's signal that the daemon must stop. All waiters share one host call.
 #[derive(Clone)]
 pub struct Stop(Shared<LocalBoxFuture<'static, ()>>);
 
 impl Stop {
-    /// Asks the host.
+    /// Subscribes to the signal.
     pub fn new() -> Self {
         Self(lifecycle::stopping().boxed_local().shared())
     }
 
-    /// Whether it does now.
+    /// Returns whether a stop has been requested.
     pub fn is_wanted(&self) -> bool {
         lifecycle::is_stopping()
     }
 
-    /// Lets so much time pass, or less if the daemon is to finish.
+    /// Sleeps for `time_ms` milliseconds, or until a stop is requested.
     pub async fn wait(&self, time_ms: u64) {
         select(pin!(pass(time_ms)), self.0.clone()).await;
     }
 }
 
-/// Lets so much time pass.
+/// Sleeps for `time_ms` milliseconds.
 pub async fn pass(time_ms: u64) {
     monotonic_clock::wait_for(time_ms * 1_000_000).await;
 }
 
-/// Pauses that get longer with each failure.
+/// Exponential backoff.
 #[derive(Debug, Default)]
 pub struct Pauses(u32);
 
 impl Pauses {
-    /// Something failed: how long to wait before it is tried again.
+    /// Records a failure and returns the delay before the next retry.
     pub fn next_ms(&mut self) -> u64 {
         let pause_ms = PAUSE_MS << self.0;
         self.0 = (self.0 + 1).min(6);
         pause_ms.min(PAUSE_MAX_MS)
     }
 
-    /// It went well.
+    /// Resets the backoff after a success.
     pub fn reset(&mut self) {
         self.0 = 0;
     }

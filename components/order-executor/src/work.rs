@@ -1,9 +1,10 @@
-//! The work on an order, which is simulated: how long it takes, and whether it fails.
+//! The simulated work on an order: its duration, and whether it fails.
 
 use crate::settings::Settings;
 use order_execution::Work;
 
-/// The work of one attempt at an order. Drawn from the order's identity, which is random, and the attempt, so that it needs no other randomness.
+/// Returns the work for one attempt. It is derived from the random order ID and the attempt's
+/// token, so it needs no other source of randomness.
 pub fn of(settings: &Settings, order_id: &str, token: u64) -> Work {
     let seed = order_id
         .bytes()
@@ -16,12 +17,12 @@ pub fn of(settings: &Settings, order_id: &str, token: u64) -> Work {
     }
 }
 
-/// From 0 up to, but without, 1.
+/// Maps bits to a fraction from 0 (inclusive) to 1 (exclusive).
 fn fraction(bits: u64) -> f64 {
     (bits >> 11) as f64 / (1_u64 << 53) as f64
 }
 
-/// Another number for each number, of which every bit depends on every bit: a step of SplitMix64.
+/// One SplitMix64 step: a bijection in which every output bit depends on every input bit.
 fn mixed(number: u64) -> u64 {
     let number = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

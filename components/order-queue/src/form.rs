@@ -1,4 +1,4 @@
-//! The form in which an order of the queue is kept. Its number is in its key.
+//! Storage format of a queued order. Its number is in the key.
 
 use crate::bindings::exports::bookshop::shop::order_queue::{
     Entry, EntryState, Holding, QueuedOrder,
@@ -7,7 +7,7 @@ use checkout::bindings::bookshop::shop::types::{Item, ShippingMethod};
 use checkout::record::Record;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The only form so far.
+/// Format version.
 const FORM: u64 = 1;
 
 const READY: u64 = 0;
@@ -15,7 +15,7 @@ const DELAYED: u64 = 1;
 const LEASED: u64 = 2;
 const DEAD: u64 = 3;
 
-/// Writes an order of the queue.
+/// Encodes a queued order.
 pub fn to_bytes(entry: &Entry) -> Vec<u8> {
     let mut writer = Writer::with_capacity(256);
     writer.number(FORM);
@@ -29,10 +29,10 @@ pub fn to_bytes(entry: &Entry) -> Vec<u8> {
     writer.finish()
 }
 
-/// Reads what [`to_bytes`] wrote of the order with this number.
+/// Decodes the output of [`to_bytes`] for the order with this number.
 ///
 /// # Errors
-/// Something else wrote it.
+/// The bytes are not in this format.
 pub fn from_bytes(number: u64, bytes: &[u8]) -> Result<Entry, Unreadable> {
     let mut reader = Reader::new(bytes);
     if reader.number()? != FORM {

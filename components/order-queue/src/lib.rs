@@ -1,7 +1,8 @@
-//! Keeps approved orders until somebody has carried them out.
+//! Holds approved orders until a worker has executed them.
 //!
-//! Called by orders, which hands them over, and by the workers that carry them out, through `bookshop:shop/order-queue`. Everything is in the
-//! host's storage, and the host's timers return what workers do not. Does not know what carrying out an order is.
+//! Called through `bookshop:shop/order-queue` by orders, which enqueues them, and by the workers
+//! that execute them. All state is in the host's storage, and the host's timers requeue orders that
+//! workers fail to return. The queue knows nothing about how orders are executed.
 
 #[allow(
     unsafe_code,
@@ -106,7 +107,7 @@ impl Guest for OrderQueue {
 }
 
 impl timer_handler::Guest for OrderQueue {
-    /// Traps where it cannot do what the timer is for, so that the host calls it again once somebody has helped.
+    /// Traps on failure, so that the host retries the timer once an operator has fixed the cause.
     fn on_timer(key: String, _payload: Vec<u8>) {
         let settings = settings().unwrap_or_else(|error| panic!("{error}"));
         match open().went_off(&settings, &key) {
@@ -130,11 +131,11 @@ fn open() -> Queue<'static, Storage, HostTimers> {
 }
 
 fn settings() -> Result<Settings, Misconfigured> {
-    // A host that cannot say is like one that has nothing to say.
+    // Treat a failed read like an empty configuration.
     Settings::read(&config::get_all().unwrap_or_default())
 }
 
-/// Tells the operator what no worker does.
+/// Logs a returned order, which no worker does.
 fn report(order_id: &str, what: &str, returned: &Returned) {
     let (level, then) = match returned {
         Returned::Delayed(_) => (Level::Info, "it is tried again"),

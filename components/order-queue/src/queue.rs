@@ -1,4 +1,4 @@
-//! The queue: orders by state and priority, in ordered keys.
+//! The queue: orders by state and priority, stored in ordered keys.
 //!
 //! | key | value |
 //! |---|---|
@@ -6,13 +6,14 @@
 //! | `e` number | an order that is not dead |
 //! | `d` number | a dead order |
 //! | `o` order id | the order's number |
-//! | `r` rank number | when the order came: of those that are ready |
-//! | `l` token | the order's number: of those that are leased |
-//! | `k` key, `a` number | the remembered keys |
+//! | `r` rank number | the enqueue time of a ready order |
+//! | `l` token | the number of a leased order |
+//! | `k` key, `a` number | the retained idempotency keys |
 //!
-//! Numbers have eight bytes, the highest first, so keys are in their order. Every operation reads and writes a handful of keys, however long the
-//! queue is. An order that is delayed or leased has a timer, by which it becomes ready. Nothing here looks at the time by itself: the queue is opened
-//! at the time of a call, and until its timer has gone off a lease is out, and its worker may still acknowledge.
+//! Numbers are eight big-endian bytes, so keys sort numerically. Every operation reads and writes
+//! only a few keys, regardless of the queue's length. A delayed or leased order has a timer that
+//! makes it ready again. This module never reads a clock: the queue is opened with the time of the
+//! call. A lease remains valid, and its worker may still acknowledge it, until its timer fires.
 
 mod look;
 mod shelf;
@@ -35,7 +36,7 @@ use keys::{Keys, Timers};
 pub use look::PAGE_MAX;
 use shelf::{LEASE_TIMER, LIVE, READY, READY_TIMER, numbered, order_key, read_ready, to_bytes};
 
-/// Longest reason that is kept, in bytes.
+/// Maximum length of a stored reason, in bytes.
 const REASON_BYTES_MAX: usize = 1_024;
 
 /// The queue in a service's storage.
@@ -46,26 +47,26 @@ pub struct Queue<'a, K, T> {
     remembered: Bounds,
 }
 
-/// What a timer that went off did.
+/// The effect of a fired timer.
 #[derive(Debug, PartialEq)]
 pub enum WentOff {
-    /// The order with this identity may be leased again.
+    /// The order with this ID may be leased again.
     Ready(String),
-    /// The lease of an order ran out.
+    /// An order's lease expired.
     RanOut {
-        /// The order's identity.
+        /// The order ID.
         order_id: String,
-        /// Whose lease it was.
+        /// The worker that held the lease.
         worker: String,
-        /// What became of the order.
+        /// The order's new state.
         returned: Returned,
     },
-    /// Nothing: what the timer was for is not so any more.
+    /// No effect: the timer's condition no longer holds.
     Nothing,
 }
 
 impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
-    /// Opens the queue at this time.
+    /// Opens the queue at time `now_ms`.
     pub fn open(keys: &'a K, timers: &'a T, now_ms: u64) -> Self {
         Self {
             keys,
@@ -75,10 +76,10 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         }
     }
 
-    /// Puts an order at the end, unless `key` did so before, and returns its number.
+    /// Appends an order, unless it was already enqueued with `key`, and returns its number.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn enqueue(
         &self,
         settings: &Settings,
@@ -96,7 +97,8 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
             return Err(EnqueueError::AlreadyQueued(number));
         }
         let mut totals = self.totals()?;
-        // What is left of storage is for leasing the orders that are there, without which none would ever leave.
+        // The remaining storage is reserved for leasing the queued orders. Without it, no order
+        // could ever leave.
         if totals.all() >= settings.depth_max || self.keys.usage().is_tight() {
             return Err(EnqueueError::Full(totals.all()));
         }
@@ -119,10 +121,10 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         Ok(number)
     }
 
-    /// Leases the order that is next. Writes nothing if there is none.
+    /// Leases the next order. Writes nothing if there is none.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn dequeue(&self, settings: &Settings, worker: &str) -> Result<Option<Lease>, QueueError> {
         let mut totals = self.totals()?;
         if settings.exclusive && totals.leased() > 0 {
@@ -152,10 +154,10 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         }))
     }
 
-    /// Makes a lease last from now on, and returns when it runs out.
+    /// Renews a lease from the current time and returns its expiry time.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn extend(&self, settings: &Settings, token: u64) -> Result<u64, LeaseError> {
         let (mut entry, mut holding) = self.leased(token)?;
         let expires_at_ms = holding.expires_at_ms.max(self.now_ms + settings.lease_ms);
@@ -166,19 +168,19 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         Ok(expires_at_ms)
     }
 
-    /// Takes an order that is carried out from the queue, and returns its identity.
+    /// Removes an executed order from the queue and returns its ID.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn ack(&self, token: u64) -> Result<String, LeaseError> {
         let (entry, _) = self.leased(token)?;
         Ok(self.remove(entry)?)
     }
 
-    /// Returns an order that could not be carried out; with its identity.
+    /// Puts back an order that could not be executed. Returns its ID and new state.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn nack(
         &self,
         settings: &Settings,
@@ -192,7 +194,7 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
     /// Makes a dead order ready again.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn redrive(&self, order_id: &str) -> Result<(), DeadError> {
         let mut entry = self.dead_order(order_id)?;
         let mut totals = self.totals()?;
@@ -204,20 +206,20 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         Ok(())
     }
 
-    /// Takes a dead order from the queue.
+    /// Removes a dead order from the queue.
     ///
     /// # Errors
-    /// Those of the interface.
+    /// As specified by the interface.
     pub fn discard(&self, order_id: &str) -> Result<(), DeadError> {
         let entry = self.dead_order(order_id)?;
         self.remove(entry)?;
         Ok(())
     }
 
-    /// Does what a timer that went off is for.
+    /// Handles a fired timer.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn went_off(&self, settings: &Settings, timer: &str) -> Result<WentOff, Unreadable> {
         if let Some(token) = numbered(timer, LEASE_TIMER) {
             self.lease_went_off(settings, token)
@@ -264,7 +266,8 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         Ok(WentOff::Ready(entry.order.order_id))
     }
 
-    /// The number of the order that is next. Of each rank that is the one that came first, since it is also promoted first.
+    /// Returns the number of the next order. Only the oldest order of each rank is a candidate,
+    /// since it is also promoted first.
     fn next(&self, settings: &Settings, totals: &Totals) -> Result<Option<u64>, Unreadable> {
         let mut next: Option<(Rank, u64)> = None;
         for rank in 0..RANKS {
@@ -280,7 +283,7 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         Ok(next.map(|(_, number)| number))
     }
 
-    /// Ends an attempt that failed.
+    /// Ends a failed attempt.
     fn fail(
         &self,
         settings: &Settings,
@@ -303,7 +306,7 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
         Ok((entry.order.order_id, returned))
     }
 
-    /// Takes an order from the queue, and returns its identity.
+    /// Removes an order from the queue and returns its ID.
     fn remove(&self, entry: Entry) -> Result<String, Unreadable> {
         let mut totals = self.totals()?;
         self.leave(&mut totals, &entry)?;
@@ -313,7 +316,7 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
     }
 }
 
-/// The rank that an order counts as after waiting since then.
+/// Returns the effective rank of an order that has waited since `came_at_ms`.
 fn promoted(settings: &Settings, rank: Rank, came_at_ms: u64, now_ms: u64) -> Rank {
     let steps = now_ms.saturating_sub(came_at_ms) / settings.promote_after_ms;
     rank.saturating_sub(steps.min(RANKS.into()) as Rank)

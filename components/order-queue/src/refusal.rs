@@ -1,4 +1,4 @@
-//! What the interface's errors are made of.
+//! Argument checks and error constructors for the interface.
 
 use crate::bindings::exports::bookshop::shop::order_queue::{
     DeadError, EnqueueError, LeaseError, QueueError, QueuedOrder,
@@ -9,26 +9,27 @@ use checkout::bindings::bookshop::platform::call_error::CallError;
 use checkout::refusal::{self, check_length, incompatible};
 use keys::bytes::Unreadable;
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 
-/// Longest key, in bytes.
+/// Maximum key length, in bytes.
 const KEY_BYTES_MAX: usize = 255;
 
-/// Longest name of a worker, in bytes.
+/// Maximum length of a worker name, in bytes.
 const WORKER_BYTES_MAX: usize = 128;
 
-/// Longest basket, in lines: what an approved order may have.
+/// Maximum number of basket lines, the same as for an approved order.
 const ITEMS_MAX: usize = 100;
 
-/// The names of a basket's books, in bytes together, so that no order fills the queue by itself.
+/// Maximum total size of a basket's book names, in bytes, so that a single order cannot fill the
+/// queue.
 const NAMES_BYTES_MAX: usize = 16_384;
 
 /// # Errors
-/// The order is larger than the interface says.
+/// The order exceeds the limits that the interface specifies.
 pub fn check_order(order: &QueuedOrder) -> Result<(), CallError> {
     check_order_id(&order.order_id)?;
     let items = order.items.len();
@@ -46,30 +47,30 @@ pub fn check_order(order: &QueuedOrder) -> Result<(), CallError> {
 }
 
 /// # Errors
-/// The identity has not the size that the interface says.
+/// The ID's length is outside the range that the interface specifies.
 pub fn check_order_id(order_id: &str) -> Result<(), CallError> {
     check_length(SERVICE, "order-id", order_id, ORDER_ID_BYTES_MAX)
 }
 
 /// # Errors
-/// The key has not the size that the interface says.
+/// The key's length is outside the range that the interface specifies.
 pub fn check_key(key: &str) -> Result<(), CallError> {
     check_length(SERVICE, "key", key, KEY_BYTES_MAX)
 }
 
 /// # Errors
-/// The name has not the size that the interface says.
+/// The name's length is outside the range that the interface specifies.
 pub fn check_worker(worker: &str) -> Result<(), CallError> {
     check_length(SERVICE, "worker", worker, WORKER_BYTES_MAX)
 }
 
 /// # Errors
-/// The limit is not one that the interface allows.
+/// The limit is outside the range that the interface specifies.
 pub fn check_limit(limit: u32) -> Result<(), CallError> {
     refusal::check_limit(SERVICE, limit, PAGE_MAX)
 }
 
-/// The refusal of a queue that cannot be read.
+/// Returns the error for unreadable queue data.
 pub fn unreadable(_: Unreadable) -> CallError {
     refusal::unreadable(SERVICE)
 }

@@ -1,41 +1,45 @@
-//! The keys under which orders came, so that the same key gets the same answer: bounded by count and by age.
+//! Idempotency keys of enqueued orders, so that a repeated key gets the same result. Bounded by
+//! count and by age.
 //!
-//! Under `k` and the key is what it stands for; under `a` and the order's number, in the order of arrival, is the key. One more key
-//! makes room for itself, so nothing has to be cleaned up.
+//! `k` plus the key maps to its order. `a` plus the order's number maps to the key, in arrival
+//! order. Adding a key evicts old ones, so no separate cleanup is needed.
 
 use crate::totals::Totals;
 use keys::bytes::{Reader, Unreadable, Writer};
 use keys::{Direction, Keys};
 
-/// The form in which keys are kept.
+/// Format version of key records.
 const FORM: u64 = 1;
 
-/// What the keys in storage begin with.
+/// Storage key prefixes.
 const KEY: u8 = b'k';
 const ARRIVAL: u8 = b'a';
 
-/// How many keys one more may push out: more than one, so that those that are too old become fewer.
+/// Maximum number of keys that one new key evicts. More than one, so that the backlog of expired
+/// keys shrinks.
 const FORGOTTEN_MAX: u32 = 2;
 
-/// How much is remembered.
+/// Retention limits for keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// How many keys.
+    /// Maximum number of keys.
     pub count_max: u64,
-    /// How long each, in milliseconds.
+    /// Maximum age of a key, in milliseconds.
     pub age_max_ms: u64,
 }
 
 impl Bounds {
-    /// What the interface says.
+    /// The limits that the interface specifies.
     pub const DEFAULT: Self = Self {
         count_max: 50_000,
         age_max_ms: 24 * 3_600_000,
     };
 
-    /// The same for a service that may store `bytes_max`: keys whose orders are done must not take the room of orders.
+    /// Scales the limits to a storage limit of `bytes_max`, so that keys of finished orders do not
+    /// crowd out orders.
     pub fn within(bytes_max: u64) -> Self {
-        /// More than a key with what it stands for takes: then all of them take less than half.
+        /// Upper bound on the size of a key and its record, chosen so that all keys take less than
+        /// half the storage.
         const KEY_BYTES: u64 = 1 << 10;
         Self {
             count_max: Self::DEFAULT.count_max.min(bytes_max / KEY_BYTES),
@@ -44,20 +48,20 @@ impl Bounds {
     }
 }
 
-/// What a key stands for.
+/// The order that a key maps to.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Remembered {
     /// The order's number.
     pub number: u64,
-    /// The order's identity.
+    /// The order ID.
     pub order_id: String,
     at_ms: u64,
 }
 
-/// What a key stands for; none if it is not remembered any more.
+/// Looks up a key. Returns `None` if it is unknown or has expired.
 ///
 /// # Errors
-/// Something else wrote it.
+/// The stored record is in an unknown format.
 pub fn find(
     keys: &impl Keys,
     key: &str,
@@ -68,10 +72,10 @@ pub fn find(
     Ok(found.filter(|it| !is_old(it, now_ms, bounds)))
 }
 
-/// Remembers a key that [`find`] does not.
+/// Stores a key for which [`find`] returned `None`.
 ///
 /// # Errors
-/// Something else wrote what has to make room.
+/// A record that must be evicted is in an unknown format.
 pub fn add(
     keys: &impl Keys,
     totals: &mut Totals,
@@ -80,7 +84,7 @@ pub fn add(
     bounds: Bounds,
 ) -> Result<(), Unreadable> {
     let storage_key = storage_key(key.as_bytes());
-    // Everything is read before anything is written: what cannot be read stays as it is, and so does the rest.
+    // Read everything before writing, so that an unreadable record leaves the storage unchanged.
     let mut forgotten = Vec::new();
     if let Some(old) = load(keys, &storage_key)? {
         forgotten.push((old.number, storage_key.clone()));

@@ -1,25 +1,25 @@
-//! What the configuration says about the queue.
+//! The queue's configuration.
 
 use checkout::Misconfigured;
 use std::ops::RangeInclusive;
 
-/// The longest wait between two attempts, in milliseconds.
+/// Maximum backoff between two attempts, in milliseconds.
 pub const BACKOFF_MAX_MS: u64 = 60_000;
 
 /// The queue's settings. The interface documents what they mean.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Settings {
-    /// How long a lease lasts.
+    /// The lease duration.
     pub lease_ms: u64,
-    /// Leases that an order may have before it is dead.
+    /// Number of leases that an order gets before it is dead.
     pub attempts_max: u32,
-    /// The wait after the first failed attempt.
+    /// The backoff after the first failed attempt.
     pub backoff_ms: u64,
-    /// Orders in the queue, dead ones included.
+    /// Maximum number of orders in the queue, including dead ones.
     pub depth_max: u64,
-    /// Whether one lease at a time may be out.
+    /// Whether only one lease may be outstanding at a time.
     pub exclusive: bool,
-    /// After how long an order counts as one of the next higher priority.
+    /// The waiting time after which an order is promoted to the next priority.
     pub promote_after_ms: u64,
 }
 
@@ -37,10 +37,10 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Reads the settings of a service; what is not there has its default.
+    /// Reads a service's settings. Missing keys use their defaults.
     ///
     /// # Errors
-    /// A key that there is none of, or a value out of its range.
+    /// A key is unknown, or a value is out of range.
     pub fn read(configuration: &[(String, String)]) -> Result<Self, Misconfigured> {
         let mut settings = Self::default();
         for (key, value) in configuration {
@@ -63,9 +63,9 @@ impl Settings {
         Ok(settings)
     }
 
-    /// How long an order waits after so many failed attempts.
+    /// Returns the backoff after `attempts` failed attempts.
     pub fn backoff_after_ms(&self, attempts: u32) -> u64 {
-        // Beyond sixteen doublings even one millisecond is more than the longest wait.
+        // After sixteen doublings, even one millisecond exceeds the maximum backoff.
         let doublings = attempts.saturating_sub(1).min(16);
         (self.backoff_ms << doublings).min(BACKOFF_MAX_MS)
     }

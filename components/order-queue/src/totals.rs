@@ -1,23 +1,24 @@
-//! What the queue knows without looking at its orders: the next numbers, and how many orders stand where.
+//! Queue metadata that is available without reading the orders: the next numbers, and the order
+//! counts per state.
 
 use crate::bindings::exports::bookshop::shop::order_queue::{Counts, Depths, Entry, EntryState};
 use checkout::bindings::bookshop::shop::types::ShippingMethod;
 use keys::Keys;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The form in which totals are kept.
+/// Format version of the totals.
 const FORM: u64 = 1;
 
-/// Where they are.
+/// Storage key of the totals.
 const KEY: &[u8] = b"t";
 
 /// The highest priority has rank 0.
 pub type Rank = u8;
 
-/// How many ranks there are.
+/// Number of ranks.
 pub const RANKS: Rank = 3;
 
-/// The rank of an order that travels like this.
+/// Returns the rank of a shipping method.
 pub fn rank(shipping_method: ShippingMethod) -> Rank {
     match shipping_method {
         ShippingMethod::NextDay => 0,
@@ -33,14 +34,14 @@ pub struct Totals {
     pub next_number: u64,
     /// The token of the next lease.
     pub next_token: u64,
-    /// How many keys are remembered.
+    /// Number of retained idempotency keys.
     pub remembered: u64,
-    /// By rank: how many are ready, delayed, leased and dead.
+    /// Counts of ready, delayed, leased and dead orders, by rank.
     counts: [[u64; 4]; RANKS as usize],
 }
 
 impl Totals {
-    /// Those of an empty queue.
+    /// The totals of an empty queue.
     const NEW: Self = Self {
         next_number: 1,
         next_token: 1,
@@ -48,10 +49,10 @@ impl Totals {
         counts: [[0; 4]; RANKS as usize],
     };
 
-    /// Reads them.
+    /// Reads the totals.
     ///
     /// # Errors
-    /// Something else wrote them.
+    /// The stored totals are in an unknown format.
     pub fn read(keys: &impl Keys) -> Result<Self, Unreadable> {
         let Some(bytes) = keys.get(KEY) else {
             return Ok(Self::NEW);
@@ -72,7 +73,7 @@ impl Totals {
         Ok(totals)
     }
 
-    /// Writes them.
+    /// Writes the totals.
     pub fn write(&self, keys: &impl Keys) {
         let mut writer = Writer::with_capacity(64);
         writer.number(FORM);
@@ -85,7 +86,7 @@ impl Totals {
         keys.set(KEY, &writer.finish());
     }
 
-    /// Where orders like this one are counted.
+    /// Returns the counter for an entry's rank and state.
     fn count(&mut self, entry: &Entry) -> &mut u64 {
         let rank = rank(entry.order.shipping_method);
         let state = match entry.state {
@@ -97,37 +98,37 @@ impl Totals {
         &mut self.counts[usize::from(rank)][state]
     }
 
-    /// One more like this.
+    /// Increments the entry's counter.
     pub fn add(&mut self, entry: &Entry) {
         *self.count(entry) += 1;
     }
 
-    /// One less like this.
+    /// Decrements the entry's counter.
     ///
     /// # Errors
-    /// There was none: the totals are not those of this queue.
+    /// The counter is zero, so the totals do not match the queue.
     pub fn remove(&mut self, entry: &Entry) -> Result<(), Unreadable> {
         let count = self.count(entry);
         *count = count.checked_sub(1).ok_or(Unreadable)?;
         Ok(())
     }
 
-    /// How many orders of this rank are ready.
+    /// Returns the number of ready orders with this rank.
     pub fn ready(&self, rank: Rank) -> u64 {
         self.counts[usize::from(rank)][0]
     }
 
-    /// How many orders are leased.
+    /// Returns the number of leased orders.
     pub fn leased(&self) -> u64 {
         self.counts.iter().map(|counts| counts[2]).sum()
     }
 
-    /// How many orders there are.
+    /// Returns the total number of orders.
     pub fn all(&self) -> u64 {
         self.counts.as_flattened().iter().sum()
     }
 
-    /// All counts, as the interface has them.
+    /// Returns all counts as the interface's type.
     pub fn depths(&self) -> Depths {
         let [next_day, express, standard] =
             self.counts.map(|[ready, delayed, leased, dead]| Counts {

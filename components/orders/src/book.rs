@@ -1,6 +1,7 @@
-//! The shop's book of orders: decisions, and the keys that stand for orders.
+//! The shop's order book: decisions, and the idempotency keys that map to orders.
 //!
-//! The oldest entries are evicted when storage is full, except unfinished orders, and idempotency keys with their orders for 24 hours.
+//! The oldest entries are evicted when storage is full. Unfinished orders are exempt, as are
+//! idempotency keys and their orders for 24 hours.
 
 use crate::bindings::exports::bookshop::shop::orders::{
     Change, Claimed, DecidedOrder, OrderRecord, Page, Status,
@@ -12,48 +13,50 @@ use checkout::bindings::bookshop::shop::types::{Decision, Outcome};
 use keys::bytes::{Reader, Unreadable, Writer, cut};
 use keys::{Keys, Ledger, Retention, entry_bytes};
 
-/// How long a key stands for its order.
+/// Lifetime of an idempotency key.
 const KEY_AGE_MAX_MS: u64 = 24 * 3_600_000;
 
-/// Longest key, in bytes.
+/// Maximum key length, in bytes.
 pub const KEY_BYTES_MAX: usize = 255;
 
-/// Longest fingerprint, in bytes.
+/// Maximum fingerprint length, in bytes.
 pub const FINGERPRINT_BYTES_MAX: usize = 128;
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 pub const ORDER_ID_BYTES_MAX: usize = 64;
 
-/// The most orders that one list has.
+/// Maximum page size.
 pub const PAGE_MAX: u32 = 100;
 
-/// Longest reason of a change, in bytes.
+/// Maximum length of a status change's reason, in bytes.
 const REASON_BYTES_MAX: usize = 1_024;
 
-/// An unfinished order is padded by this much, so that its status can change however full the storage is.
+/// Padding for an unfinished order, so that its status can change even when storage is full.
 const SPARE_BYTES: usize = 128;
 
-/// What is kept of the basket of a rejected order, which may be as large as a request: lines, and bytes of a name.
+/// Limits on the stored basket of a rejected order, which could be as large as a request: lines,
+/// and bytes per name.
 const REJECTED_ITEMS_MAX: usize = 100;
 const REJECTED_NAME_BYTES_MAX: usize = 200;
 
-/// What keys in storage begin with.
+/// Storage key prefixes.
 const ORDER: u8 = b'o';
 const KEY: u8 = b'k';
-/// Marks an order that a key stands for. The value is when the key came.
+/// Marks an order that has an idempotency key. The value is the key's arrival time.
 const CLAIMED: u8 = b'c';
 
-/// The form in which keys are kept.
+/// Format version of key records.
 const KEY_FORM: u64 = 1;
 
-/// Why the book did not take an order or a key.
+/// The reason the book refused an order or a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BookError {
-    /// Unfinished orders and live keys take all room.
+    /// Unfinished orders and live keys fill the storage.
     Full,
-    /// The key is from a version that did not protect its order from eviction, and the order may be gone.
+    /// The key is from a version that did not protect its order from eviction, and the order may be
+    /// gone.
     KeyExpired,
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     Unreadable,
 }
 
@@ -71,7 +74,7 @@ pub struct Book<'a, K> {
 }
 
 impl<'a, K: Keys> Book<'a, K> {
-    /// Opens the book at this time.
+    /// Opens the book at time `now_ms`.
     pub fn open(keys: &'a K, now_ms: u64) -> Self {
         Self {
             keys,
@@ -80,27 +83,29 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// The time at which it was opened.
+    /// Returns the time at which the book was opened.
     pub fn now_ms(&self) -> u64 {
         self.now_ms
     }
 
-    /// Whether orders are there that an earlier version wrote, and this one has not seen.
+    /// Returns whether there are orders from an earlier version that this version has not
+    /// processed.
     pub fn has_unseen(&self) -> bool {
         self.ledger.has_unseen()
     }
 
-    /// The identities of such orders, out of up to `limit` entries. None is returned twice.
+    /// Returns the IDs of unprocessed orders among the next `limit` entries. No ID is returned
+    /// twice.
     pub fn look_through(&self, limit: u32) -> Vec<String> {
         let keys = self.ledger.look_through(limit).into_iter();
         let order = |key: Vec<u8>| String::from_utf8(key.strip_prefix(&[ORDER])?.to_vec()).ok();
         keys.filter_map(order).collect()
     }
 
-    /// Records a decision unless there is one for this order, which it then returns.
+    /// Records a decision. If the order already has one, returns that decision instead.
     ///
     /// # Errors
-    /// There is no room, or there is one in a form that something else wrote.
+    /// Storage is full, or the existing decision is in an unknown format.
     pub fn record(&self, order: &DecidedOrder) -> Result<Option<Decision>, BookError> {
         let key = prefixed(ORDER, &order.decision.order_id);
         if let Some(bytes) = self.ledger.get(&key) {
@@ -137,10 +142,11 @@ impl<'a, K: Keys> Book<'a, K> {
         Ok(None)
     }
 
-    /// Adds to an order's history what `service`, which has no clock, has done. Returns whether the order is still known.
+    /// Appends a status change by `service`, which has no vector clock, to an order's history.
+    /// Returns whether the order is still stored.
     ///
     /// # Errors
-    /// Something else wrote the order.
+    /// The stored order is in an unknown format.
     pub fn change(
         &self,
         order_id: &str,
@@ -155,10 +161,11 @@ impl<'a, K: Keys> Book<'a, K> {
         })
     }
 
-    /// Adds to the history of an approved order what an attempt at it says. Returns whether the order is still known.
+    /// Appends an attempt's status report to the history of an approved order. Returns whether the
+    /// order is still stored.
     ///
     /// # Errors
-    /// Something else wrote the order.
+    /// The stored order is in an unknown format.
     pub fn advance(
         &self,
         order_id: &str,
@@ -191,7 +198,8 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// Changes an order whose latest attempt is given, and keeps it with the attempt that is returned; leaves it as it is for none. Returns whether it is known.
+    /// Edits an order. `edit` receives the latest attempt and returns the attempt to store, or
+    /// `None` to leave the order unchanged. Returns whether the order exists.
     fn edit(
         &self,
         order_id: &str,
@@ -241,24 +249,24 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// Whether a key that came at this time still stands for its order.
+    /// Returns whether a key that arrived at `at_ms` is still valid.
     fn is_live(&self, at_ms: u64) -> bool {
         self.now_ms.saturating_sub(at_ms) < KEY_AGE_MAX_MS
     }
 
-    /// What is known of an order.
+    /// Returns an order's record.
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The stored order is in an unknown format.
     pub fn get(&self, order_id: &str) -> Result<Option<OrderRecord>, Unreadable> {
         let bytes = self.ledger.get(&prefixed(ORDER, order_id));
         bytes.map(|bytes| form::from_bytes(&bytes)).transpose()
     }
 
-    /// Up to `limit` of the newest orders.
+    /// Returns up to `limit` of the newest orders.
     ///
     /// # Errors
-    /// Something else wrote one of them.
+    /// One of the stored orders is in an unknown format.
     pub fn newest(&self, before: Option<u64>, limit: u32) -> Result<Page, Unreadable> {
         let (keys, next) = self.ledger.newest(ORDER, before, limit as usize);
         let records = keys.iter().filter_map(|key| self.ledger.get(key));
@@ -269,7 +277,7 @@ impl<'a, K: Keys> Book<'a, K> {
         })
     }
 
-    /// Finds the order that a key stands for, or makes it stand for this one.
+    /// Returns the order that a key maps to, or maps the key to `order_id`.
     ///
     /// # Errors
     /// See [`BookError`].
@@ -306,7 +314,8 @@ impl<'a, K: Keys> Book<'a, K> {
         Ok(Claimed::Undecided(order_id.into()))
     }
 
-    /// What is kept under a key, or under the same in quotes: earlier versions took the quotes around a key for a part of it.
+    /// Looks up a key, also in quoted form, because earlier versions treated the quotes as part of
+    /// the key.
     fn find_key(&self, key: &str) -> Option<Vec<u8>> {
         let found = self.ledger.get(&prefixed(KEY, key));
         found.or_else(|| self.ledger.get(&prefixed(KEY, &format!("\"{key}\""))))
@@ -332,11 +341,11 @@ impl<'a, K: Keys> Book<'a, K> {
     }
 }
 
-/// What a key stands for.
+/// The record of an idempotency key.
 struct Holder<'a> {
-    /// Its own number in the ledger.
+    /// The record's number in the ledger.
     number: u64,
-    /// When it came.
+    /// The key's arrival time.
     at_ms: u64,
     fingerprint: &'a str,
     order_id: &'a str,

@@ -1,4 +1,4 @@
-//! The form in which orders are kept.
+//! Storage format of orders.
 
 use crate::bindings::exports::bookshop::shop::orders::{Change, DecidedOrder, OrderRecord, Status};
 use checkout::bindings::bookshop::shop::types::{
@@ -7,15 +7,16 @@ use checkout::bindings::bookshop::shop::types::{
 use checkout::record::Record;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The forms in which orders are written. In the first one changes had no reason. In the last one the latest attempt comes before everything else; an order that
-/// nobody has tried to carry out has no need for it, and can still be read by versions that do not know that form.
+/// Format versions. In the first, status changes have no reason. The last starts with the latest
+/// attempt. An order without any attempt does not use it, so it stays readable by versions that do
+/// not know that format.
 const FORM_WITHOUT_REASONS: u64 = 1;
 const FORM_WITHOUT_ATTEMPT: u64 = 2;
 const FORM: u64 = 3;
 
-/// Writes an order.
+/// Encodes an order.
 ///
-/// - `attempt`: the latest attempt at it that was heard of, 0 if there was none.
+/// - `attempt`: the latest attempt reported for the order, or 0 if there was none.
 pub fn to_bytes(record: &OrderRecord, attempt: u64) -> Vec<u8> {
     let OrderRecord { order, history } = record;
     let mut writer = Writer::with_capacity(512);
@@ -33,10 +34,10 @@ pub fn to_bytes(record: &OrderRecord, attempt: u64) -> Vec<u8> {
     writer.finish()
 }
 
-/// Reads what [`to_bytes`] wrote, of this version or of an earlier one.
+/// Decodes the output of [`to_bytes`] from this or an earlier version.
 ///
 /// # Errors
-/// Something else wrote it.
+/// The bytes are in an unknown format.
 pub fn from_bytes(bytes: &[u8]) -> Result<OrderRecord, Unreadable> {
     let (Head { form, .. }, mut reader) = reader(bytes)?;
     Ok(OrderRecord {
@@ -55,30 +56,30 @@ pub fn from_bytes(bytes: &[u8]) -> Result<OrderRecord, Unreadable> {
     })
 }
 
-/// Reads no more than the decision.
+/// Decodes only the decision.
 ///
 /// # Errors
-/// Something else wrote it.
+/// The bytes are in an unknown format.
 pub fn decision(bytes: &[u8]) -> Result<Decision, Unreadable> {
     let (_, mut reader) = reader(bytes)?;
     read_decision(&mut reader)
 }
 
-/// Reads no more than the latest attempt.
+/// Decodes only the latest attempt.
 ///
 /// # Errors
-/// Something else wrote it.
+/// The bytes are in an unknown format.
 pub fn attempt(bytes: &[u8]) -> Result<u64, Unreadable> {
     reader(bytes).map(|(head, _)| head.attempt)
 }
 
-/// What an order begins with.
+/// The header of a stored order.
 struct Head {
     form: u64,
     attempt: u64,
 }
 
-/// The head, and what comes after it.
+/// Returns the header and a reader positioned after it.
 fn reader(bytes: &[u8]) -> Result<(Head, Reader<'_>), Unreadable> {
     let mut reader = Reader::new(bytes);
     let form = reader.number()?;
@@ -178,7 +179,7 @@ mod tests {
 
     #[test]
     fn the_first_form_is_read_as_without_reasons() {
-        // Written by the version that knew no other form.
+        // Written by the version that had only the first format.
         let bytes = b"\x01\x011\x01\x01\x04emma\x04Emma\x0bJane Austen\x09\x04\x03\x02\x01\x01\x09\x04\x03\x02\
             \x01\x06Book A\x02\x01\x01\0\0\0\0\0\0\xe0\x3f\x01\x0cIt is night.\
             \x01\x02\xd0\x0f\x0border-queue\x09\x04\x03\x02";

@@ -1,8 +1,9 @@
-//! Hands approved orders to the queue, and takes in what becomes of that.
+//! Hands approved orders to the queue and processes its replies.
 //!
-//! The message leaves with the decision or not at all, so what is recorded as approved is queued exactly once. Whatever stands in the way
-//! never touches the decision: it is one more line in the order's history. An order that the queue does not take now waits, with all that come after it, and is
-//! offered again until it is taken.
+//! The message is sent atomically with the decision, so every order recorded as approved is queued
+//! exactly once. A failure never changes the decision: it only adds an entry to the order's
+//! history. An order that the queue cannot accept yet waits, along with all later orders, and is
+//! retried until it is accepted.
 
 use crate::bindings::bookshop::platform::outbox;
 use crate::bindings::exports::bookshop::shop::orders::{Change, DecidedOrder, Status};
@@ -16,19 +17,19 @@ use keys::{Keys, Timers};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-/// Whom orders are handed to, and how.
+/// The interface and function that enqueue an order.
 const INTERFACE: &str = "bookshop:shop/order-queue";
 const FUNCTION: &str = "enqueue";
 
-/// The queue's name in histories.
+/// The queue's name in order histories.
 const QUEUE: &str = "order-queue";
 
-/// Messages that leave with what a call writes, as `bookshop:platform/outbox` has them.
+/// Messages that are sent atomically with a call's writes, as in `bookshop:platform/outbox`.
 pub trait Outbox {
-    /// Sends a call of a function of an interface, with a JSON array of arguments.
+    /// Sends a call to a function of an interface, with a JSON array of arguments.
     ///
     /// # Errors
-    /// What is wrong with it, in words.
+    /// A description of why the message was refused.
     fn send(
         &self,
         interface: &str,
@@ -38,7 +39,7 @@ pub trait Outbox {
     ) -> Result<(), String>;
 }
 
-/// The outbox of the host.
+/// The host's outbox.
 #[derive(Debug, Clone, Copy)]
 pub struct HostOutbox;
 
@@ -54,50 +55,54 @@ impl Outbox for HostOutbox {
     }
 }
 
-/// The timer by which orders that wait are offered to the queue.
+/// Timer that offers waiting orders to the queue.
 const OFFER: &str = "offer";
 
-/// The timer by which orders are looked for that earlier versions gave up.
+/// Timer that scans for orders abandoned by earlier versions.
 const LOOK: &str = "look";
 
-/// How long orders wait before the queue is asked again. In milliseconds.
+/// Delay before waiting orders are offered to the queue again, in milliseconds.
 pub const PAUSE_MS: u64 = 1_000;
 
-/// Orders that are offered each time. Each that the queue takes makes way for the next at once, so a full queue is asked little and one with room gets many.
+/// Number of orders offered per timer tick. Each accepted order immediately triggers the next, so a
+/// full queue gets few requests and one with capacity gets many.
 const OFFERED: u32 = 4;
 
-/// Entries of the book that are looked at in one go.
+/// Number of book entries scanned per call.
 const LOOKED: u32 = 200;
 
-/// The reason that earlier versions gave when they gave up an order because the queue was full.
+/// The reason that earlier versions recorded when they abandoned an order because the queue was
+/// full.
 const GIVEN_UP: &str = "the queue is full";
 
-/// What the operator has to know of an order.
+/// A problem with an order to report to the operator.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// It waits, for this reason, and goes on by itself.
+    /// The order is waiting for this reason and will resume automatically.
     Waits(String, String),
-    /// It is not queued, for this reason, and never will be by itself.
+    /// The order was not queued for this reason and will not be retried automatically.
     NotQueued(String, String),
 }
 
-/// Orders on their way from the book to the queue. Each has one message under way at most, or waits, or is done with.
+/// Moves orders from the book to the queue. Each order either has a single message in flight, is
+/// waiting, or is finished.
 pub struct Handover<'a, K, O, T> {
     /// The orders.
     pub book: Book<'a, K>,
-    /// Those that wait.
+    /// The waiting orders.
     pub waiting: Waiting<'a, K>,
-    /// The way to the queue.
+    /// The outbox for messages to the queue.
     pub outbox: &'a O,
-    /// What wakes those that wait.
+    /// The timers that retry waiting orders.
     pub timers: &'a T,
 }
 
 impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
-    /// Sends an order that has just been recorded to the queue, if it is approved, or lets it wait behind others.
+    /// Sends a newly recorded order to the queue if it is approved, or makes it wait behind other
+    /// waiting orders.
     ///
     /// # Errors
-    /// The order could not be read again.
+    /// The order could not be read back.
     pub fn send(&self, order: &DecidedOrder) -> Result<Option<Notice>, Unreadable> {
         if self.book.has_unseen() {
             self.timers.set(LOOK, 0, b"");
@@ -113,10 +118,10 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
         }
     }
 
-    /// Adds what the queue said about an order to its history, or lets the order wait and be offered again.
+    /// Records the queue's reply in the order's history, or schedules the order for a retry.
     ///
     /// # Errors
-    /// The order was written by something else.
+    /// The stored order is in an unknown format.
     pub fn on_reply(
         &self,
         order_id: &str,
@@ -132,7 +137,8 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
                 return Ok(notices);
             }
             Some(Refusal::Final(reason)) => {
-                // The history of an order that is no longer kept has gone with it; that it is not queued is still to be said.
+                // An evicted order has no history to update, but the failure must still be
+                // reported.
                 self.book
                     .change(order_id, Status::Failed, QUEUE, Some(&reason))?;
                 notices.push(Notice::NotQueued(order_id.into(), reason));
@@ -142,10 +148,10 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
         Ok(notices)
     }
 
-    /// Does what a timer is for.
+    /// Handles a timer.
     ///
     /// # Errors
-    /// An order was written by something else.
+    /// A stored order is in an unknown format.
     pub fn on_timer(&self, timer: &str) -> Result<Vec<Notice>, Unreadable> {
         if timer == LOOK {
             self.look_back()?;
@@ -158,7 +164,7 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
         Ok(notices)
     }
 
-    /// Sends the first orders that wait.
+    /// Sends the first `count` waiting orders.
     fn offer(&self, count: u32) -> Result<Vec<Notice>, Unreadable> {
         let mut notices = Vec::new();
         for order_id in self.waiting.take(count) {
@@ -185,17 +191,17 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
         Ok(Some(Notice::NotQueued(order_id.clone(), reason)))
     }
 
-    /// The queue has not taken an order, and may take it later.
+    /// Schedules a retry for an order that the queue has not accepted yet.
     fn wait(&self, order_id: &str, reason: String) -> Result<Option<Notice>, Unreadable> {
         let Some(record) = self.book.get(order_id)? else {
-            // The book keeps what is not queued; earlier versions did not.
+            // The book retains unqueued orders, but earlier versions did not.
             return Ok(Some(Notice::NotQueued(order_id.into(), reason)));
         };
         if was_queued(&record.history) {
             return Ok(None);
         }
         let known = record.history.last().and_then(|it| it.reason.as_ref());
-        // Once for each reason: it may be offered many times.
+        // Record each reason only once, since the order may be offered many times.
         let is_news = known != Some(&reason);
         if is_news {
             self.book
@@ -210,7 +216,7 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
         Ok((is_first && is_news).then(|| Notice::Waits(order_id.into(), reason)))
     }
 
-    /// Lets orders that earlier versions gave up wait with the others.
+    /// Adds orders abandoned by earlier versions to the waiting list.
     fn look_back(&self) -> Result<(), Unreadable> {
         for order_id in self.book.look_through(LOOKED) {
             let record = self.book.get(&order_id)?;
@@ -229,8 +235,8 @@ impl<K: Keys, O: Outbox, T: Timers> Handover<'_, K, O, T> {
     }
 }
 
-/// Whether the history shows that the queue took the order, even if its answer was lost. The queue forgets finished orders, so it would run this one
-/// again if it were offered again.
+/// Returns whether the history shows that the queue accepted the order, even if its reply was lost.
+/// The queue does not retain finished orders, so offering this one again would execute it again.
 fn was_queued(history: &[Change]) -> bool {
     history.iter().any(|change| match change.status {
         Status::Queued | Status::Processing | Status::Completed => true,
@@ -239,7 +245,8 @@ fn was_queued(history: &[Change]) -> bool {
     })
 }
 
-/// The arguments of `enqueue`, as JSON has them. An order is its own key: it is queued once.
+/// Returns the JSON arguments of `enqueue`. The order ID is the idempotency key, so the order is
+/// queued once.
 fn arguments(order: &DecidedOrder) -> String {
     #[derive(Serialize)]
     #[serde(rename_all = "kebab-case")]
@@ -277,19 +284,19 @@ fn arguments(order: &DecidedOrder) -> String {
     serde_json::to_string(&(order, order_id)).expect("texts and numbers are JSON")
 }
 
-/// Why an order waits when the queue is full.
+/// The reason recorded when an order waits because the queue is full.
 const FULL: &str = "the queue is full; the order waits for room";
 
-/// Why the queue did not take an order.
+/// The reason the queue did not accept an order.
 #[derive(Debug, PartialEq, Eq)]
 enum Refusal {
-    /// It may later: when there is room, or somebody has helped the queue.
+    /// A transient refusal, until the queue has capacity or an operator fixes it.
     Passing(String),
-    /// It never will.
+    /// A permanent refusal.
     Final(String),
 }
 
-/// What the queue's answer means for an order; none if the queue has it.
+/// Interprets the queue's reply. Returns `None` if the order is queued.
 fn refusal(reply: Result<String, CallError>) -> Option<Refusal> {
     #[derive(Deserialize)]
     #[serde(rename_all = "kebab-case")]
@@ -330,7 +337,7 @@ fn refusal(reply: Result<String, CallError>) -> Option<Refusal> {
             Some(Passing(format!("the queue is misconfigured: {text}")))
         }
         Ok((Answer::Err(EnqueueError::Call(error)),)) => {
-            // All cases that a queue returns by itself have a payload with a message.
+            // All variants that the queue itself returns have a payload with a message.
             let payload = error.as_object().and_then(|case| case.values().next());
             let message = payload.and_then(|payload| payload.get("message")?.as_str());
             let message = message.map_or_else(|| error.to_string(), str::to_owned);

@@ -1,23 +1,26 @@
-//! What an order's history says, in an order that makes sense, whoever is heard of first, and in bounded room.
+//! Maintains an order's history in a consistent order, regardless of which report arrives first,
+//! and within a bounded size.
 
 use crate::bindings::exports::bookshop::shop::orders::{Change, Status};
 
-/// The most changes that a history has. Each attempt at an order adds one or two.
+/// Maximum number of changes in a history. Each attempt adds one or two.
 const CHANGES_MAX: usize = 40;
 
-/// Adds what an attempt at the order says of it. Returns whether that is new: an attempt that is over, or older than the last one, has nothing to say.
+/// Records an attempt's report. Returns whether it is new. Reports from a finished or superseded
+/// attempt are ignored.
 ///
-/// - `latest`: the latest attempt that was heard of before, 0 if there was none.
+/// - `latest`: the latest attempt seen so far, or 0 if there was none.
 pub fn advance(history: &mut Vec<Change>, latest: u64, attempt: u64, change: Change) -> bool {
     let last = history.last();
     let is_over = last.is_some_and(|last| has_ended(last.status));
-    // A worker that was paused can begin a completed order again. Its attempt fails, and the order stays completed.
+    // A paused worker can start a completed order again. Its attempt fails, and the order stays
+    // completed.
     let is_completed = last.is_some_and(|last| last.status == Status::Completed);
     let repeats = last.is_some_and(|last| last.status == change.status);
     if is_completed || attempt < latest || (attempt == latest && (is_over || repeats)) {
         return false;
     }
-    // Whoever clears up after a cancelled or completed order says once more what became of it.
+    // The cleanup of a cancelled or completed order reports the outcome again.
     let is_known = is_over && last.is_some_and(|last| is_same(last, &change));
     if !is_known {
         make_room(history);
@@ -26,7 +29,8 @@ pub fn advance(history: &mut Vec<Change>, latest: u64, attempt: u64, change: Cha
     true
 }
 
-/// Adds what the queue says of the order. A worker may have had the order before that is heard: the queue was first nevertheless.
+/// Records a report from the queue. If a worker's report arrived first, the queue's entry is still
+/// placed before it.
 pub fn add(history: &mut Vec<Change>, mut change: Change) {
     make_room(history);
     let waited = |change: &Change| change.status == Status::Approved;
@@ -45,13 +49,14 @@ pub fn add(history: &mut Vec<Change>, mut change: Change) {
     }
 }
 
-/// Whether nothing more happens to the order by itself.
+/// Returns whether the order has reached a final status.
 pub fn is_finished(history: &[Change]) -> bool {
     let last = history.last();
     last.is_none_or(|last| last.status == Status::Rejected || has_ended(last.status))
 }
 
-/// Drops the oldest change after the decision, or else half of the latest change's reason. Returns whether there was something to drop.
+/// Drops the oldest change after the decision, or else half of the latest change's reason. Returns
+/// whether anything was dropped.
 pub fn shorten(history: &mut Vec<Change>) -> bool {
     if history.len() > 2 {
         history.remove(1);
@@ -73,7 +78,8 @@ fn is_same(change: &Change, other: &Change) -> bool {
     (change.status, &change.reason) == (other.status, &other.reason)
 }
 
-/// Forgets the oldest attempt if there are too many changes; never the decision, which is the first.
+/// Drops the oldest attempt if the history is full. The first change, the decision, is never
+/// dropped.
 fn make_room(history: &mut Vec<Change>) {
     if history.len() < CHANGES_MAX {
         return;
@@ -88,7 +94,7 @@ mod tests {
     use super::*;
     use checkout::bindings::bookshop::shop::types::VectorClock;
 
-    /// A status with its first letters and the time, and the reason if there is one.
+    /// Builds a change from a status name, an optional reason and a time.
     fn change(text: &str, at_ms: u64) -> Change {
         let (status, reason) = text
             .split_once(' ')
@@ -124,7 +130,7 @@ mod tests {
         history.iter().map(one).collect::<Vec<_>>().join(" ")
     }
 
-    /// Each step is what the queue says, or an attempt's number and what it says.
+    /// Each step is a report from the queue, or an attempt number and its report.
     #[track_caller]
     fn check(steps: &[&str], expected: &str) {
         let mut history = vec![change("approved", 0)];
@@ -157,7 +163,7 @@ mod tests {
             &["7: processing", "7: completed", "queued"],
             "approved@0 queued@1 processing@1 completed@2",
         );
-        // Given up by an earlier version, and offered again.
+        // Abandoned by an earlier version, then offered again.
         check(
             &["failed full", "approved again", "queued"],
             "approved@0 failed@1 approved@2 queued@3",

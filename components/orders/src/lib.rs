@@ -1,7 +1,9 @@
-//! Keeps what was decided about each order, and which order each Idempotency-Key stands for.
+//! Stores the decision for each order, and maps each Idempotency-Key to its order.
 //!
-//! Called by the orchestrator before it answers, by the frontend, and by whoever carries orders out, through `bookshop:shop/orders`. Everything is in the host's storage,
-//! in bounded room. Through the host's outbox approved orders go on to `bookshop:shop/order-queue`, and `bookshop:shop/audit` hears of all decisions. Does not decide anything itself.
+//! Called through `bookshop:shop/orders` by the orchestrator before it responds, by the frontend,
+//! and by order executors. All state is in the host's storage and is bounded in size. The host's
+//! outbox forwards approved orders to `bookshop:shop/order-queue` and all decisions to
+//! `bookshop:shop/audit`. This service makes no decisions itself.
 
 #[allow(
     unsafe_code,
@@ -32,7 +34,7 @@ use keys::{HostTimers, Storage};
 use trail::Trail;
 use waiting::Waiting;
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
 /// The component.
@@ -92,7 +94,8 @@ impl Guest for Orders {
 }
 
 impl outbox_handler::Guest for Orders {
-    /// Traps where the order cannot be read, so that the host calls it again once a version runs that can.
+    /// Traps if the order is unreadable, so that the host retries the call once a version that can
+    /// read it is running.
     fn on_reply(tag: String, reply: Result<String, CallError>) {
         if tag == trail::TAG {
             return warn(trail().on_reply(reply));
@@ -105,7 +108,7 @@ impl outbox_handler::Guest for Orders {
 }
 
 impl timer_handler::Guest for Orders {
-    /// Traps where an order cannot be read, as above.
+    /// Traps if an order is unreadable, like `on_reply`.
     fn on_timer(key: String, _payload: Vec<u8>) {
         if key == trail::TIMER {
             return warn(trail().on_timer());
@@ -139,7 +142,7 @@ fn open() -> Book<'static, Storage> {
     Book::open(&Storage, context::now_ms())
 }
 
-/// Tells the operator that an approved order is not where it should be.
+/// Logs approved orders that have not reached the queue.
 fn report(notices: impl IntoIterator<Item = Notice>) {
     for notice in notices {
         let (level, order_id, reason) = match notice {
@@ -150,7 +153,7 @@ fn report(notices: impl IntoIterator<Item = Notice>) {
     }
 }
 
-/// Tells the operator that the audit does not get everything.
+/// Logs a problem with delivering decisions to the audit log.
 fn warn(notice: Option<String>) {
     if let Some(notice) = notice {
         log(Level::Warn, "audit", &notice);

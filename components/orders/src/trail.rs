@@ -1,7 +1,9 @@
-//! Tells the audit what was decided.
+//! Reports decisions to the audit service.
 //!
-//! A decision leaves a small key, which takes effect with it. Once a second at most, many of them leave in one message, and are deleted when the audit says that it has
-//! them. No order waits for that: as long as the audit does not take them, or no service is one, they wait, the newest ones at least, and the audit is told how many are missing.
+//! Each decision writes a small record in the same transaction. At most once a second, these
+//! records are sent in a batch, and they are deleted when the audit service confirms them. Orders
+//! never wait for this. While the audit service refuses them or does not exist, at least the newest
+//! records are retained, and the number of dropped ones is reported to it later.
 
 mod form;
 
@@ -15,53 +17,58 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::ops::Range;
 
-/// Whom facts are told to, and how.
+/// The interface and function that receive facts.
 const INTERFACE: &str = "bookshop:shop/audit";
 const FUNCTION: &str = "append";
 
-/// The tag of answers of the audit. Those of the queue have an order's identity, which is never empty.
+/// Reply tag of audit messages. Queue messages use the order ID, which is never empty.
 pub const TAG: &str = "";
 
-/// The timer by which facts are told.
+/// Timer that sends the facts.
 pub const TIMER: &str = "tell";
 
-/// Facts that leave in one message.
+/// Maximum number of facts per message.
 const TOLD: u32 = 500;
 
-/// The most that wait.
+/// Maximum number of pending facts.
 const WAITING_MAX: u64 = 100_000;
 
-/// What one takes at most, with the host's own bookkeeping. All of them together may take a sixteenth of the storage.
+/// Maximum size of a fact, including the host's bookkeeping. All facts together may use a sixteenth
+/// of the storage.
 const FACT_BYTES: u64 = 256;
 
-/// Facts that one call forgets at most, so that it changes little: a smaller bound takes effect over several calls.
+/// Maximum number of facts that one call drops, to keep its write set small. A lowered limit takes
+/// effect over several calls.
 const FORGOTTEN_MAX: u32 = 256;
 
-/// How long facts wait for others before they are told, and for the audit when it does not take them: twice as long each time, up to the longest. In milliseconds.
+/// The batching delay, in milliseconds. It is also the initial backoff after a refusal, which
+/// doubles up to the maximum.
 pub const PAUSE_MS: u64 = 1_000;
 const PAUSE_MAX_MS: u64 = 60_000;
 
-/// How much later than expected a timer or an answer is given up and begun anew. An earlier version of this service, which knows neither, may have got it.
+/// How overdue a timer or reply may be before it is considered lost and restarted. It may have been
+/// delivered to an earlier version of this service that handles neither.
 const LATE_MS: u64 = 24 * 3_600_000;
 
-/// Where the state is, and what keys of facts begin with; the number follows, its highest byte first.
+/// Key of the state, and key prefix of facts, followed by the big-endian fact number.
 const STATE: &[u8] = b"a";
 const FACT: u8 = b'f';
 
-/// What was decided, on its way from orders to the audit.
+/// Decisions in transit from orders to the audit service.
 pub struct Trail<'a, K, O, T> {
-    /// Where facts wait.
+    /// Storage for pending facts.
     pub keys: &'a K,
-    /// The way to the audit.
+    /// The outbox for messages to the audit service.
     pub outbox: &'a O,
-    /// What wakes those that wait.
+    /// The timers that send pending facts.
     pub timers: &'a T,
-    /// The time.
+    /// The current time.
     pub now_ms: u64,
 }
 
 impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
-    /// A decision takes effect. Returns what the operator has to know, as all functions here do.
+    /// Records a decision. Like the other handlers here, returns a warning for the operator, if
+    /// there is one.
     pub fn add(&self, decision: &Decision) -> Option<String> {
         let mut state = self.state();
         let fact = Fact::new(decision, self.now_ms);
@@ -75,17 +82,17 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
         notice
     }
 
-    /// Tells the audit what waits.
+    /// Sends pending facts to the audit service.
     pub fn on_timer(&self) -> Option<String> {
         let mut state = self.state();
-        // Nothing is told while something else is, unless the answer got lost.
+        // This timer fires with a message in flight only if its reply was lost.
         self.take_back(&mut state);
         let notice = self.tell(&mut state);
         self.keys.set(STATE, &state.to_bytes());
         notice
     }
 
-    /// The audit has what it was told, or not.
+    /// Handles the audit service's reply.
     pub fn on_reply(&self, reply: Result<String, CallError>) -> Option<String> {
         let mut state = self.state();
         let notice = if let Some(reason) = refusal(reply) {
@@ -119,7 +126,7 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
             order_id: "",
             what: is_missing(state.missing),
         });
-        // Those that are missing came before those that still wait.
+        // The dropped facts precede the pending ones.
         let facts: Vec<Fact> = missing.into_iter().chain(facts).collect();
         let arguments = serde_json::to_string(&(facts,)).expect("texts and numbers are JSON");
         match self.outbox.send(INTERFACE, FUNCTION, &arguments, TAG) {
@@ -135,20 +142,20 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
         }
     }
 
-    /// What was told and did not arrive waits again.
+    /// Makes sent but unconfirmed facts pending again.
     fn take_back(&self, state: &mut State) {
         let told = std::mem::take(&mut state.told);
         state.missing += std::mem::take(&mut state.told_missing);
         if told.end == state.waiting.start {
             state.waiting.start = told.start;
         } else {
-            // Newer ones had to go in the meantime.
+            // Newer facts have been dropped since, so drop these too.
             state.missing += told.end - told.start;
             self.delete(told);
         }
     }
 
-    /// Tries again later. The operator hears of it the first time.
+    /// Schedules a retry. Returns a warning for the first failure only.
     fn wait(&self, state: &mut State, reason: &str) -> Option<String> {
         let pause_ms = state.pause_ms;
         self.wake(state, pause_ms);
@@ -162,7 +169,7 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
         state.expected_ms = self.now_ms + after_ms + LATE_MS;
     }
 
-    /// Forgets the oldest that wait if there is no room for them.
+    /// Drops the oldest pending facts if they exceed the limit.
     fn forget_surplus(&self, state: &mut State) -> Option<String> {
         let waiting_max = waiting_max(self.keys.usage());
         let surplus = state.waiting().saturating_sub(waiting_max);
@@ -190,7 +197,8 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
     }
 }
 
-/// How many facts may wait. None where everything else leaves less than a sixteenth of the storage.
+/// Returns the maximum number of pending facts, which is zero if less than a sixteenth of the
+/// storage is free.
 fn waiting_max(usage: Usage) -> u64 {
     let sixteenth = usage.bytes_max / 16;
     if usage.bytes > usage.bytes_max - sixteenth {
@@ -206,7 +214,7 @@ fn is_missing(count: u64) -> String {
     }
 }
 
-/// Why the audit has not got what it was told; none if it has.
+/// Returns why the audit service did not accept the facts, or `None` if it did.
 fn refusal(reply: Result<String, CallError>) -> Option<String> {
     #[derive(Deserialize)]
     #[serde(rename_all = "kebab-case")]
@@ -217,7 +225,7 @@ fn refusal(reply: Result<String, CallError>) -> Option<String> {
 
     let reply = match reply {
         Ok(reply) => reply,
-        // It had got it long before, and forgot its answer.
+        // The audit service accepted the facts long ago and no longer has the response.
         Err(CallError::KeyExpired(_)) => return None,
         Err(error) => return Some(InWords(&error).to_string()),
     };

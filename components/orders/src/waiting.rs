@@ -1,32 +1,33 @@
-//! Approved orders that wait until the queue has room, in the order in which they were decided.
+//! Approved orders that are waiting for queue capacity, in decision order.
 //!
-//! Each is a key without a value: the prefix, when it was decided (eight bytes, the highest first), and its identity. What the order is stays in the book.
+//! Each is a key without a value: the prefix, the decision time (eight big-endian bytes), and the
+//! order ID. The order itself stays in the book.
 
 use keys::{Direction, Keys, prefix_end};
 
-/// What the keys begin with.
+/// Key prefix.
 const PREFIX: u8 = b'w';
 
-/// Where the identity begins in a key.
+/// Offset of the order ID in a key.
 const ID_AT: usize = 9;
 
-/// The orders that wait.
+/// The waiting orders.
 pub struct Waiting<'a, K>(&'a K);
 
 impl<'a, K: Keys> Waiting<'a, K> {
-    /// Those that are kept in `keys`.
+    /// Opens the list stored in `keys`.
     pub fn new(keys: &'a K) -> Self {
         Self(keys)
     }
 
-    /// Whether none does.
+    /// Returns whether no order is waiting.
     pub fn is_empty(&self) -> bool {
         self.0
             .first(&[PREFIX], prefix_end(&[PREFIX]).as_deref())
             .is_none()
     }
 
-    /// Lets an order wait that was decided at this time.
+    /// Adds an order that was decided at `decided_at_ms`.
     pub fn add(&self, decided_at_ms: u64, order_id: &str) {
         let mut key = vec![PREFIX];
         key.extend(decided_at_ms.to_be_bytes());
@@ -34,7 +35,7 @@ impl<'a, K: Keys> Waiting<'a, K> {
         self.0.set(&key, b"");
     }
 
-    /// Takes out the first ones.
+    /// Removes and returns the first `count` orders.
     pub fn take(&self, count: u32) -> Vec<String> {
         let end = prefix_end(&[PREFIX]);
         let first = self

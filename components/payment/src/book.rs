@@ -1,6 +1,7 @@
-//! The shop's book of payments: one for each order, so nobody is charged twice.
+//! The shop's payment book. There is one payment per order, so no customer is charged twice.
 //!
-//! The oldest payments are evicted when storage is full, except holds and pinned charges. The sums stay.
+//! The oldest payments are evicted when storage is full, except holds and pinned charges. The
+//! totals are retained.
 
 use crate::bindings::exports::bookshop::shop::payment::{
     Charge as Told, PaymentError, State, Sums, Vote,
@@ -12,7 +13,7 @@ use crate::sums;
 use keys::bytes::Unreadable;
 use keys::{Keys, Ledger, Pin, Retention, entry_bytes};
 
-/// What the keys of payments begin with; the order's identity follows.
+/// Key prefix of payments, followed by the order ID.
 const PAYMENT: u8 = b'p';
 
 /// The book in a service's storage.
@@ -20,12 +21,12 @@ pub struct Book<'a, K> {
     keys: &'a K,
     ledger: Ledger<'a, K>,
     now_ms: u64,
-    /// Told what a network is asked to do beside answering.
+    /// Logs requests to a network other than holds.
     say: &'a dyn Fn(&str),
 }
 
 impl<'a, K: Keys> Book<'a, K> {
-    /// Opens the book at this time.
+    /// Opens the book at time `now_ms`.
     pub fn open(keys: &'a K, now_ms: u64, say: &'a dyn Fn(&str)) -> Self {
         Self {
             keys,
@@ -35,7 +36,7 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// Has the amount held, unless it is.
+    /// Places a hold for the amount, unless one already exists.
     pub fn prepare(
         &self,
         networks: &Networks,
@@ -51,7 +52,8 @@ impl<'a, K: Keys> Book<'a, K> {
         self.hold(networks, order_id, amount_cents, (token, pin), known)
     }
 
-    /// The same, and pins the payment. Returns none if the order may have been finished at this revision or a later one.
+    /// Like `prepare`, but pins the payment. Returns `None` if the order may have been finished at
+    /// this revision or a later one.
     pub fn prepare_pinned(
         &self,
         networks: &Networks,
@@ -68,7 +70,7 @@ impl<'a, K: Keys> Book<'a, K> {
         vote.map(Some)
     }
 
-    /// Lets the payment be evicted, unless it was pinned with a later revision.
+    /// Makes the payment evictable, unless it was pinned with a later revision.
     pub fn unpin(&self, order_id: &str, revision: u64) -> Result<(), Unreadable> {
         let Some(mut payment) = self.find(order_id)? else {
             self.ledger.raise_fence(revision);
@@ -76,7 +78,8 @@ impl<'a, K: Keys> Book<'a, K> {
         };
         let before = payment.pin;
         payment.pin = before.unpinned(revision);
-        // A late `prepare` made this hold after its attempt was aborted, and nothing else would cancel it.
+        // A late `prepare` made this hold after its attempt was aborted, and nothing else would
+        // cancel it.
         if payment.is_open() && before.is_pinned && !payment.pin.is_pinned {
             return self.step(order_id, payment, State::Aborted);
         }
@@ -84,7 +87,8 @@ impl<'a, K: Keys> Book<'a, K> {
         Ok(())
     }
 
-    /// An unknown order may be one that was evicted, so it starts at the fence.
+    /// Returns a payment's pin. An unknown order may have been evicted, so its pin starts at the
+    /// fence.
     fn pin_of(&self, known: Option<&Payment>) -> Pin {
         let unknown = || Pin::default().unpinned(self.ledger.fence());
         known.map_or_else(unknown, |payment| payment.pin)
@@ -106,7 +110,7 @@ impl<'a, K: Keys> Book<'a, K> {
         known: Option<Payment>,
     ) -> Result<Vote, PaymentError> {
         if let Some(vote) = standing(known.as_ref(), amount_cents, token)? {
-            // From now on it is the later attempt's.
+            // The later attempt takes over the hold.
             if let Some(Payment { charge, .. }) = known.filter(Payment::is_open) {
                 self.write(order_id, &Payment { token, charge, pin });
             }
@@ -138,7 +142,7 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// Charges what is held.
+    /// Charges the held amount.
     pub fn commit(&self, order_id: &str) -> Result<(), PaymentError> {
         let payment = self.find(order_id)?.ok_or(PaymentError::NotPaid)?;
         match payment.charge.as_ref().map(|charge| charge.state) {
@@ -148,10 +152,11 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// Gives back what this attempt or an earlier one holds, and refuses both from now on.
+    /// Releases the hold of this or an earlier attempt, and refuses those attempts from now on.
     pub fn abort(&self, order_id: &str, token: u64) -> Result<(), PaymentError> {
         let Some(payment) = self.find(order_id)? else {
-            // Nothing is held. An abort must not wait for room: it would block a worker that could free some.
+            // Nothing is held. An abort must not wait for capacity, because that would block a
+            // worker that could free some.
             if self.make_room(order_id) {
                 let (charge, pin) = (None, self.pin_of(None));
                 self.write(order_id, &Payment { token, charge, pin });
@@ -173,7 +178,7 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// Gives back what was charged.
+    /// Refunds the charge.
     pub fn refund(&self, order_id: &str) -> Result<(), PaymentError> {
         let payment = self.find(order_id)?.ok_or(PaymentError::NotPaid)?;
         match payment.charge.as_ref().map(|charge| charge.state) {
@@ -183,10 +188,10 @@ impl<'a, K: Keys> Book<'a, K> {
         }
     }
 
-    /// The payment for an order.
+    /// Returns the payment for an order.
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The stored payment is in an unknown format.
     pub fn get(&self, order_id: &str) -> Result<Option<Told>, Unreadable> {
         let charge = self.find(order_id)?.and_then(|payment| payment.charge);
         Ok(charge.map(|charge| Told {
@@ -198,15 +203,15 @@ impl<'a, K: Keys> Book<'a, K> {
         }))
     }
 
-    /// The sums of all payments.
+    /// Returns the totals of all payments.
     ///
     /// # Errors
-    /// Something else wrote them.
+    /// The stored totals are in an unknown format.
     pub fn totals(&self) -> Result<Sums, Unreadable> {
         sums::read(self.keys)
     }
 
-    /// Gets a charge that is there to its next state.
+    /// Moves an existing charge to the state `to`.
     fn step(&self, order_id: &str, payment: Payment, to: State) -> Result<(), Unreadable> {
         let Payment { token, charge, pin } = payment;
         let charge = charge.ok_or(Unreadable)?;
@@ -241,7 +246,7 @@ impl<'a, K: Keys> Book<'a, K> {
     }
 }
 
-/// The vote that follows from what is known of the order; none if the networks have to be asked.
+/// Returns the vote implied by the stored payment, or `None` if the networks must be contacted.
 fn standing(
     known: Option<&Payment>,
     amount_cents: u64,

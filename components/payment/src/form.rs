@@ -1,41 +1,41 @@
-//! The form in which a payment is kept. The order that it is for is in its key.
+//! Storage format of a payment. The order ID is in the key.
 
 use crate::bindings::exports::bookshop::shop::payment::State;
 use keys::bytes::{Reader, Unreadable, Writer};
 use keys::{Pin, Retention};
 
-/// The only form so far.
+/// Format version.
 const FORM: u64 = 1;
 
 /// Every payment is padded to this size, which holds any state that it can reach.
 pub const PAYMENT_BYTES: usize = 48;
 
-/// What is known of the payment for an order.
+/// The payment state of an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Payment {
-    /// The latest attempt at the order that was heard of.
+    /// The latest attempt seen for the order.
     pub token: u64,
-    /// What a network held or holds; none if that attempt was aborted before anything was.
+    /// The current or past hold, or `None` if the attempt was aborted before any hold.
     pub charge: Option<Charge>,
-    /// Whether the coordinator of the order still needs it.
+    /// Whether the order's coordinator still needs the payment.
     pub pin: Pin,
 }
 
-/// An amount at a network.
+/// An amount held or charged through a network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Charge {
     /// The amount in cents.
     pub amount_cents: u64,
     /// The network.
     pub network: String,
-    /// Where it stands.
+    /// The charge's state.
     pub state: State,
-    /// When it got there.
+    /// The time at which the charge entered that state.
     pub at_ms: u64,
 }
 
 impl Payment {
-    /// Writes it.
+    /// Encodes the payment.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut writer = Writer::with_capacity(PAYMENT_BYTES);
         writer.number(FORM);
@@ -49,10 +49,10 @@ impl Payment {
         self.pin.finish(writer, PAYMENT_BYTES)
     }
 
-    /// Reads what [`Payment::to_bytes`] wrote.
+    /// Decodes the output of [`Payment::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         if reader.number()? != FORM {
@@ -77,7 +77,8 @@ impl Payment {
         Ok(Self { token, charge, pin })
     }
 
-    /// A hold is always needed. A charge is needed while it is pinned, because it may have to be refunded.
+    /// A hold is always needed. A charge is needed while it is pinned, because it may have to be
+    /// refunded.
     pub fn retention(&self) -> Retention {
         match self.charge.as_ref().map(|charge| charge.state) {
             Some(State::Prepared) => Retention::Needed,
@@ -86,7 +87,7 @@ impl Payment {
         }
     }
 
-    /// Whether a network holds money that is neither charged nor given back.
+    /// Returns whether a network holds money that has been neither charged nor released.
     pub fn is_open(&self) -> bool {
         let charge = self.charge.as_ref();
         charge.is_some_and(|charge| charge.state == State::Prepared)

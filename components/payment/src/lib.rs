@@ -1,7 +1,8 @@
-//! Charges customers through card networks, which are simulated.
+//! Charges customers through simulated card networks.
 //!
-//! Called by those who carry out orders, as a participant of their two-phase commits, through `bookshop:shop/payment`. Everything is in the host's
-//! storage, in bounded room. Does not know whether an order is carried out: whoever prepares has to commit or abort.
+//! Called through `bookshop:shop/payment` by order executors, as a participant in their two-phase
+//! commits. All state is in the host's storage and is bounded in size. This service does not know
+//! whether an order is executed: the caller that prepares a payment must commit or abort it.
 
 #[allow(
     unsafe_code,
@@ -82,11 +83,11 @@ impl Guest for Payments {
     }
 }
 
-/// Checks the arguments of a hold, and returns the networks to ask.
+/// Checks the arguments of a hold, and returns the networks to use.
 fn networks(order_id: &str, amount_cents: u64) -> Result<Networks, PaymentError> {
     check_order_id(order_id)?;
     check_amount(amount_cents)?;
-    // A host that cannot say is like one that has nothing to say.
+    // Treat a failed read like an empty configuration.
     let configuration = config::get_all().unwrap_or_default();
     Networks::read(&configuration).map_err(PaymentError::Misconfigured)
 }

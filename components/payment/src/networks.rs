@@ -1,42 +1,43 @@
-//! The card networks, which are simulated: the configuration says how well they work.
+//! Simulated card networks with configurable reliability.
 //!
-//! What a network answers depends on the order, the attempt and the network alone, so the same request always gets the same answer.
+//! A network's response depends only on the order, the attempt and the network, so the same request
+//! always gets the same response.
 
 use checkout::Misconfigured;
 use keys::Rate;
 
-/// The networks, in the order in which they are asked.
+/// The networks, in the order in which they are tried.
 const NETWORKS: [&str; 2] = ["maestral", "bora"];
 
-/// How well the networks work.
+/// The reliability of the networks.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Networks {
-    /// How many charges they decline.
+    /// Fraction of charges that are declined.
     declining: Rate,
-    /// How many requests they answer with an error.
+    /// Fraction of requests that get an error.
     failing: Rate,
-    /// How many requests they never answer.
+    /// Fraction of requests that time out.
     silent: Rate,
-    /// Those that nobody can reach.
+    /// The unreachable networks.
     down: Vec<&'static str>,
 }
 
-/// What came of asking them.
+/// The outcome of a hold request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply {
-    /// This one holds the amount.
+    /// This network holds the amount.
     Held(&'static str),
-    /// The customer's bank refuses.
+    /// The customer's bank declined.
     Declined,
-    /// None of them can say: why.
+    /// No network gave a decision. Holds the reasons.
     Nobody(String),
 }
 
 impl Networks {
-    /// Reads the configuration; what is not there has its default.
+    /// Reads the configuration. Missing keys use their defaults.
     ///
     /// # Errors
-    /// A key that there is none of, or a value that makes no sense: the text names both.
+    /// A key is unknown or a value is invalid. The message includes both key and value.
     pub fn read(configuration: &[(String, String)]) -> Result<Self, String> {
         let mut networks = Self::default();
         for (key, value) in configuration {
@@ -63,7 +64,8 @@ impl Networks {
         Ok(networks)
     }
 
-    /// Has an amount held by the first network that answers. Of those that did not answer in time `is_silent` is told: they may hold it all the same.
+    /// Places a hold with the first network that responds. Calls `is_silent` for each network that
+    /// timed out, since it may hold the amount anyway.
     pub fn hold(&self, order_id: &str, token: u64, mut is_silent: impl FnMut(&str)) -> Reply {
         let token = token.to_string();
         let mut said = Vec::new();

@@ -1,30 +1,31 @@
-//! What the interface's errors are made of.
+//! Argument checks and error constructors for the interface.
 
 use crate::bindings::exports::bookshop::shop::payment::PaymentError;
 use checkout::bindings::bookshop::platform::call_error::{CallError, Overload};
 use checkout::refusal::{self, check_length, incompatible};
 use keys::bytes::Unreadable;
 
-/// The service's name, as errors have it.
+/// Service name used in errors.
 const SERVICE: &str = env!("CARGO_PKG_NAME");
 
-/// Longest identity of an order, in bytes.
+/// Maximum length of an order ID, in bytes.
 const ORDER_ID_BYTES_MAX: usize = 64;
 
-/// The largest amount, in cents: more than any order costs, and little enough that millions of them can be summed up.
+/// Maximum amount, in cents. It exceeds the cost of any order, yet millions of such amounts can be
+/// summed without overflow.
 const AMOUNT_MAX_CENTS: u64 = 10_000_000_000_000;
 
-/// When to come back while there is no room: some payments have to be settled first.
+/// Retry delay when storage is full. Some payments must be settled first.
 const PAUSE_MS: u64 = 1_000;
 
 /// # Errors
-/// The identity has not the size that the interface says.
+/// The ID's length is outside the range that the interface specifies.
 pub fn check_order_id(order_id: &str) -> Result<(), CallError> {
     check_length(SERVICE, "order-id", order_id, ORDER_ID_BYTES_MAX)
 }
 
 /// # Errors
-/// Nobody has so much money.
+/// The amount exceeds the limit.
 pub fn check_amount(amount_cents: u64) -> Result<(), CallError> {
     if amount_cents <= AMOUNT_MAX_CENTS {
         return Ok(());
@@ -33,13 +34,13 @@ pub fn check_amount(amount_cents: u64) -> Result<(), CallError> {
     Err(incompatible(SERVICE, message))
 }
 
-/// One attempt at an order asks for one amount.
+/// Returns the error for an attempt that requests a second, different amount.
 pub fn other_amount(held_cents: u64) -> PaymentError {
     let message = format!("this attempt at the order has {held_cents} cents held already");
     PaymentError::Call(incompatible(SERVICE, message))
 }
 
-/// All room is taken by holds and pinned charges.
+/// Returns the error for storage that is filled with holds and pinned charges.
 pub fn overloaded() -> PaymentError {
     PaymentError::Call(CallError::Overloaded(Overload {
         service: SERVICE.into(),
@@ -47,7 +48,7 @@ pub fn overloaded() -> PaymentError {
     }))
 }
 
-/// What is kept cannot be read.
+/// Returns the error for unreadable stored data.
 pub fn unreadable(_: Unreadable) -> CallError {
     refusal::unreadable(SERVICE)
 }

@@ -1,19 +1,19 @@
-//! The sums of all payments, also of those that are no longer kept.
+//! The totals of all payments, including evicted ones.
 
 use crate::bindings::exports::bookshop::shop::payment::{State, Sums};
 use keys::Keys;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The only form so far.
+/// Format version.
 const FORM: u64 = 1;
 
-/// Where they are.
+/// Storage key of the totals.
 const KEY: &[u8] = b"s";
 
-/// They are padded to their largest size, so that a charge or a refund needs no room.
+/// The totals are padded to their maximum size, so that a charge or refund needs no extra space.
 const SUMS_BYTES: usize = 1 + 7 * 10;
 
-/// None yet.
+/// The initial totals.
 const NOTHING: Sums = Sums {
     prepared: 0,
     prepared_cents: 0,
@@ -24,10 +24,10 @@ const NOTHING: Sums = Sums {
     aborted: 0,
 };
 
-/// Reads them.
+/// Reads the totals.
 ///
 /// # Errors
-/// Something else wrote them.
+/// The stored totals are in an unknown format.
 pub fn read(keys: &impl Keys) -> Result<Sums, Unreadable> {
     let mut sums = NOTHING;
     let Some(bytes) = keys.get(KEY) else {
@@ -43,10 +43,10 @@ pub fn read(keys: &impl Keys) -> Result<Sums, Unreadable> {
     Ok(sums)
 }
 
-/// An amount gets from one state, none for a new one, to another.
+/// Moves an amount between states. `from` is `None` for a new payment.
 ///
 /// # Errors
-/// Something else wrote the sums.
+/// The stored totals are in an unknown format.
 pub fn step(
     keys: &impl Keys,
     from: Option<State>,
@@ -84,7 +84,7 @@ fn write(mut sums: Sums, keys: &impl Keys) {
     keys.set(KEY, &bytes);
 }
 
-/// All of them, in the order in which they are kept.
+/// Returns all fields in storage order.
 fn numbers(sums: &mut Sums) -> [&mut u64; 7] {
     [
         &mut sums.prepared,

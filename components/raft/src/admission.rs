@@ -1,6 +1,7 @@
-//! Which messages of other replicas are listened to.
+//! Validates messages from other replicas.
 //!
-//! `raft` believes what it is told, and stops at what cannot be. The host says who sent a message; here is checked what that one may say.
+//! `raft` trusts its input and panics on impossible messages. The host identifies the sender, and
+//! this module checks what that sender is allowed to send.
 
 use crate::store::{Log, Store};
 use crate::{Entry, Message, MessageKind};
@@ -8,10 +9,10 @@ use protobuf::Message as _;
 use raft::prelude as pb;
 use raft::{CAMPAIGN_TRANSFER, RawNode};
 
-/// Longest context of a message: that of a read has 24 bytes.
+/// Maximum length of a message context. A read's context has 24 bytes.
 const CONTEXT_BYTES_MAX: usize = 64;
 
-/// The message as `raft` may see it; none if it is not listened to.
+/// Returns the message sanitized for `raft`, or `None` if it must be dropped.
 pub fn admit<L: Log>(raw: &RawNode<Store<L>>, mut message: Message) -> Option<Message> {
     let raft = &raw.raft;
     let is_addressed =
@@ -20,14 +21,15 @@ pub fn admit<L: Log>(raw: &RawNode<Store<L>>, mut message: Message) -> Option<Me
     if !is_addressed || !has_term || message.context.len() > CONTEXT_BYTES_MAX {
         return None;
     }
-    // Snapshots are sent to whom needs one, and never on demand.
+    // Snapshots are sent when a follower needs one, never on request.
     message.request_snapshot = 0;
     let is_allowed = match message.kind {
         MessageKind::Append => {
             message.context.clear();
             follow(message.index, message.term, &message.entries)
         }
-        // A leader that believes that we have more than we have: our log was lost, or this is no leader. It must not commit what is not there.
+        // A commit index beyond our log means that our log was lost, or that the sender is not a
+        // leader. Missing entries must not be committed.
         MessageKind::Heartbeat => message.commit <= raft.raft_log.last_index(),
         MessageKind::HeartbeatResponse => true,
         MessageKind::Snapshot => {
@@ -51,7 +53,7 @@ pub fn admit<L: Log>(raw: &RawNode<Store<L>>, mut message: Message) -> Option<Me
             message.context.clear();
             true
         }
-        // It makes this replica campaign without asking first, so only its leader may say it.
+        // This starts an election without a pre-vote, so only the current leader may send it.
         MessageKind::TimeoutNow => message.from == raft.leader_id && message.term == raft.term,
         MessageKind::TransferLeader => is_member(raw, message.from),
         MessageKind::ReadIndex | MessageKind::ReadIndexResponse => {
@@ -64,20 +66,22 @@ pub fn admit<L: Log>(raw: &RawNode<Store<L>>, mut message: Message) -> Option<Me
     is_allowed.then_some(message)
 }
 
-/// Whether a replica belongs to the group, or will when everything in this replica's log is committed.
+/// Returns whether a replica is a member of the group, or will be once this replica's whole log is
+/// committed.
 fn is_member<L: Log>(raw: &RawNode<Store<L>>, id: u64) -> bool {
     let joins = |entry: &pb::Entry| change_of(entry).changes.iter().any(|one| one.node_id == id);
     raw.raft.prs().get(id).is_some() || raw.store().changes().any(joins)
 }
 
-/// Whether a leader was heard of lately, so that nobody else gets a vote. Without one even strangers are listened to: a replica that was away for
-/// long may know none of those that are members now, and they may need its vote.
+/// Returns whether a leader was in contact recently, in which case no other replica gets a vote.
+/// Without a lease, requests from non-members are accepted too: a replica that was offline for long
+/// may know none of the current members, and they may need its vote.
 pub fn has_lease<L: Log>(raw: &RawNode<Store<L>>) -> bool {
     let raft = &raw.raft;
     raft.leader_id != raft::INVALID_ID && raft.election_elapsed < raft.election_timeout()
 }
 
-/// What an entry changes. One that no replica wrote would change nothing, on any replica alike.
+/// Decodes the membership change in an entry. A malformed entry is a no-op on every replica.
 pub fn change_of(entry: &pb::Entry) -> pb::ConfChangeV2 {
     let mut change = pb::ConfChangeV2::default();
     if change.merge_from_bytes(&entry.data).is_err() {
@@ -86,8 +90,9 @@ pub fn change_of(entry: &pb::Entry) -> pb::ConfChangeV2 {
     change
 }
 
-/// Whether this may be the vote request of a replica that its leader handed leadership to. Such a request ends the lease of a leader that is alive:
-/// so only a voter may send one, only for the next term, and only with everything that this replica has.
+/// Returns whether this may be the vote request of a leadership transfer's target. Such a request
+/// ends a live leader's lease, so it must come from a voter, be for the next term, and have a log
+/// at least as up to date as this replica's.
 fn is_transfer<L: Log>(raw: &RawNode<Store<L>>, message: &Message) -> bool {
     let raft = &raw.raft;
     message.context == CAMPAIGN_TRANSFER
@@ -97,7 +102,7 @@ fn is_transfer<L: Log>(raw: &RawNode<Store<L>>, message: &Message) -> bool {
         && raft.raft_log.is_up_to_date(message.index, message.log_term)
 }
 
-/// Whether entries follow each other, and the entry before them.
+/// Returns whether the entries are contiguous and directly follow index `before`.
 fn follow(before: u64, term: u64, entries: &[Entry]) -> bool {
     let mut last = (before, 0);
     entries.iter().all(|entry| {

@@ -1,4 +1,5 @@
-//! The component's imports and exports, generated from its world. Its records are also the words of the engine's own code.
+//! The component's imports and exports, generated from its world. The consensus code also uses
+//! these records internally.
 
 wit_bindgen::generate!({
     path: "../../wit/replica",
@@ -6,7 +7,7 @@ wit_bindgen::generate!({
     additional_derives: [PartialEq, Eq],
 });
 
-// Natively, where only tests run, the names of the exports are more than a linker can read.
+// Native builds only run tests, and the native linker cannot parse the export names.
 #[cfg(target_arch = "wasm32")]
 export!(Component);
 #[cfg(target_arch = "wasm32")]

@@ -1,4 +1,4 @@
-//! The exported functions: the one replica of this instance.
+//! The exported functions, which operate on this instance's single replica.
 
 use crate::bindings::bookshop::replica::{log, types};
 use crate::bindings::exports::bookshop::replica::consensus::{Boot, Event, Guest, Output, Status};
@@ -9,7 +9,7 @@ use std::cell::RefCell;
 /// The component.
 pub struct Component;
 
-/// The log that the host keeps.
+/// The log stored by the host.
 struct HostLog;
 
 thread_local! {
@@ -49,7 +49,8 @@ fn with<T>(work: impl FnOnce(&mut Replica<HostLog>) -> T) -> T {
     })
 }
 
-// What `raft` draws is replaced before it counts (see `time`), so there is no need for real randomness, and nothing to import.
+// `raft`'s random timeouts are overridden before they take effect (see `time`), so no real
+// randomness or import is needed.
 #[cfg(target_os = "unknown")]
 fn no_randomness(buffer: &mut [u8]) -> Result<(), getrandom::Error> {
     buffer.fill(0);

@@ -1,9 +1,9 @@
-//! Between the interface's records and those of `raft`.
+//! Conversions between the interface's records and `raft`'s types.
 
 use crate::{ChangeKind, Entry, EntryKind, MemberChange, Members, Message, MessageKind, Snapshot};
 use raft::prelude as pb;
 
-/// A message for `raft`.
+/// Converts a message for `raft`.
 pub fn message_in(message: Message) -> pb::Message {
     let mut into = pb::Message {
         to: message.to,
@@ -28,7 +28,7 @@ pub fn message_in(message: Message) -> pb::Message {
     into
 }
 
-/// A message of `raft`; none if it is of a kind that stays inside.
+/// Converts a message from `raft`. Returns `None` for internal message kinds.
 pub fn message_out(mut message: pb::Message) -> Option<Message> {
     let kind = kind_out(message.get_msg_type())?;
     let snapshot = message
@@ -72,7 +72,7 @@ fn kind_in(kind: MessageKind) -> pb::MessageType {
     }
 }
 
-/// None for what `raft` only says to itself, and for proposals, which followers do not forward.
+/// Returns `None` for `raft`'s local messages, and for proposals, which followers do not forward.
 fn kind_out(kind: pb::MessageType) -> Option<MessageKind> {
     match kind {
         pb::MessageType::MsgAppend => Some(MessageKind::Append),
@@ -97,7 +97,7 @@ fn kind_out(kind: pb::MessageType) -> Option<MessageKind> {
     }
 }
 
-/// An entry for `raft`.
+/// Converts an entry for `raft`.
 pub fn entry_in(entry: Entry) -> pb::Entry {
     let mut into = pb::Entry {
         index: entry.index,
@@ -112,7 +112,7 @@ pub fn entry_in(entry: Entry) -> pb::Entry {
     into
 }
 
-/// An entry of `raft`.
+/// Converts an entry from `raft`.
 pub fn entry_out(entry: pb::Entry) -> Entry {
     Entry {
         index: entry.index,
@@ -126,7 +126,7 @@ pub fn entry_out(entry: pb::Entry) -> Entry {
     }
 }
 
-/// Whether an entry changes the membership.
+/// Returns whether an entry changes the membership.
 pub fn is_change(entry: &pb::Entry) -> bool {
     match entry.get_entry_type() {
         pb::EntryType::EntryNormal => false,
@@ -134,7 +134,7 @@ pub fn is_change(entry: &pb::Entry) -> bool {
     }
 }
 
-/// A snapshot for `raft`.
+/// Converts a snapshot for `raft`.
 pub fn snapshot_in(snapshot: &Snapshot) -> pb::Snapshot {
     let mut into = pb::Snapshot::default();
     let metadata = into.mut_metadata();
@@ -144,7 +144,7 @@ pub fn snapshot_in(snapshot: &Snapshot) -> pb::Snapshot {
     into
 }
 
-/// A snapshot of `raft`.
+/// Converts a snapshot from `raft`.
 pub fn snapshot_out(snapshot: &pb::Snapshot) -> Snapshot {
     let metadata = snapshot.get_metadata();
     Snapshot {
@@ -154,7 +154,7 @@ pub fn snapshot_out(snapshot: &pb::Snapshot) -> Snapshot {
     }
 }
 
-/// Members for `raft`.
+/// Converts a membership for `raft`.
 pub fn members_in(members: &Members) -> pb::ConfState {
     let mut into = pb::ConfState::default();
     into.set_voters(members.voters.clone());
@@ -165,7 +165,7 @@ pub fn members_in(members: &Members) -> pb::ConfState {
     into
 }
 
-/// Members of `raft`, in order: its own depends on a hash.
+/// Converts a membership from `raft` and sorts it, because `raft`'s order depends on a hash.
 pub fn members_out(members: &pb::ConfState) -> Members {
     let sorted = |ids: &[u64]| {
         let mut ids = ids.to_vec();
@@ -181,10 +181,11 @@ pub fn members_out(members: &pb::ConfState) -> Members {
     }
 }
 
-/// A change of membership for `raft`.
+/// Converts a membership change for `raft`.
 ///
-/// One change takes effect at once. More need a joint configuration, which `raft` never leaves by itself: that would take a place in the log that
-/// the host has given to a proposal of its own.
+/// A single change takes effect directly. Several need a joint configuration, which `raft` must not
+/// leave automatically: that would take a log index that the host has already assigned to one of
+/// its proposals.
 pub fn change_in(changes: &[MemberChange], context: Vec<u8>) -> pb::ConfChangeV2 {
     let mut into = pb::ConfChangeV2::default();
     if changes.len() > 1 {

@@ -1,39 +1,47 @@
-//! Who campaigns when the leader is gone: do not wait for a timeout where its connection broke, but do not campaign all at once either.
+//! Decides which replica campaigns when the leader is gone. A broken connection triggers an
+//! election without waiting for a timeout, and campaigns are staggered.
 //!
-//! The living voter with the lowest id campaigns at once, the next ones later, one after the other, unless somebody leads by then. Who would vote for one
-//! that asks waits for it; who would not, since that one lacks entries, campaigns at once. A replica that has not noticed yet refuses to vote against its
-//! leader; it remembers that it was asked, and answers when it notices. Two that asked for votes in the same term try again in the same order, instead of
-//! waiting for a timeout.
+//! The live voter with the lowest ID campaigns immediately. The others follow in turn, unless there
+//! is a leader by then. A replica that would vote for a candidate waits for it. One that would not,
+//! because the candidate lacks entries, campaigns immediately. A replica that has not yet noticed
+//! the failure refuses to vote against its leader, but stores the request and responds once it
+//! notices. Two candidates in the same term retry in the same order instead of waiting for a
+//! timeout.
 //!
-//! Where no leader was known since the start, there most likely is none: a replica that has found enough others asks for their votes soon.
+//! If no leader has been seen since startup, there most likely is none, so a replica campaigns soon
+//! after it has found a quorum.
 
 use crate::Message;
 use std::collections::BTreeSet;
 
-/// How much later the next voter campaigns: two round trips and a sync of the one before, on processors that are busy with all the calls that
-/// lost their leader. Two at once would get one vote each, which costs more than this.
+/// Delay before the next voter campaigns. It covers the previous candidate's two round trips and an
+/// fsync, on CPUs busy with the calls that lost their leader. Two simultaneous candidates would
+/// split the vote, which costs more.
 const STAGGER_MS: u64 = 30;
 
-/// Within how long replicas that never had a leader ask for votes. Two seldom do it within the round trip and the sync that one takes.
+/// Window in which replicas that never had a leader start campaigning. Two rarely do so within the
+/// round trip and fsync that a campaign takes.
 const FIRST_MS: u64 = 3 * STAGGER_MS;
 
-/// What is known about lost connections.
+/// Failover state, based on lost connections.
 #[derive(Default)]
 pub struct Failover {
-    /// Replicas whose connection broke, and that are not known to be back. Followers say nothing to each other while they have a leader.
+    /// Replicas whose connection broke and that are not known to be back. Followers exchange no
+    /// messages while they have a leader.
     lost: BTreeSet<u64>,
-    /// Replicas that were found before there was a leader.
+    /// Replicas found before the first leader was known.
     found: BTreeSet<u64>,
-    /// The last leader that was known: a replica that voted in vain since then knows none.
+    /// The last known leader. A replica that has since voted in a failed election has no current
+    /// leader.
     last_leader: u64,
-    /// When to campaign, and in which term it was decided.
+    /// The scheduled campaign time, and the term in which it was scheduled.
     campaign: Option<(u64, u64)>,
-    /// A vote that was asked for while there was a leader, and when.
+    /// A vote request received while there was a leader, with its arrival time.
     ignored: Option<(u64, Message)>,
 }
 
 impl Failover {
-    /// This is the leader now.
+    /// Records the current leader.
     pub fn leads(&mut self, leader: u64) {
         if leader != 0 {
             self.last_leader = leader;
@@ -42,7 +50,7 @@ impl Failover {
         }
     }
 
-    /// Something came from a replica, or could.
+    /// Records that a replica sent a message or became reachable.
     pub fn heard(&mut self, id: u64) {
         self.lost.remove(&id);
         if self.last_leader == 0 {
@@ -50,62 +58,66 @@ impl Failover {
         }
     }
 
-    /// Who was found, if there never was a leader, and nobody is about to ask for votes.
+    /// Returns the replicas found so far, if there has never been a leader and no campaign is
+    /// scheduled.
     pub fn first_voters(&self) -> Option<&BTreeSet<u64>> {
         (self.last_leader == 0 && self.campaign.is_none()).then_some(&self.found)
     }
 
-    /// A connection broke. Whether it was that to the leader, where `leader` is 0 if there is none.
+    /// Records a broken connection and returns whether it was to the leader. `leader` is 0 if there
+    /// is none.
     pub fn lose(&mut self, id: u64, leader: u64) -> bool {
         self.lost.insert(id);
         self.found.remove(&id);
         id == leader || (leader == 0 && id == self.last_leader)
     }
 
-    /// How many ticks a replica waits longer for a leader that fell silent if `rank` others are to campaign before. One, at least: the others count
-    /// from their own ticks, and shall have given up that leader too.
+    /// Returns the extra ticks to wait for a silent leader if `rank` other replicas campaign first.
+    /// At least one, because the others' ticks are not aligned, and they must have timed out on
+    /// that leader too.
     pub fn stagger_ticks(rank: u64, tick_ms: u64) -> u64 {
         1 + rank.saturating_mul(STAGGER_MS.div_ceil(tick_ms.max(1)))
     }
 
-    /// How many living voters come before `me`.
+    /// Returns the number of live voters ordered before `me`.
     pub fn rank(&self, me: u64, voters: impl Iterator<Item = u64>) -> u64 {
         voters
             .filter(|id| *id < me && !self.lost.contains(id))
             .count() as u64
     }
 
-    /// Campaign for the first time since the start: once a leader that there is had time to say so, and in an order that `drawn` decides, so that
-    /// no host leads everything.
+    /// Schedules the first campaign since startup. The delay gives an existing leader time to make
+    /// contact, and `drawn` randomizes the order, so that no host leads every group.
     pub fn campaign_first(&mut self, now_ms: u64, drawn: u64, term: u64) {
         self.campaign = Some((now_ms + STAGGER_MS + drawn % FIRST_MS, term));
     }
 
-    /// Campaign when `rank` others had their chance.
+    /// Schedules a campaign for after `rank` other replicas have had their turn.
     pub fn campaign_later(&mut self, now_ms: u64, rank: u64, term: u64) {
         self.campaign = Some((now_ms + STAGGER_MS * rank, term));
     }
 
-    /// Somebody else has a chance to be elected: campaign only if that comes to nothing.
+    /// Postpones the scheduled campaign, because another candidate may win.
     pub fn give_way(&mut self, now_ms: u64) {
         if let Some((at_ms, _)) = &mut self.campaign {
             *at_ms = (*at_ms).max(now_ms + STAGGER_MS);
         }
     }
 
-    /// Who comes before cannot be elected: no need to wait for it.
+    /// Brings the scheduled campaign forward, because the earlier candidate cannot win.
     pub fn hurry(&mut self, now_ms: u64) {
         if let Some((at_ms, _)) = &mut self.campaign {
             *at_ms = (*at_ms).min(now_ms);
         }
     }
 
-    /// When to campaign.
+    /// Returns the scheduled campaign time.
     pub fn campaign_at_ms(&self) -> Option<u64> {
         self.campaign.map(|(at_ms, _)| at_ms)
     }
 
-    /// Whether to campaign now. Not if there is another term: somebody else campaigned.
+    /// Returns whether to campaign now. A term change cancels the campaign, because another replica
+    /// has campaigned.
     pub fn is_due(&mut self, now_ms: u64, term: u64) -> bool {
         let Some((at_ms, decided)) = self.campaign else {
             return false;
@@ -121,12 +133,12 @@ impl Failover {
         is_due
     }
 
-    /// Somebody asked for a vote against a leader that we believe to be alive.
+    /// Stores a vote request that was ignored because the leader appears to be alive.
     pub fn ignore(&mut self, now_ms: u64, message: Message) {
         self.ignored = Some((now_ms, message));
     }
 
-    /// What was ignored within the last `patience_ms`.
+    /// Takes the ignored request, if it arrived within the last `patience_ms`.
     pub fn take_ignored(&mut self, now_ms: u64, patience_ms: u64) -> Option<Message> {
         let (at_ms, message) = self.ignored.take()?;
         (now_ms.saturating_sub(at_ms) <= patience_ms).then_some(message)

@@ -1,7 +1,8 @@
-//! The consensus engine: one replica of one group, around tikv's `raft`.
+//! The consensus component: one replica of one group, built on tikv's `raft`.
 //!
-//! It has no clock, socket or file. The host feeds it what happened (`step`) and carries out what it says; `wit/replica` is the contract.
-//! [`replica`] ties everything together; each other module is one of its decisions. Natively it is the same code, for tests.
+//! It has no clock, socket or file. The host feeds it events through `step` and executes the
+//! returned actions. `wit/replica` defines the contract. [`replica`] ties everything together, and
+//! each other module implements one of its concerns. The same code builds natively for tests.
 
 #[allow(
     unsafe_code,

@@ -1,29 +1,31 @@
-//! What waits for the disk: saves that the host has not reported, and the messages that must not leave before.
+//! Tracks saves that the host has not yet confirmed, and holds the messages that must wait for
+//! them.
 //!
-//! A follower that says it has an entry, or that it votes, must not forget it. Its messages are held here and not by the host: `raft` must know that
-//! a save is on the disk before anybody answers to what it made known.
+//! A follower's acknowledgement of an entry, or its vote, must be durable. These messages are held
+//! here rather than by the host, because `raft` must know that a save is on disk before any
+//! response to them arrives.
 
 use crate::{Message, MessageKind};
 use std::collections::VecDeque;
 
-/// A save under way, with what waits for it.
+/// An in-flight save and the messages waiting for it.
 struct Held {
     token: u64,
     messages: Vec<Message>,
 }
 
-/// Saves under way, in order.
+/// The in-flight saves, in order.
 #[derive(Default)]
 pub struct Outbox {
     held: VecDeque<Held>,
-    /// The last save that changed term or vote.
+    /// The last save that changed the term or vote.
     vote_token: u64,
-    /// Up to here everything is on the disk.
+    /// All saves up to this token are on disk.
     persisted: u64,
 }
 
 impl Outbox {
-    /// A save begins.
+    /// Registers a new save.
     pub fn save(&mut self, token: u64, changes_vote: bool) {
         let messages = Vec::new();
         self.held.push_back(Held { token, messages });
@@ -32,17 +34,17 @@ impl Outbox {
         }
     }
 
-    /// Whether no save is under way.
+    /// Returns whether no save is in flight.
     pub fn is_idle(&self) -> bool {
         self.held.is_empty()
     }
 
-    /// The newest save under way; 0 if there is none.
+    /// Returns the token of the newest in-flight save, or 0 if there is none.
     pub fn newest(&self) -> u64 {
         self.held.back().map_or(0, |held| held.token)
     }
 
-    /// Gives the message back if it may leave at once.
+    /// Returns the message if it may be sent immediately. Otherwise holds it.
     pub fn pass(&mut self, message: Message, is_leader: bool) -> Option<Message> {
         match self.held.back_mut() {
             Some(held) if self.vote_token > self.persisted => held.messages.push(message),
@@ -52,7 +54,7 @@ impl Outbox {
         None
     }
 
-    /// Everything up to `token` is on the disk; what may leave now.
+    /// Marks all saves up to `token` as persisted, and returns the messages that may now be sent.
     pub fn persisted(&mut self, token: u64) -> Vec<Message> {
         self.persisted = self.persisted.max(token);
         let mut free = Vec::new();
@@ -63,7 +65,8 @@ impl Outbox {
     }
 }
 
-/// Whether a message of a replica that does not lead says something about its log or its vote. The others need nothing but a term that is kept.
+/// Returns whether a non-leader's message makes a claim about its log or vote. Other messages only
+/// require the term to be persisted.
 fn promises(message: &Message) -> bool {
     match message.kind {
         MessageKind::HeartbeatResponse

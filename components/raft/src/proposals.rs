@@ -1,4 +1,4 @@
-//! Proposals on their way into the log: those that follow each other become one message, and what is not committed yet is bounded.
+//! Batches consecutive proposals into one message, and limits the amount of uncommitted data.
 
 use crate::convert::change_in;
 use crate::{ChangeProposal, Proposal};
@@ -6,45 +6,49 @@ use protobuf::Message as _;
 use raft::prelude as pb;
 use std::collections::VecDeque;
 
-/// Longest data of an entry.
+/// Maximum size of an entry's data.
 pub const DATA_BYTES_MAX: usize = 1 << 20;
 
-/// Longest context of a change, and most changes at once: more than a group has members.
+/// Maximum context size of a membership change, and maximum number of changes in it, which exceeds
+/// the size of any group.
 pub const CONTEXT_BYTES_MAX: usize = 64 << 10;
 pub const CHANGES_MAX: usize = 64;
 
-/// What may be on its way, not committed yet. `raft` would count as well, but it has to see the data of every committed entry again for that.
+/// Maximum size of uncommitted entries. `raft` could track this itself, but would need to re-read
+/// the data of every committed entry.
 const UNCOMMITTED_BYTES_MAX: usize = 64 << 20;
 
-/// Proposals that are put into the log together: what fits into one message to each follower, so that none of them waits for an answer.
+/// Maximum batch size. A batch fits in one message per follower, so no part of it waits for a
+/// response.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
-/// What an entry takes beside its data, about.
+/// Approximate per-entry overhead.
 const ENTRY_BYTES: usize = 32;
 
 /// A leader's proposals.
 #[derive(Default)]
 pub struct Proposals {
-    /// Accepted in this step, but not told to `raft` yet.
+    /// Entries accepted in this step but not yet passed to `raft`.
     batch: Vec<pb::Entry>,
     batch_bytes: usize,
-    /// Index and bytes of entries that are not committed yet.
+    /// Index and size of each uncommitted entry.
     uncommitted: VecDeque<(u64, usize)>,
     uncommitted_bytes: usize,
 }
 
 impl Proposals {
-    /// How many entries wait to be told to `raft`.
+    /// Returns the number of entries waiting to be passed to `raft`.
     pub fn waiting(&self) -> u64 {
         self.batch.len() as u64
     }
 
-    /// Whether a proposal fits into one message with those that wait.
+    /// Returns whether a proposal fits in the current batch.
     pub fn has_room(&self, bytes: usize) -> bool {
         self.batch.is_empty() || self.batch_bytes + ENTRY_BYTES + bytes <= BATCH_BYTES_MAX
     }
 
-    /// Takes a proposal that gets the place `proposal.index`. False: it is too long, or too much is on its way.
+    /// Accepts a proposal at `proposal.index`. Returns false if it is too large or too much is
+    /// uncommitted.
     pub fn add(&mut self, proposal: Proposal) -> bool {
         let bytes = proposal.data.len();
         if bytes > DATA_BYTES_MAX || !self.count(proposal.index, bytes) {
@@ -58,7 +62,8 @@ impl Proposals {
         true
     }
 
-    /// Takes a change of membership, which is told to `raft` by itself. None: too much is on its way, or it is too long.
+    /// Accepts a membership change, which is passed to `raft` separately. Returns `None` if it is
+    /// too large or too much is uncommitted.
     pub fn add_change(&mut self, proposal: ChangeProposal) -> Option<pb::Entry> {
         if proposal.context.len() > CONTEXT_BYTES_MAX || proposal.changes.len() > CHANGES_MAX {
             return None;
@@ -76,27 +81,27 @@ impl Proposals {
         Some(entry)
     }
 
-    /// What is to be told to `raft`.
+    /// Takes the batch to pass to `raft`.
     pub fn take(&mut self) -> Vec<pb::Entry> {
         self.batch_bytes = 0;
         std::mem::take(&mut self.batch)
     }
 
-    /// Everything up to `index` is committed.
+    /// Marks all entries up to `index` as committed.
     pub fn committed(&mut self, index: u64) {
         while let Some((_, bytes)) = self.uncommitted.pop_front_if(|(at, _)| *at <= index) {
             self.uncommitted_bytes -= bytes;
         }
     }
 
-    /// Everything from `index` on did not get into the log.
+    /// Discards the entries from `index` on, which were not appended to the log.
     pub fn refused(&mut self, index: u64) {
         while let Some((_, bytes)) = self.uncommitted.pop_back_if(|(at, _)| *at >= index) {
             self.uncommitted_bytes -= bytes;
         }
     }
 
-    /// This replica does not lead any more.
+    /// Resets the state when this replica loses leadership.
     pub fn clear(&mut self) {
         *self = Self::default();
     }

@@ -1,24 +1,24 @@
-//! Reads that wait for the leader to say what is committed.
+//! Reads that are waiting for a read index from the leader.
 //!
-//! All reads of a step are one question. A question is asked again after a change of leader, and given up by a leader that steps down, or when there
-//! was no answer for an election timeout.
+//! All reads of a step share one request. A request is resent after a leader change. It fails if
+//! the leader that issued it steps down, or if there is no response within an election timeout.
 
 use crate::time::mix;
 use raft::prelude as pb;
 use std::collections::VecDeque;
 
-/// Reads that wait at once, and questions of followers that wait for the leader's first commit.
+/// Maximum number of pending reads, and of follower requests waiting for the leader's first commit.
 const READS_MAX: usize = 16 << 10;
 const PARKED_MAX: usize = 1024;
 
-/// A read, and until when it waits.
+/// A read and its deadline.
 #[derive(Clone, Copy)]
 struct Read {
     id: u64,
     until_ms: u64,
 }
 
-/// A question under way.
+/// An in-flight read index request.
 struct Asked {
     context: Vec<u8>,
     reads: Vec<Read>,
@@ -27,7 +27,8 @@ struct Asked {
 /// The reads of one replica.
 pub struct Reads {
     replica: u64,
-    /// Tells this start of the replica from all others: an answer to a question from before a restart may still be on its way.
+    /// Distinguishes this run of the replica from earlier ones, because a response to a request
+    /// from before a restart may still be in flight.
     start: u64,
     asked: u64,
     waiting: Vec<Read>,
@@ -36,7 +37,7 @@ pub struct Reads {
 }
 
 impl Reads {
-    /// Of a replica started with `seed`.
+    /// Creates the state for a replica started with `seed`.
     pub fn new(replica: u64, seed: u64) -> Self {
         Self {
             replica,
@@ -48,7 +49,7 @@ impl Reads {
         }
     }
 
-    /// A read waits until `until_ms`. False: too many do already.
+    /// Adds a read with the deadline `until_ms`. Returns false if too many are pending.
     pub fn add(&mut self, id: u64, until_ms: u64) -> bool {
         let has_room = self.all().count() < READS_MAX;
         if has_room {
@@ -57,12 +58,12 @@ impl Reads {
         has_room
     }
 
-    /// Whether there is something to ask.
+    /// Returns whether any read still needs a request.
     pub fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Makes all waiting reads one question; its context for `raft`.
+    /// Combines all waiting reads into one request and returns its context for `raft`.
     pub fn ask(&mut self) -> Vec<u8> {
         self.asked += 1;
         let context = [self.replica, self.start, self.asked]
@@ -75,7 +76,7 @@ impl Reads {
         context
     }
 
-    /// A question was answered; its reads.
+    /// Completes the request with this context and returns its reads.
     pub fn answered(&mut self, context: &[u8]) -> Vec<u64> {
         let place = self
             .questions
@@ -86,7 +87,7 @@ impl Reads {
         reads.into_iter().map(|read| read.id).collect()
     }
 
-    /// Another leader: what was asked has to be asked again.
+    /// Requeues all in-flight reads after a leader change.
     pub fn ask_again(&mut self) {
         let questions = std::mem::take(&mut self.questions);
         let mut again: Vec<Read> = questions
@@ -97,14 +98,14 @@ impl Reads {
         self.waiting = again;
     }
 
-    /// Gives up all reads, and what followers asked.
+    /// Fails all reads and drops the followers' parked requests.
     pub fn give_up(&mut self) -> Vec<u64> {
         self.ask_again();
         self.parked.clear();
         self.waiting.drain(..).map(|read| read.id).collect()
     }
 
-    /// Gives up the reads that waited too long.
+    /// Fails the reads whose deadline has passed.
     pub fn expire(&mut self, now_ms: u64) -> Vec<u64> {
         let mut expired = Vec::new();
         let mut keep = |read: &Read| {
@@ -118,24 +119,24 @@ impl Reads {
             asked.reads.retain(&mut keep);
         }
         self.waiting.retain(&mut keep);
-        // A question that nobody waits for must still not be taken for a later one; but nobody has to remember it.
+        // A request without reads must not be mistaken for a later one, but it need not be stored.
         self.questions.retain(|asked| !asked.reads.is_empty());
         expired
     }
 
-    /// When the first read has waited too long.
+    /// Returns the earliest deadline.
     pub fn first_until_ms(&self) -> Option<u64> {
         self.all().map(|read| read.until_ms).min()
     }
 
-    /// A follower's question comes before this leader's first commit.
+    /// Holds a follower's request that arrived before this leader's first commit.
     pub fn park(&mut self, question: pb::Message) {
         if self.parked.len() < PARKED_MAX {
             self.parked.push(question);
         }
     }
 
-    /// What followers asked before this leader's first commit.
+    /// Takes the follower requests that arrived before this leader's first commit.
     pub fn take_parked(&mut self) -> Vec<pb::Message> {
         std::mem::take(&mut self.parked)
     }

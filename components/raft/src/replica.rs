@@ -1,6 +1,7 @@
-//! One replica: what happened goes in, what is to be done comes out.
+//! One replica: events in, actions out.
 //!
-//! Owns `raft`'s state machine and keeps the rules that it leaves to its caller. Called by the exported functions, and by tests.
+//! Owns `raft`'s state machine and enforces the rules that it leaves to its caller. Called by the
+//! exported functions and by tests.
 
 mod drain;
 mod events;
@@ -17,15 +18,17 @@ use crate::{Action, Boot, Event, Members, MessageKind, Output, Progress, Role, S
 use raft::{Config, ProgressState, RawNode, StateRole};
 use std::collections::BTreeMap;
 
-/// Longest message with entries, in bytes of the entries.
+/// Maximum total size of the entries in one message, in bytes.
 const MESSAGE_BYTES_MAX: u64 = 1 << 20;
-/// Messages with entries that a follower has not answered.
+/// Maximum number of unacknowledged append messages per follower.
 const INFLIGHT_MAX: usize = 256;
-/// Committed entries handed out at once; their data stays with the host, so this bounds lists of changes.
+/// Maximum size of one batch of committed entries. Their data stays with the host, so this only
+/// bounds lists of membership changes.
 const COMMITTED_BYTES_MAX: u64 = 16 << 20;
-/// How many election timeouts a snapshot may be on its way, without word of it, before it counts as lost.
+/// Number of election timeouts after which a snapshot transfer without any report is considered
+/// lost.
 const SNAPSHOT_PATIENCE: u64 = 20;
-/// When a replica that waits for nothing wants to be called: hardly ever.
+/// Interval between steps for a replica with nothing pending.
 const IDLE_MS: u64 = 3_600_000;
 
 /// One replica.
@@ -36,27 +39,28 @@ pub struct Replica<L: Log> {
     proposals: Proposals,
     reads: Reads,
     failover: Failover,
-    /// What this step has to do so far.
+    /// The actions produced so far in this step.
     actions: Vec<Action>,
-    /// What was told last.
+    /// The last standing reported to the host.
     standing: Standing,
-    /// Term and vote that were saved last.
+    /// The last saved term and vote.
     saved: (u64, u64),
-    /// The newest of `raft`'s lists of things to do.
+    /// The number of `raft`'s latest `Ready`.
     number: u64,
-    /// The last entry handed out for being applied.
+    /// The last entry handed to the host to apply.
     handed: u64,
-    /// A snapshot on its way to the disk: its save and its entry. Until then `raft` must neither campaign nor wait for a leader.
+    /// The save token and index of a snapshot being persisted. Until that completes, `raft` must
+    /// neither campaign nor time out on its leader.
     installing: Option<(u64, u64)>,
-    /// Since when members are being sent a snapshot.
+    /// The start time of each member's in-flight snapshot transfer.
     snapshots: BTreeMap<u64, u64>,
 }
 
 impl<L: Log> Replica<L> {
-    /// Begins with what the host has.
+    /// Starts from the host's persisted state.
     ///
     /// # Panics
-    /// What it has does not fit together, or is not possible.
+    /// That state is inconsistent or invalid.
     pub fn start(boot: &Boot, log: L) -> (Self, Output) {
         let config = Config {
             id: boot.id,
@@ -68,9 +72,10 @@ impl<L: Log> Replica<L> {
             check_quorum: true,
             pre_vote: true,
             batch_append: true,
-            // The next entry says so, or the next heartbeat: a message of its own, and its answer, would cost all hosts more than the entry itself.
+            // The next entry or heartbeat carries the commit index. A separate message and its
+            // response would cost all hosts more than the entry itself.
             skip_bcast_commit: true,
-            // Counted here: `raft` would have to see all committed data again.
+            // Tracked here instead, because `raft` would need to re-read all committed data.
             max_uncommitted_size: raft::NO_LIMIT,
             max_committed_size_per_ready: COMMITTED_BYTES_MAX,
             ..Config::default()
@@ -101,10 +106,11 @@ impl<L: Log> Replica<L> {
     /// See `step` in the WIT.
     ///
     /// # Panics
-    /// The host broke a rule, or this is a bug: the replica has to be started again.
+    /// The host violated the contract, or there is a bug. The replica must be restarted.
     pub fn step(&mut self, now_ms: u64, events: Vec<Event>) -> Output {
         let passed = self.time.advance(now_ms);
-        // Before time passes: who campaigns looks for changes in what is not applied, and of the rest the host may have nothing any more.
+        // Handle this before ticking: a campaign scans unapplied entries for membership changes,
+        // and the host may already have compacted the applied ones.
         if let Some(Event::Applied(index)) = events.first() {
             self.applied(*index);
         }
@@ -146,7 +152,7 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Everything that follows from what happened.
+    /// Processes all consequences of the step's events and returns the output.
     fn finish(&mut self) -> Output {
         self.drain();
         if self.is_alone() {
@@ -164,9 +170,11 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Looks at the messages of a step before its ticks: they arrived during that time, so a slow step must not take their senders for silent.
+    /// Examines a step's messages before its ticks. They arrived during that time, so a slow step
+    /// must not treat their senders as silent.
     ///
-    /// A leader marks the senders as active. Returns whether a follower has a message from its leader, which restarts its timeout.
+    /// A leader marks the senders as active. Returns whether a follower has a message from its
+    /// leader, which restarts its timeout.
     fn preview(&mut self, events: &[Event]) -> bool {
         let raft = &mut self.raw.raft;
         for event in events {
@@ -196,11 +204,12 @@ impl<L: Log> Replica<L> {
         false
     }
 
-    /// Lets time pass.
+    /// Advances `raft` by the elapsed ticks.
     fn tick(&mut self, passed: &Passed) {
         let is_leader = self.raw.raft.state == StateRole::Leader;
         let ticks = match *passed {
-            // It never campaigns, so nobody calls it in time; but it must not believe in a leader for ever either.
+            // A non-voter never campaigns, so it is not stepped regularly. Its belief in a leader
+            // must still expire.
             Passed::Ticks(ticks) | Passed::Pause(ticks) if !self.raw.raft.promotable() => {
                 let ticks = usize::try_from(ticks).unwrap_or(usize::MAX);
                 let elapsed = self.raw.raft.election_elapsed.saturating_add(ticks);
@@ -208,9 +217,9 @@ impl<L: Log> Replica<L> {
                 0
             }
             Passed::Ticks(ticks) => ticks,
-            // A leader says at once that it is there, and hears whether it still is.
+            // A leader sends a heartbeat immediately, and learns whether it is still the leader.
             Passed::Pause(_) if is_leader => self.raw.raft.heartbeat_timeout() as u64,
-            // The leader may be alive, and its messages unread.
+            // The leader may be alive, with its messages still unread.
             Passed::Pause(_) => {
                 self.raw.raft.election_elapsed = 0;
                 0
@@ -237,7 +246,7 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// How long the host may wait before it calls again.
+    /// Returns how long the host may wait before the next step.
     fn next_ms(&self) -> u64 {
         let raft = &self.raw.raft;
         if self.raw.store().has_waiting() {
@@ -265,8 +274,9 @@ impl<L: Log> Replica<L> {
         next_ms
     }
 
-    /// How many ticks to wait for a leader. Replicas that had one wait in their order; those that looked for one in vain wait for long enough that one of
-    /// them is alone, whatever the reason was.
+    /// Returns the election timeout in ticks. Replicas that had a leader time out in rank order.
+    /// After a failed election, whatever the cause, the timeouts are spread widely enough that one
+    /// replica campaigns alone.
     fn patience_ticks(&self) -> u64 {
         let raft = &self.raw.raft;
         if raft.leader_id == raft::INVALID_ID {
@@ -275,7 +285,7 @@ impl<L: Log> Replica<L> {
         self.time.staggered_ticks(self.rank())
     }
 
-    /// How many voters are to campaign before this one, if the leader is gone.
+    /// Returns the number of voters that campaign before this one if the leader is gone.
     fn rank(&self) -> u64 {
         let raft = &self.raw.raft;
         let voters = raft.prs().conf().voters().ids();
@@ -283,9 +293,9 @@ impl<L: Log> Replica<L> {
         self.failover.rank(raft.id, others)
     }
 
-    /// Whether this replica may become a candidate.
+    /// Returns whether this replica may become a candidate.
     fn may_campaign(&self) -> bool {
-        // One that is alone leads at once, so all of its log has to be on the disk.
+        // A sole voter becomes leader immediately, so its whole log must be on disk.
         self.raw.raft.promotable()
             && self.installing.is_none()
             && (self.outbox.is_idle() || !self.is_only_voter())
@@ -295,20 +305,21 @@ impl<L: Log> Replica<L> {
         self.raw.raft.promotable() && self.raw.raft.prs().is_singleton()
     }
 
-    /// Whether nobody else could lead, and this replica does not yet.
+    /// Returns whether this replica is the sole voter and should become leader now.
     fn is_alone(&self) -> bool {
         self.raw.raft.state != StateRole::Leader && self.is_only_voter() && self.may_campaign()
     }
 
-    /// Asks for leadership.
+    /// Starts an election.
     fn campaign(&mut self) {
-        // What the log got in this step has to be known to the store, which is asked for changes in it.
+        // The store is queried for membership changes, so it must have the entries appended in this
+        // step.
         self.drain();
         if self.raw.raft.state == StateRole::Leader || !self.may_campaign() {
             return;
         }
         self.time.campaigned();
-        // It only fails where this replica cannot lead, and then there is nothing to do.
+        // This only fails if the replica cannot become leader, which needs no handling.
         let _ = self.raw.campaign();
     }
 
@@ -317,7 +328,7 @@ impl<L: Log> Replica<L> {
     }
 }
 
-/// What a replica is.
+/// Returns a replica's role, term and leader.
 fn standing<L: Log>(raw: &RawNode<Store<L>>) -> Standing {
     let raft = &raw.raft;
     let role = match raft.state {

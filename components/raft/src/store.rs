@@ -1,7 +1,9 @@
-//! What `raft` sees of the log. The host has the entries; here are their terms, the changes of membership, and the newest few.
+//! `raft`'s view of the log. The host stores the entries. This module holds their terms, the
+//! membership changes, and the newest few entries.
 //!
-//! An entry that the host was told to save in this step is not in its log before the step ends. So the newest entries are kept until then,
-//! and a few of them longer, for a follower that lost a message.
+//! An entry saved in this step does not reach the host's log until the step ends. The newest
+//! entries are therefore cached until then, and a few for longer, for followers that lost a
+//! message.
 
 use crate::convert::{entry_in, is_change, members_in, snapshot_in};
 use crate::terms::Terms;
@@ -11,20 +13,20 @@ use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 
-/// What is kept of the newest entries between two steps: a lost message or two.
+/// Size of the newest entries cached between steps: enough for a lost message or two.
 const RECENT_BYTES_MAX: usize = 64 << 10;
 
-/// What is read for followers in one step; what is beyond waits for the next one. A follower that comes back would otherwise get everything in
-/// flight (256 messages of 1 MiB) at once.
+/// Maximum bytes read for followers in one step. The rest waits for the next step. Otherwise a
+/// returning follower would get a full in-flight window (256 messages of 1 MiB) in one go.
 const SENT_BYTES_MAX: usize = 8 << 20;
 
-/// What is read at once when all entries of the log are looked at.
+/// Chunk size for scanning the whole log.
 const SCAN_BYTES: u64 = 1 << 20;
 
-/// Committed entries that `raft` hands out at once: it makes a list of them.
+/// Maximum number of committed entries per batch, since `raft` builds a list of them.
 const COMMITTED_MAX: usize = 4096;
 
-/// What an entry takes beside its data, about.
+/// Approximate per-entry overhead.
 const ENTRY_BYTES: usize = 32;
 
 /// The host's log.
@@ -45,16 +47,17 @@ pub struct Store<L> {
     /// The newest entries, up to `last`.
     recent: VecDeque<pb::Entry>,
     recent_bytes: usize,
-    /// Changes of membership that were not applied yet.
+    /// Membership changes that have not been applied yet.
     changes: BTreeMap<u64, pb::Entry>,
-    /// What may still be read for followers in this step.
+    /// Remaining read budget for followers in this step.
     room: Cell<usize>,
-    /// Who asked when there was no more room.
+    /// Requests deferred because the budget was exhausted.
     waiting: RefCell<Vec<GetEntriesContext>>,
 }
 
 impl<L: Log> Store<L> {
-    /// What the host says at the start. Looks through all entries that are to be applied, for changes of membership.
+    /// Builds the store from the host's boot state. Scans all unapplied entries for membership
+    /// changes.
     pub fn new(boot: &Boot, log: L) -> Self {
         assert!(
             boot.first <= boot.last + 1 && boot.first <= boot.applied + 1,
@@ -69,7 +72,8 @@ impl<L: Log> Store<L> {
             vote: boot.hard.vote,
             ..Default::default()
         };
-        // It is saved with other things only, so a crash may have left it behind what was applied, or behind a snapshot.
+        // The commit index is only saved along with other data, so after a crash it may lag the
+        // applied index or a snapshot.
         hard.commit = boot.hard.commit.max(boot.applied).min(boot.last);
         let state = RaftState::new(hard, members_in(&boot.members));
         let base = boot.first - 1;
@@ -98,12 +102,12 @@ impl<L: Log> Store<L> {
         store
     }
 
-    /// The last entry.
+    /// Returns the index of the last entry.
     pub fn last(&self) -> u64 {
         self.last
     }
 
-    /// Entries that the host was told to save, in order.
+    /// Records entries that were handed to the host to save, in order.
     pub fn append(&mut self, entries: &[pb::Entry]) {
         let Some(first) = entries.first().map(|entry| entry.index) else {
             return;
@@ -123,7 +127,7 @@ impl<L: Log> Store<L> {
         self.last = self.terms.last();
     }
 
-    /// Begins again after a snapshot.
+    /// Resets the log to start after a snapshot.
     pub fn restart(&mut self, index: u64, term: u64) {
         self.terms.restart(index, term);
         (self.first, self.last) = (index + 1, index);
@@ -132,7 +136,7 @@ impl<L: Log> Store<L> {
         self.changes.clear();
     }
 
-    /// The host's log has nothing up to and including `through` any more.
+    /// Records that the host has compacted its log up to and including `through`.
     pub fn compact(&mut self, through: u64) {
         if through >= self.first {
             self.first = through + 1;
@@ -140,28 +144,28 @@ impl<L: Log> Store<L> {
         }
     }
 
-    /// Everything up to `index` was applied.
+    /// Records that all entries up to `index` were applied.
     pub fn applied(&mut self, index: u64) {
         self.changes = self.changes.split_off(&(index + 1));
     }
 
-    /// Changes of membership that were not applied yet.
+    /// Returns the membership changes that have not been applied yet.
     pub fn changes(&self) -> impl Iterator<Item = &pb::Entry> {
         self.changes.values()
     }
 
-    /// Who could not be sent anything in the step before, for want of room. There is room again.
+    /// Resets the read budget and returns the requests deferred in the previous step.
     pub fn take_waiting(&mut self) -> Vec<GetEntriesContext> {
         self.room.set(SENT_BYTES_MAX);
         std::mem::take(self.waiting.get_mut())
     }
 
-    /// Whether somebody could not be sent anything, for want of room.
+    /// Returns whether any request was deferred for lack of budget.
     pub fn has_waiting(&self) -> bool {
         !self.waiting.borrow().is_empty()
     }
 
-    /// The step ends: the host has all entries now.
+    /// Trims the cache at the end of a step, when the host has all entries.
     pub fn end_step(&mut self) {
         while self.recent_bytes > RECENT_BYTES_MAX {
             if let Some(oldest) = self.recent.pop_front() {
@@ -170,7 +174,7 @@ impl<L: Log> Store<L> {
         }
     }
 
-    /// Entries of the host's log: some from `low` on, none if it has them no more.
+    /// Reads some entries from the host's log, starting at `low`. Empty if they were compacted.
     fn read(&self, low: u64, high: u64, bytes_max: u64) -> Vec<pb::Entry> {
         let found = self.log.entries(low, high, bytes_max);
         let is_in_order = (low..high)
@@ -181,7 +185,7 @@ impl<L: Log> Store<L> {
         found.into_iter().map(entry_in).collect()
     }
 
-    /// Entries with their data, for a follower.
+    /// Returns entries with their data, for a follower.
     fn full(&self, low: u64, high: u64, bytes_max: u64) -> Vec<pb::Entry> {
         let kept_from = self.last + 1 - self.recent.len() as u64;
         if low < kept_from {
@@ -199,10 +203,12 @@ impl<L: Log> Store<L> {
         entries.take_while(fits).cloned().collect()
     }
 
-    /// Entries without their data, except for changes: that is all that `raft` looks at when it commits or campaigns.
+    /// Returns entries without their data, except for membership changes. `raft` needs no more to
+    /// commit or campaign.
     fn heads(&self, low: u64, high: u64, count_max: Option<usize>) -> Vec<pb::Entry> {
         let Some(count_max) = count_max else {
-            // It counts changes before it campaigns. Fewer entries than there are mean that there are no more of interest.
+            // `raft` counts membership changes before campaigning. A short result means that there
+            // are no further relevant entries.
             let changes = self.changes.range(low..high);
             return changes.map(|(_, entry)| entry.clone()).collect();
         };
@@ -238,7 +244,7 @@ impl<L: Log> Storage for Store<L> {
         if low < self.first {
             return Err(StorageError::Compacted.into());
         }
-        // Only what is sent to followers may be answered later, and only there the data is wanted.
+        // Only reads for followers may be deferred, and only they need the data.
         if !context.can_async() {
             return Ok(self.heads(low, high, bytes_max.map(|_| COMMITTED_MAX)));
         }
@@ -274,7 +280,7 @@ impl<L: Log> Storage for Store<L> {
 
     fn snapshot(&self, request_index: u64, _to: u64) -> raft::Result<pb::Snapshot> {
         let snapshot = self.log.snapshot();
-        // `raft` cannot send an empty one, and one that ends before the log begins helps nobody.
+        // `raft` cannot send an empty snapshot, and one that ends before the log starts is useless.
         if snapshot.index == 0 || snapshot.index < request_index.max(self.first - 1) {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }

@@ -1,17 +1,19 @@
-//! The terms of all entries of a log, as runs: few, since a term changes only with an election.
+//! The terms of all log entries, run-length encoded. There are few runs, since the term changes
+//! only with an election.
 
 use crate::TermRun;
 
-/// Terms from the entry before the first to the last.
+/// The terms from the entry before the first one to the last.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Terms {
-    /// First entry and term of each run, in order; never empty.
+    /// First index and term of each run, in order. Never empty.
     runs: Vec<(u64, u64)>,
     last: u64,
 }
 
 impl Terms {
-    /// The terms from `base` to `last`. What the host does not say is term 0, which only the entry 0 has.
+    /// Builds the terms from `base` to `last`. Entries not covered by the host's runs get term 0,
+    /// which only entry 0 has.
     pub fn new(base: u64, last: u64, said: &[TermRun]) -> Self {
         let mut runs: Vec<(u64, u64)> = said.iter().map(|run| (run.index, run.term)).collect();
         runs.sort_unstable();
@@ -23,7 +25,7 @@ impl Terms {
         terms
     }
 
-    /// The term of an entry; none if it is not between the ends.
+    /// Returns the term of an entry, or `None` if it is out of range.
     pub fn of(&self, index: u64) -> Option<u64> {
         let is_inside = self.runs.first().is_some_and(|(base, _)| *base <= index);
         if !is_inside || index > self.last {
@@ -33,12 +35,12 @@ impl Terms {
         self.runs.get(after.checked_sub(1)?).map(|(_, term)| *term)
     }
 
-    /// The last entry.
+    /// Returns the index of the last entry.
     pub fn last(&self) -> u64 {
         self.last
     }
 
-    /// Adds an entry; it replaces the one with its index and everything after it.
+    /// Appends an entry, replacing any entry at its index and all later ones.
     pub fn append(&mut self, index: u64, term: u64) {
         if index <= self.last {
             while self.runs.len() > 1 && self.runs.last().is_some_and(|(first, _)| *first >= index)
@@ -52,7 +54,7 @@ impl Terms {
         }
     }
 
-    /// Forgets what comes before `base`.
+    /// Drops the terms before `base`.
     pub fn compact(&mut self, base: u64) {
         let after = self.runs.partition_point(|(first, _)| *first <= base);
         if let Some(keep) = after.checked_sub(1) {
@@ -63,7 +65,7 @@ impl Terms {
         }
     }
 
-    /// Begins again after an entry.
+    /// Resets the terms to start after entry `base`.
     pub fn restart(&mut self, base: u64, term: u64) {
         *self = Self {
             runs: vec![(base, term)],

@@ -1,47 +1,51 @@
-//! Ticks from the host's time, and how long to wait for a leader.
+//! Derives ticks from the host's time, and computes election timeouts.
 //!
-//! `raft` draws its timeout from the operating system's randomness at every change of state. That is replaced before each tick by a number that
-//! depends on nothing but the seed, the term and how often this replica campaigned, so that equal runs are equal, natively as well.
+//! `raft` draws its timeout from the operating system's randomness on every state change. Before
+//! each tick, that value is replaced with one that depends only on the seed, the term and this
+//! replica's campaign count. Runs are therefore deterministic, in native builds too.
 
 use crate::failover::Failover;
 
-/// A save of this many bytes is bulk load: one step can then take longer than a heartbeat interval, on every replica of the group.
+/// A save of this many bytes is bulk load: one step can then take longer than a heartbeat interval,
+/// on every replica of the group.
 const BULK_BYTES: usize = 128 << 10;
-/// Under bulk load the election timeout is this many times as long. An election would only add to the load.
+/// Factor by which the election timeout grows under bulk load. An election would only add to the
+/// load.
 const BULK_SLOWDOWN: u64 = 5;
 /// Bulk load ends this many election timeouts after the last large save.
 const BULK_TIMEOUTS: u64 = 10;
 
-/// The time of one replica.
+/// A replica's clock.
 pub struct Time {
     seed: u64,
     tick_ms: u64,
     election_ticks: u64,
-    /// Up to when ticks were counted; none before the first step.
+    /// The time up to which ticks have been counted, or `None` before the first step.
     counted_ms: Option<u64>,
     /// The time of this step.
     now_ms: u64,
-    /// How often this replica campaigned because its patience ended.
+    /// Number of campaigns that this replica started after an election timeout.
     campaigns: u64,
-    /// Until when the group is under bulk load.
+    /// The end of the current bulk load period.
     bulk_until_ms: u64,
     /// Ticks under bulk load.
     bulk_ticks: u64,
 }
 
-/// What passed since the step before.
+/// The time elapsed since the previous step.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Passed {
-    /// So many ticks.
+    /// This many ticks.
     Ticks(u64),
-    /// So much that this process cannot have run all the while: what others said meanwhile may still be unread.
+    /// A gap so long that the process must have been paused. Messages sent during it may still be
+    /// unread.
     ///
-    /// It was so many ticks.
+    /// Holds the number of ticks.
     Pause(u64),
 }
 
 impl Time {
-    /// Of a replica with `seed`.
+    /// Creates the clock of a replica with `seed`.
     pub fn new(seed: u64, tick_ms: u64, election_ticks: u64) -> Self {
         Self {
             seed,
@@ -55,17 +59,17 @@ impl Time {
         }
     }
 
-    /// The time of this step.
+    /// Returns the time of this step.
     pub fn now_ms(&self) -> u64 {
         self.now_ms
     }
 
-    /// The shortest time without a leader after which to campaign.
+    /// Returns the minimum election timeout.
     pub fn election_ms(&self) -> u64 {
         self.election_ticks.saturating_mul(self.tick_ms)
     }
 
-    /// Goes on to `now_ms`. A time before the last one counts as the last one.
+    /// Advances to `now_ms`. The time never moves backwards.
     pub fn advance(&mut self, now_ms: u64) -> Passed {
         self.now_ms = self.now_ms.max(now_ms);
         let counted_ms = *self.counted_ms.get_or_insert(self.now_ms);
@@ -78,7 +82,7 @@ impl Time {
         }
     }
 
-    /// How long it is to the tick that is `ticks` ahead.
+    /// Returns the time until the tick that is `ticks` ahead.
     pub fn until_tick(&self, ticks: u64) -> u64 {
         let counted_ms = self.counted_ms.unwrap_or(self.now_ms);
         counted_ms
@@ -86,12 +90,13 @@ impl Time {
             .saturating_sub(self.now_ms)
     }
 
-    /// The longest time between two steps of a replica that waits for a leader: a longer one shall be known for a pause.
+    /// Returns the maximum interval between steps for a replica waiting for a leader, so that a
+    /// longer gap can be recognised as a pause.
     pub fn longest_wait_ticks(&self) -> u64 {
         (self.election_ticks / 2).max(1)
     }
 
-    /// Notes a save with `bytes` of entries.
+    /// Records a save with `bytes` of entries.
     pub fn saved(&mut self, bytes: usize) {
         if bytes >= BULK_BYTES {
             let length_ms = self.election_ms().saturating_mul(BULK_TIMEOUTS);
@@ -99,37 +104,38 @@ impl Time {
         }
     }
 
-    /// Whether the next tick does not count towards the election timeout, because of bulk load.
+    /// Returns whether the next tick is excluded from the election timeout because of bulk load.
     pub fn skips_tick(&mut self) -> bool {
         let is_bulk = self.now_ms < self.bulk_until_ms;
         self.bulk_ticks += u64::from(is_bulk);
         is_bulk && !self.bulk_ticks.is_multiple_of(BULK_SLOWDOWN)
     }
 
-    /// This replica campaigned because its patience had ended.
+    /// Records a campaign started by an election timeout.
     pub fn campaigned(&mut self) {
         self.campaigns += 1;
     }
 
-    /// How many ticks to wait for a leader that was there, if `rank` others are to campaign before.
+    /// Returns the ticks to wait for a known leader if `rank` other replicas campaign first.
     pub fn staggered_ticks(&self, rank: u64) -> u64 {
         let later = Failover::stagger_ticks(rank, self.tick_ms);
-        // `raft` takes less than twice the timeout.
+        // `raft` requires less than twice the timeout.
         self.election_ticks + later.min(self.election_ticks - 1)
     }
 
-    /// How many ticks to wait for one in `term`, where there was none: from one election timeout up to, but not including, two.
+    /// Returns the ticks to wait in `term` when no leader is known: at least one election timeout
+    /// and less than two.
     pub fn patience_ticks(&self, term: u64) -> u64 {
         self.election_ticks + self.drawn(term) % self.election_ticks
     }
 
-    /// A number that differs between replicas, terms and campaigns.
+    /// Returns a pseudo-random number that differs between replicas, terms and campaigns.
     pub fn drawn(&self, term: u64) -> u64 {
         mix(self.seed ^ mix(term ^ mix(self.campaigns)))
     }
 }
 
-/// SplitMix64 (Steele, Lea, Flood, 2014): every bit of the input counts.
+/// SplitMix64 (Steele, Lea, Flood, 2014): every input bit affects the result.
 pub fn mix(number: u64) -> u64 {
     let mut mixed = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -1,13 +1,13 @@
-//! Seeds and what they do to a cluster.
+//! Seeded chaos tests of a cluster.
 //!
-//! `BOOKSHOP_RAFT_SEEDS` says how many seeds, `BOOKSHOP_RAFT_SEED` which one alone.
+//! `BOOKSHOP_RAFT_SEEDS` sets the number of seeds, and `BOOKSHOP_RAFT_SEED` selects a single one.
 
 mod cluster;
 
 use cluster::{Cluster, chaos};
 use raft_engine as engine;
 
-/// Seeds of a usual run: some seconds.
+/// Default number of seeds, which takes a few seconds.
 const SEEDS: u64 = 300;
 #[allow(
     clippy::disallowed_methods,

@@ -1,4 +1,4 @@
-//! Who leads when the leader is gone, and how soon.
+//! Tests which replica takes over when the leader is gone, and how quickly.
 
 mod cluster;
 
@@ -10,7 +10,7 @@ use raft_engine as engine;
 fn trap_13_the_second_survivor_takes_over_from_one_that_is_behind() {
     let (mut cluster, leader) = Cluster::led(3, 13);
     let others: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
-    // The one that comes first lacks an entry.
+    // The first-ranked follower lacks an entry.
     cluster.net.cut(leader, others[0]);
     cluster.propose(leader, 1);
     cluster.pass_ms(10);
@@ -29,7 +29,7 @@ fn replicas_that_find_each_other_do_not_wait_for_a_timeout_to_elect_one() {
             let others = (1..=3).filter(|other| *other != id);
             cluster.tell(id, others.map(Event::PeerFound).collect());
         }
-        // The shortest timeout is 100 ms. Two that ask at once may take longer.
+        // The shortest timeout is 100 ms. Two simultaneous candidates may take longer.
         let is_soon = cluster.until(95, |cluster| cluster.leader().is_some());
         leaders[cluster.leader().unwrap_or(0) as usize] += 1;
         assert!(is_soon || leaders[0] < 6, "{leaders:?} after seed {seed}");
@@ -77,7 +77,7 @@ fn a_leader_that_falls_silent_is_replaced_in_the_same_order_soon_after_a_timeout
         let next = (1..=3).find(|id| *id != leader).unwrap();
         cluster.kill(leader);
         cluster.net.silence(leader);
-        // The timeout, a tick, and one that may have begun.
+        // The timeout, plus one tick, plus a partial tick.
         assert!(
             cluster.until(125, |cluster| cluster.leader() == Some(next)),
             "{seed}"
@@ -90,7 +90,7 @@ fn who_was_lost_and_is_back_comes_before_others_again() {
     for seed in 0..60 {
         let (mut cluster, leader) = Cluster::led(3, seed);
         let others: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
-        // Followers say nothing to each other.
+        // Followers exchange no messages.
         for event in [Event::PeerLost(others[0]), Event::PeerFound(others[0])] {
             cluster.tell(others[1], vec![event]);
         }
@@ -112,7 +112,7 @@ fn two_that_ask_for_votes_at_once_do_not_wait_for_a_timeout_to_ask_again() {
         cluster.net.silence(leader);
         let others: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
         for other in &others {
-            // Without a leader they answer each other.
+            // Without a leader, they respond to each other.
             cluster.tell(*other, vec![Event::PeerLost(leader), Event::Campaign]);
         }
         assert!(
@@ -153,7 +153,7 @@ fn leadership_is_handed_over() {
     let other = (1..=3).find(|id| *id != leader).unwrap();
     cluster.tell(leader, vec![Event::Transfer(other)]);
     assert!(cluster.until(30, |cluster| cluster.leader() == Some(other)));
-    // A follower may ask for itself.
+    // A follower may request a transfer to itself.
     cluster.pass_ms(50);
     cluster.tell(leader, vec![Event::Transfer(leader)]);
     assert!(cluster.until(30, |cluster| cluster.leader() == Some(leader)));

@@ -1,4 +1,5 @@
-//! What `raft` leaves to its caller, each with what would go wrong: one test for each trap that its users are known to fall into.
+//! One test for each known pitfall in the responsibilities that `raft` leaves to its caller,
+//! showing what would go wrong.
 
 mod cluster;
 
@@ -191,11 +192,11 @@ fn trap_10_a_stranger_cannot_raise_the_term() {
     vote.context = b"CampaignTransfer".to_vec();
     lone.step(vec![Event::Message(vote.clone())]);
     assert_eq!(lone.term(), 2);
-    // Nor a member that nobody handed leadership to.
+    // Neither can a member that is not the target of a leadership transfer.
     vote.from = 3;
     lone.step(vec![Event::Message(vote.clone())]);
     assert_eq!(lone.term(), 2);
-    // One that got everything may have been handed it.
+    // A fully caught-up member may be the target of a transfer.
     (vote.term, vote.index, vote.log_term) = (3, 2, 2);
     lone.step(vec![Event::Message(vote)]);
     assert_eq!(lone.term(), 3);
@@ -218,7 +219,7 @@ fn trap_11_what_is_refused_is_said_and_leaves_no_entry() {
     lone.settle();
     lone.step(vec![Event::Applied(2), change(3)]);
     assert_eq!(lone.last.actions, [Action::Refused(3)], "nobody is left");
-    // Another term, a gap, and what was made upon it.
+    // A wrong term, a gap, and then the valid proposals.
     lone.step(vec![
         proposal(1, 3, 1),
         proposal(2, 4, 1),

@@ -1,6 +1,7 @@
-//! Says something to a TCP server and prints the answer: `socket_client.wasm [ADDRESS [TEXT]]`.
+//! Sends text to a TCP server and prints the response: `socket_client.wasm [ADDRESS [TEXT]]`.
 //!
-//! An ordinary program, made of the standard library alone; `bookshop-host exec` runs it. docs/courses.md shows how.
+//! An ordinary program that uses only the standard library. Run it with `bookshop-host exec`, as
+//! shown in docs/courses.md.
 
 use std::env;
 use std::io::{self, Read, Write};
@@ -8,7 +9,7 @@ use std::net::{Shutdown, TcpStream};
 
 /// The echo server of config/sockets.toml.
 const ADDRESS: &str = "127.0.0.1:12344";
-/// What it says unless it is told something else.
+/// The default text.
 const TEXT: &str = "Hello Distributed World";
 
 fn main() -> io::Result<()> {
@@ -21,7 +22,7 @@ fn main() -> io::Result<()> {
     )]
     let mut connection = TcpStream::connect(address)?;
     connection.write_all(text.as_bytes())?;
-    // A server that waits for the end of a line, or of everything, need not wait.
+    // Signal end of input, so that a server waiting for a newline or EOF does not block.
     connection.shutdown(Shutdown::Write)?;
     let mut answer = Vec::new();
     connection.read_to_end(&mut answer)?;

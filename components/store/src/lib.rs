@@ -1,7 +1,9 @@
-//! Keeps the keys of a store: what services read and write by `wasi:keyvalue` if the cluster file gives them `stores`.
+//! Holds the keys of a store, which services read and write through `wasi:keyvalue` if the cluster
+//! file grants them `stores`.
 //!
-//! Built into the host (`host/build.rs`), which runs it as a replicated service for each `[store.NAME]` and calls it for those services. Everything is
-//! in the host's storage, and time is that of the store's history.
+//! Embedded in the host (`host/build.rs`), which runs it as a replicated service for each
+//! `[store.NAME]` and calls it on behalf of those services. All state is in the host's storage, and
+//! time is the time of the store's history.
 
 #[allow(
     unsafe_code,
@@ -65,7 +67,7 @@ impl Guest for Service {
 
 impl timer_handler::Guest for Service {
     fn on_timer(key: String, _payload: Vec<u8>) {
-        // A timer of a later version is none of this one's, and that one sets it again.
+        // Ignore the timers of later versions, which set them again.
         if key == store::TIMER {
             open().expire();
         }
@@ -82,7 +84,7 @@ fn open() -> Store<'static, Storage, HostTimers> {
     }
 }
 
-/// A value on its way.
+/// Encodes a value for transport.
 fn carried(bytes: Bytes) -> Value {
     match String::from_utf8(bytes) {
         Ok(text) => Value::Text(text),
@@ -90,7 +92,7 @@ fn carried(bytes: Bytes) -> Value {
     }
 }
 
-/// A value that arrived.
+/// Decodes a received value.
 fn bytes(value: Value) -> Result<Bytes, String> {
     match value {
         Value::Text(text) => Ok(text.into_bytes()),

@@ -1,6 +1,7 @@
-//! Numbers as services keep them in a store: decimal digits, which people and every other host of `wasi:keyvalue` read.
+//! Integers in a store. They are stored as decimal digits, which are readable by people and by
+//! every other `wasi:keyvalue` host.
 
-/// The sum of what a key has and `by`, if it fits into `N`. A key without a value has 0.
+/// Returns the sum of a key's value and `by`, if it fits in `N`. A missing value counts as 0.
 pub fn sum<N: TryFrom<i128>>(before: Option<&[u8]>, by: i128) -> Result<N, String> {
     let before = match before {
         Some(value) => read(value)?,

@@ -1,43 +1,44 @@
-//! What is kept of a key: when it expires, and its value or the size of that.
+//! A key's stored record: its expiry time, and its value or the value's size.
 
 use keys::Bytes;
 use keys::bytes::{Reader, Unreadable, Writer};
 
-/// The version of every record.
+/// Format version of records.
 const VERSION: u64 = 1;
 
-/// Larger values have a key of their own, so that whoever looks through many keys does not read them all.
+/// Maximum size of an inline value. Larger values use a separate key, so that scans do not load
+/// them.
 pub const BYTES_BESIDE_KEY_MAX: usize = 1 << 10;
 
-/// What is kept of a key.
+/// A key's stored record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// When it expires, in the store's time; 0 for never.
+    /// The expiry time in the store's time, or 0 for never.
     pub expires_ms: u64,
-    /// Its value.
+    /// The value.
     pub value: Kept,
 }
 
-/// Where a value is.
+/// The location of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Kept {
-    /// Here.
+    /// Inline.
     Here(Bytes),
-    /// Under a key of its own; it has so many bytes.
+    /// Under a separate key. Holds the size in bytes.
     Apart(u32),
 }
 
 impl Record {
-    /// The bytes of its value.
+    /// Returns the size of the value, in bytes.
     pub fn size(&self) -> u32 {
         match &self.value {
-            // Values that are here have a bound.
+            // The size of inline values is bounded.
             Kept::Here(value) => value.len() as u32,
             Kept::Apart(size) => *size,
         }
     }
 
-    /// As it is kept.
+    /// Encodes the record.
     pub fn write(&self) -> Bytes {
         let mut writer = Writer::with_capacity(BYTES_BESIDE_KEY_MAX);
         writer.number(VERSION);
@@ -55,7 +56,8 @@ impl Record {
         writer.finish()
     }
 
-    /// Reads what this version wrote. Anything else is from a later one, and the call ends: guessing could undo what that one knew.
+    /// Decodes a record written by this version. Any other record comes from a later version and
+    /// aborts the call, because guessing could discard that version's data.
     pub fn read(bytes: &[u8]) -> Self {
         Self::try_read(bytes).unwrap_or_else(|Unreadable| {
             panic!("a key was written by a later version of the host; update this one")

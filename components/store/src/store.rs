@@ -1,54 +1,58 @@
-//! The keys of a store over the ordered keys of the host.
+//! A store's keys, implemented on the host's ordered keys.
 //!
-//! Every operation compares a record's expiry with the time of its call, so no read depends on the timer. The timer only frees the room.
+//! Every operation compares a record's expiry with the time of its call, so no read depends on the
+//! timer. The timer only frees space.
 
 use crate::number::sum;
 use crate::record::{BYTES_BESIDE_KEY_MAX, Kept, Record};
 use keys::{Bytes, Direction, Keys, Timers, prefix_end};
 
-/// What the keys of records begin with, those of values that are apart, and those of expiries, which are in the order of their time.
+/// Key prefixes of records, separately stored values, and the expiry index, which is ordered by
+/// time.
 const RECORDS: &[u8] = b"k";
 const VALUES: &[u8] = b"v";
 const EXPIRIES: &[u8] = b"x";
 
-/// The timer that removes what has expired.
+/// The timer that removes expired keys.
 pub const TIMER: &str = "expiry";
 
-/// Longest key, in bytes: with a time before it, it has to be a key of the host's.
+/// Maximum key length, in bytes. With a time prefix, it must still be a valid host key.
 pub const KEY_BYTES_MAX: usize = 3_000;
-/// Largest value, in bytes: with its key, and what it takes away, it has to fit into one entry.
+/// Maximum value size, in bytes. Together with its key and any deletions, it must fit in one log
+/// entry.
 pub const VALUE_BYTES_MAX: usize = 1_000_000;
-/// Keys that are looked through at once, and what they may have together.
+/// Maximum number and total size of the keys scanned per page.
 const PAGE_KEYS_MAX: u32 = 1_000;
 const PAGE_BYTES_MAX: usize = 512 << 10;
-/// Values in one answer, beyond which no further one is added.
+/// Total size of the values in one response, beyond which no more are added.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
-/// What the removal of expired keys may put into one entry, about, so that calls beside it wait for milliseconds only.
+/// Approximate size limit of the log entry that one expiry sweep writes, so that concurrent calls
+/// wait only milliseconds.
 const SWEEP_BYTES_MAX: usize = 128 << 10;
-/// Keys that expire one after another are removed together, this often.
+/// Interval at which keys that expire in succession are removed as a batch.
 const SWEEP_EVERY_MS: u64 = 100;
-/// What a pair counts beside its bytes towards the limit of the host, about.
+/// Approximate per-pair overhead that counts towards the host's limit.
 const PAIR_BYTES: u64 = 80;
 
-/// Some keys, and what to go on after.
+/// A page of keys and the cursor for the next page.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Page {
     pub keys: Vec<String>,
     pub next: Option<String>,
 }
 
-/// A store in the course of one call.
+/// A store, for the duration of one call.
 pub struct Store<'a, K, T> {
     pub keys: &'a K,
     pub timers: &'a T,
     /// The time of the call.
     pub now_ms: u64,
-    /// How long a value lasts that is written now; none: for ever.
+    /// Lifetime of values written now, or `None` for no expiry.
     pub ttl_ms: Option<u64>,
 }
 
 impl<K: Keys, T: Timers> Store<'_, K, T> {
-    /// The values of the first of these keys, as many as fit into an answer.
+    /// Returns the values of the leading keys, as many as fit in a response.
     pub fn get(&self, keys: &[String]) -> Vec<Option<Bytes>> {
         let (mut values, mut bytes) = (Vec::new(), 0);
         for key in keys {
@@ -62,16 +66,16 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         values
     }
 
-    /// The bytes that a key's value has.
+    /// Returns the size of a key's value, in bytes.
     pub fn size(&self, key: &str) -> Option<u32> {
         self.record(key).map(|record| record.size())
     }
 
-    /// Keys that begin with `prefix`, after `after`.
+    /// Lists the keys that start with `prefix`, after the cursor `after`.
     pub fn scan(&self, prefix: &str, after: Option<&str>, limit: u32) -> Page {
         let begin = named(RECORDS, prefix);
         let low = match after {
-            // The least key after it.
+            // The smallest key after the cursor.
             Some(after) => begin
                 .clone()
                 .max([RECORDS, after.as_bytes(), &[0]].concat()),
@@ -100,7 +104,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         Page { keys, next }
     }
 
-    /// Gives keys their values.
+    /// Sets the given keys.
     pub fn set(&self, pairs: &[(String, Bytes)]) -> Result<(), String> {
         let (mut growth, mut room) = (0, 0);
         for (key, value) in pairs {
@@ -125,7 +129,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         Ok(())
     }
 
-    /// Deletes keys; how many had a value.
+    /// Deletes keys and returns how many had a value.
     pub fn delete(&self, keys: &[String]) -> u32 {
         let mut deleted = 0;
         for key in keys {
@@ -137,14 +141,14 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         deleted
     }
 
-    /// Adds to a number.
+    /// Adds to an integer value.
     pub fn add<N: TryFrom<i128> + ToString>(&self, key: &str, by: i128) -> Result<N, String> {
         let sum: N = sum(self.value(key).as_deref(), by)?;
         self.set(&[(key.to_owned(), sum.to_string().into_bytes())])?;
         Ok(sum)
     }
 
-    /// Gives a key a value if it has the value `old`; whether it did.
+    /// Sets a key if its current value is `old`. Returns whether it was set.
     pub fn swap(&self, key: &str, old: Option<Bytes>, new: Bytes) -> Result<bool, String> {
         let has_old = self.value(key) == old;
         if has_old {
@@ -153,7 +157,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         Ok(has_old)
     }
 
-    /// Removes what has expired, a bounded part of it at once, and sets the timer for the rest.
+    /// Removes a bounded batch of expired keys and sets the timer for the rest.
     pub fn expire(&self) {
         let due = expiry(self.now_ms.saturating_add(1), "");
         let low = EXPIRIES.to_vec();
@@ -165,7 +169,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
             if bytes > SWEEP_BYTES_MAX {
                 break;
             }
-            // Its time is before it.
+            // Skip the time prefix.
             let key = text(&index[EXPIRIES.len() + 8..]);
             if let Some(record) = self.kept(&key) {
                 self.remove(&key, &record);
@@ -190,7 +194,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         })
     }
 
-    /// What is kept of a key, unless it has expired.
+    /// Returns a key's record, unless it has expired.
     fn record(&self, key: &str) -> Option<Record> {
         self.kept(key).filter(|record| !self.is_expired(record))
     }
@@ -227,7 +231,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         let kept = match is_apart {
             true => {
                 self.keys.set(&named(VALUES, key), value);
-                // It was compared with its bound, which is less.
+                // The length was checked against a smaller limit.
                 Kept::Apart(value.len() as u32)
             }
             false => Kept::Here(value.to_vec()),
@@ -238,7 +242,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         };
         self.keys.set(&named(RECORDS, key), &record.write());
         if let Some(ttl_ms) = ttl_ms {
-            // Whatever expires earlier has set the timer for itself, and that sets it again.
+            // A key that expires earlier has already set the timer, and each sweep sets it again.
             if self.next_expiry_ms().is_none_or(|next| next > expires_ms) {
                 self.timers.set(TIMER, ttl_ms, &[]);
             }
@@ -260,7 +264,7 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
         }
     }
 
-    /// How much more the store takes with this value of a key, about.
+    /// Estimates how much the store grows if `key` is set to `value`.
     fn growth(&self, key: &str, value: &[u8]) -> i64 {
         let takes = |size: usize, expires: bool| {
             let pairs = 1 + u64::from(size > BYTES_BESIDE_KEY_MAX) + u64::from(expires);
@@ -282,7 +286,7 @@ fn expiry(at_ms: u64, key: &str) -> Bytes {
     [EXPIRIES, &at_ms.to_be_bytes(), key.as_bytes()].concat()
 }
 
-/// A key as it was given.
+/// Decodes a key back to its original string.
 fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).expect("keys come as text")
 }

@@ -1,19 +1,19 @@
-//! A basket in the form in which it is kept from `init` to `suggest`: the names of its books, and nothing else.
+//! The stored form of a basket between `init` and `suggest`, which holds only the book names.
 
 use checkout::bindings::bookshop::shop::types::Item;
 use checkout::bytes::{Reader, Unreadable, Writer};
 
-/// The form in which a basket is kept.
+/// Encodes a basket.
 pub fn to_bytes(items: &[Item]) -> Vec<u8> {
     let mut writer = Writer::with_capacity(64);
     writer.list(items, |writer, item| writer.text(&item.name));
     writer.finish()
 }
 
-/// Reads what [`to_bytes`] wrote.
+/// Decodes the output of [`to_bytes`].
 ///
 /// # Errors
-/// Something else wrote it.
+/// The bytes are not in this format.
 pub fn from_bytes(bytes: &[u8]) -> Result<Vec<&str>, Unreadable> {
     Reader::new(bytes).list(Reader::text)
 }

@@ -1,27 +1,28 @@
-//! Chooses what to suggest: what others bought with the books of the basket, else something like them.
+//! Chooses suggestions: books that other customers bought with those in the basket, or else similar
+//! books.
 
 use crate::sales::Pair;
 use catalogue::Book;
 use std::cmp::Reverse;
 
-/// How many books are suggested.
+/// Number of books to suggest.
 const SUGGESTIONS: usize = 3;
 
-/// What speaks for a book, the strongest first.
+/// A book's ranking criteria, most significant first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Affinity {
-    /// How often it was bought with books of the basket.
+    /// Number of times it was bought with books in the basket.
     times_bought: u64,
-    /// An author of the basket wrote it.
+    /// Whether it shares an author with a book in the basket.
     is_same_author: bool,
-    /// It is of a kind of the basket.
+    /// Whether it shares a genre with a book in the basket.
     is_same_genre: bool,
 }
 
-/// Up to three books that are not in the basket, the best first. Equally good ones come in the order of the catalogue, so a
-/// basket without any known book gets the first books of the catalogue.
+/// Returns up to three books that are not in the basket, best first. Ties are in catalogue order,
+/// so a basket without any known book gets the first books in the catalogue.
 ///
-/// What was sold since the shop opened counts as much as the baskets that the catalogue came with.
+/// Sales since the shop opened have the same weight as the baskets that ship with the catalogue.
 pub fn choose(names: &[&str], sold: &[Pair]) -> Vec<&'static Book> {
     let basket: Vec<&Book> = names
         .iter()
@@ -37,13 +38,13 @@ pub fn choose(names: &[&str], sold: &[Pair]) -> Vec<&'static Book> {
     let mut ranked: Vec<(Affinity, &Book)> = others
         .map(|book| (affinity(book, &basket, &bought), book))
         .collect();
-    // Stable, so that equals keep their order.
+    // The sort is stable, so ties keep their order.
     ranked.sort_by_key(|(affinity, _)| Reverse(*affinity));
     let best = ranked.into_iter().take(SUGGESTIONS);
     best.map(|(_, book)| book).collect()
 }
 
-/// The books that were sold with this one, and how often.
+/// Returns the books that were sold with this one, and how often.
 fn sold_with<'a>(book: &Book, sold: &'a [Pair]) -> impl Iterator<Item = (&'a str, u64)> {
     let id = book.id;
     sold.iter().filter_map(move |pair| {

@@ -1,7 +1,8 @@
 //! Suggests books that go with a basket.
 //!
-//! Called by the orchestrator through `bookshop:shop/suggestions`. Equal baskets get equal suggestions, as long as inventory has sold nothing else. The library `checkout` keeps
-//! the basket between the events and sees to it that they come in turn.
+//! Called by the orchestrator through `bookshop:shop/suggestions`. Identical baskets get identical
+//! suggestions until inventory records further sales. The `checkout` library stores the basket
+//! between events and enforces their order.
 
 mod basket;
 #[allow(
@@ -32,7 +33,7 @@ impl Guest for Suggestions {
         items: Vec<Item>,
         progress: Progress,
     ) -> Result<VectorClock, CallError> {
-        // Some events of the checkout come before the one that needs them.
+        // Refresh the sales now: several checkout events run before the one that needs them.
         learn();
         let data = basket::to_bytes(&items);
         checkout::init(&Scratch, SERVICE, &order_id, &progress, &data)
@@ -62,11 +63,11 @@ impl Guest for Suggestions {
 
 const SERVICE: Service = Service::Suggestions;
 
-/// Asks inventory for what was sold if it is time for that, once this call has answered.
+/// Refreshes the sales from inventory if a refresh is due, after this call has returned.
 fn learn() {
     if sales::are_due(&Scratch) {
         wit_bindgen::spawn_local(async {
-            // Without an answer, what is known lasts a while.
+            // On failure, the cached sales remain valid for a while.
             if let Ok(pairs) = inventory::sold_together().await {
                 let pairs: Vec<Pair> = pairs.into_iter().map(Pair::from).collect();
                 sales::keep(&Scratch, &pairs);

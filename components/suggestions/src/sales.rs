@@ -1,52 +1,54 @@
-//! What was sold together, as inventory counts it: kept on this host for a while, and asked for after an answer, so that no checkout waits for it.
+//! A per-host cache of inventory's counts of books sold together. It is refreshed after a response
+//! is sent, so that no checkout waits for it.
 //!
-//! As long as there is nothing, because the host has just started or inventory does not answer, suggestions rest on the baskets of the catalogue alone.
+//! While the cache is empty, because the host has just started or inventory does not respond,
+//! suggestions use only the catalogue's baskets.
 
 use checkout::bytes::{Reader, Unreadable, Writer};
 use checkout::store::Store;
 
-/// Where they are kept.
+/// Key of the cached sales.
 const SALES: &str = "sales";
 
-/// What is there as long as nobody has to ask for them.
+/// Marker key that exists while no refresh is due.
 const ASKED: &str = "sales-asked";
 
-/// How often inventory is asked. In milliseconds.
+/// Refresh interval, in milliseconds.
 const ASKED_MS: u64 = 60_000;
 
-/// How long its answer is kept, if no other one comes.
+/// Lifetime of the cached sales if they are not refreshed.
 const KEPT_MS: u64 = 10 * ASKED_MS;
 
-/// The form in which they are kept.
+/// Format version of the cached sales.
 const FORM: u64 = 1;
 
-/// Two books, by their identities, and in how many orders both were sold.
+/// Two book IDs, and the number of orders that contained both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pair {
-    /// The one.
+    /// The first book.
     pub book_id: String,
-    /// The other.
+    /// The second book.
     pub other_id: String,
-    /// In how many orders.
+    /// The number of orders.
     pub times: u64,
 }
 
-/// What is known now.
+/// Returns the cached sales.
 pub fn known(store: &impl Store) -> Vec<Pair> {
     let kept = store.get(SALES);
     let pairs = kept.and_then(|(bytes, _)| from_bytes(&bytes).ok());
     pairs.unwrap_or_default()
 }
 
-/// Whether the caller is to ask inventory: one is, and after a while another one.
+/// Returns whether the caller should refresh the cache. Only one caller per interval gets true.
 pub fn are_due(store: &impl Store) -> bool {
     store.put_if(ASKED, None, b"", ASKED_MS).is_ok()
 }
 
-/// Keeps what inventory said.
+/// Caches inventory's response.
 pub fn keep(store: &impl Store, pairs: &[Pair]) {
     let revision = store.get(SALES).map(|(_, revision)| revision);
-    // Without room, or if somebody was faster, the next answer is kept.
+    // If the store is full or the write conflicts, the next refresh tries again.
     let _ = store.put_if(SALES, revision, &to_bytes(pairs), KEPT_MS);
 }
 
@@ -82,7 +84,7 @@ mod tests {
     use std::cell::RefCell;
     use std::collections::BTreeMap;
 
-    /// Scratch in a map, where a value's revision is its time to live.
+    /// In-memory scratch store that uses a value's time to live as its revision.
     #[derive(Default)]
     struct Memory(RefCell<BTreeMap<String, (Vec<u8>, u64)>>);
 

@@ -1,4 +1,4 @@
-//! What the host offers beside sockets and time, which the crate `wasip3` has.
+//! Host interfaces other than sockets and time, which the `wasip3` crate provides.
 
 wit_bindgen::generate!({
     inline: "package bookshop:tcp-server; world server { import wasi:config/store@0.2.0-rc.1; import bookshop:platform/lifecycle@0.1.0; }",

@@ -1,4 +1,4 @@
-//! One connection, from its beginning to its end.
+//! The lifecycle of one connection.
 
 use crate::{Conversation, Next};
 use futures_util::future::select;
@@ -10,19 +10,21 @@ use wasip3::sockets::types::TcpSocket;
 use wasip3::wit_bindgen::{StreamReader, StreamResult};
 use wasip3::wit_stream;
 
-/// The most that is read at once. Each connection has this much memory, so that thousands fit into an instance.
+/// Read buffer size. Each connection has one such buffer, so it is small enough for thousands to
+/// fit in an instance.
 const READ_BYTES: usize = 2048;
-/// How long the other side has to close its end once the server has closed its own.
+/// Time allowed for the client to close its end after the server has closed.
 const FAREWELL_NS: u64 = 1_000_000_000;
 
-/// Talks until one side is done, or silent for `idle`.
+/// Serves a connection until either side closes it or it has been idle for `idle`.
 pub async fn serve(socket: TcpSocket, conversation: impl Conversation, idle: Duration) {
     let last_ns = Cell::new(monotonic_clock::now());
     let talk = pin!(talk(socket, conversation, &last_ns));
     select(talk, pin!(silence(&last_ns, idle))).await;
 }
 
-/// Ends once nothing has happened for `idle`. There is one timer for a connection: one for each word costs more than the word.
+/// Returns once the connection has been idle for `idle`. Uses one timer per connection, because a
+/// timer per message would cost more than the message.
 async fn silence(last_ns: &Cell<u64>, idle: Duration) {
     let idle_ns = u64::try_from(idle.as_nanos()).unwrap_or(u64::MAX);
     loop {
@@ -34,7 +36,7 @@ async fn silence(last_ns: &Cell<u64>, idle: Duration) {
     }
 }
 
-/// Talks until one side is done, and notes when something happened.
+/// Exchanges data until either side is done, recording the time of the last activity.
 async fn talk(socket: TcpSocket, mut conversation: impl Conversation, last_ns: &Cell<u64>) {
     let (mut heard, _received) = socket.receive();
     let (mut said, outgoing) = wit_stream::new();
@@ -69,7 +71,8 @@ async fn talk(socket: TcpSocket, mut conversation: impl Conversation, last_ns: &
     }
 }
 
-/// Reads to the end. A connection that is closed with something unread is reset, and the other side may lose the answer.
+/// Discards input until EOF. Closing a connection with unread data resets it, and the client may
+/// lose the response.
 async fn ignore(mut heard: StreamReader<u8>) {
     let mut buffer = Vec::with_capacity(READ_BYTES);
     while let (StreamResult::Complete(_), bytes) = heard.read(buffer).await {

@@ -1,6 +1,8 @@
-//! What TCP servers share: one instance that talks with thousands at once, for as long as its host runs.
+//! Shared code for TCP servers: a single long-lived instance that serves thousands of concurrent
+//! connections.
 //!
-//! A server says with a [`Conversation`] what it answers; it never waits and knows no sockets, so it is tested without any. [`serve`] does the rest.
+//! A server defines its responses in a [`Conversation`], which never blocks and does not use
+//! sockets, so it can be tested without them. [`serve`] does the rest.
 
 #[allow(
     unsafe_code,
@@ -14,19 +16,20 @@ mod settings;
 
 pub use server::serve;
 
-/// What is said on one connection.
+/// The protocol handler for one connection.
 pub trait Conversation {
-    /// Hears some bytes, at least one, as the network cut them, and appends to `answer` what is said to them.
+    /// Handles a non-empty chunk of received bytes, split arbitrarily by the network, and appends
+    /// the response to `answer`.
     fn hear(&mut self, bytes: &[u8], answer: &mut Vec<u8>) -> Next;
 
-    /// The other side says no more, and may still listen.
+    /// Handles the end of the client's input. The client may still be reading.
     fn end(&mut self, answer: &mut Vec<u8>);
 }
 
-/// What a server does after its answer.
+/// The server's action after sending a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
-    /// Goes on.
+    /// Continues reading.
     Listen,
     /// Closes the connection.
     Close,

@@ -1,4 +1,4 @@
-//! Takes connections, and has each served beside the others.
+//! Accepts connections and serves them concurrently.
 
 use crate::Conversation;
 use crate::bindings::bookshop::platform::lifecycle;
@@ -13,25 +13,28 @@ use wasip3::sockets::types::{
 };
 use wasip3::wit_bindgen::StreamReader;
 
-/// Connections at once. The host lets an instance have 4,096 handles; who comes while all are taken waits until one is free.
+/// Maximum number of concurrent connections. The host allows an instance 4,096 handles. At the
+/// limit, new connections wait for a free slot.
 const CONNECTIONS_MAX: usize = 4000;
-/// Connections that the system keeps until they are taken.
+/// Number of pending connections that the operating system queues until they are accepted.
 const BACKLOG: u64 = 1024;
 
-/// What has happened.
+/// The completion of one of the server's tasks.
 enum Event {
-    /// The host wants the server to finish.
+    /// The host has requested a stop.
     Stopping,
-    /// There is a connection; none if there will be no more.
+    /// A connection was accepted, or `None` if the listener has closed.
     Accepted(StreamReader<TcpSocket>, Option<TcpSocket>),
-    /// A connection is closed.
+    /// A connection was closed.
     Closed,
 }
 
-/// Serves at the configured address, or else at `port` of this machine, until the host wants the server to finish. Then all connections are closed.
+/// Serves on the configured address, or else on `port` of localhost, until the host requests a
+/// stop. All connections are then closed.
 ///
 /// # Errors
-/// The configuration is wrong, or the address cannot be listened on; the text is for the operator.
+/// The configuration is invalid, or listening on the address fails. The message is for the
+/// operator.
 pub async fn serve<C: Conversation>(port: u16, begin: impl Fn() -> C) -> Result<(), String> {
     let configured = store::get_all().map_err(|error| format!("{error:?}"))?;
     let settings = Settings::read(&configured, port)?;
@@ -41,7 +44,7 @@ pub async fn serve<C: Conversation>(port: u16, begin: impl Fn() -> C) -> Result<
     under_way.push(stopping.boxed_local());
     under_way.push(accept(incoming).boxed_local());
     let mut open = 0;
-    // While there is room for no more.
+    // Holds the listener while the connection limit is reached.
     let mut waiting = None;
     while let Some(event) = under_way.next().await {
         match event {

@@ -1,27 +1,28 @@
-//! What the operator decides about a server.
+//! A server's configuration.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// How long nobody has to say anything, unless it is configured.
+/// Default idle timeout.
 const IDLE: Duration = Duration::from_secs(300);
 /// A day.
 const IDLE_SECONDS_MAX: u64 = 86_400;
 
-/// See the module.
+/// A server's settings.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Where the server listens.
+    /// The listen address.
     pub listen: SocketAddr,
-    /// After how long without a word a connection is closed, and how long an answer may wait to be taken.
+    /// Idle timeout of a connection. It also limits how long a response may wait for the client to
+    /// read it.
     pub idle: Duration,
 }
 
 impl Settings {
-    /// Reads the `config` of the service.
+    /// Reads the service's `config` table.
     ///
     /// # Errors
-    /// A value makes no sense, or a key does not exist; the text is for the operator.
+    /// A value is invalid, or a key is unknown. The message is for the operator.
     pub fn read(configured: &[(String, String)], port: u16) -> Result<Self, String> {
         let mut settings = Self {
             listen: SocketAddr::from(([127, 0, 0, 1], port)),

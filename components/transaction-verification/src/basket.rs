@@ -1,16 +1,17 @@
-//! What may be ordered at once.
+//! Basket validation.
 
 use crate::reason::Reason;
 use crate::submission::Line;
 use std::ops::RangeInclusive;
 
-/// Lines of one basket.
+/// Maximum number of lines in a basket.
 const LINES_MAX: usize = 100;
 
-/// Copies of one book. The end is far from where sums over a basket overflow.
+/// Allowed copies per line. The maximum is far below the point where basket sums overflow.
 const QUANTITY: RangeInclusive<i32> = 1..=1_000_000;
 
-/// Refuses baskets that are empty or too long, and lines without a book of the catalogue or with an impossible quantity.
+/// Rejects baskets that are empty or too long, and lines with an unknown book or an invalid
+/// quantity.
 pub fn verify(lines: &[Line]) -> Result<(), Reason> {
     if lines.is_empty() {
         return Err(Reason::EmptyItems);

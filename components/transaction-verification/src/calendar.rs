@@ -1,6 +1,6 @@
-//! Months, as far as cards need them.
+//! Calendar months, for card expiry.
 
-/// A month of the Gregorian calendar in UTC. Earlier months are smaller.
+/// A month of the Gregorian calendar in UTC. Ordered chronologically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Month {
     /// Years since year 0.
@@ -9,16 +9,17 @@ pub struct Month {
     pub month: u64,
 }
 
-/// Days of 400 years, after which the calendar repeats.
+/// Days in 400 years, after which the calendar repeats.
 const ERA_DAYS: u64 = 146_097;
 
 /// Days from 0000-03-01 to 1970-01-01.
 const EPOCH_DAY: u64 = 719_468;
 
 impl Month {
-    /// The month in which the second `seconds` after 1970-01-01T00:00:00Z lies.
+    /// Returns the month that contains the time `seconds` after 1970-01-01T00:00:00Z.
     ///
-    /// Counts years from March, so that the day that comes and goes is a year's last (Howard Hinnant, `civil_from_days`).
+    /// Counts years from March, so that the leap day is the last day of a year (Howard Hinnant,
+    /// `civil_from_days`).
     pub fn of_unix_time(seconds: u64) -> Self {
         let day = seconds / 86_400 + EPOCH_DAY;
         let (era, day_of_era) = (day / ERA_DAYS, day % ERA_DAYS);

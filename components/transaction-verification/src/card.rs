@@ -1,14 +1,15 @@
-//! Which credit cards can be charged, as far as their own text shows.
+//! Credit card validation, based only on the card's own fields.
 
 use crate::calendar::Month;
 use crate::reason::Reason;
 use crate::submission::Card;
 use std::ops::RangeInclusive;
 
-/// Digits of a card number (ISO/IEC 7812).
+/// Allowed number of digits in a card number (ISO/IEC 7812).
 const NUMBER_DIGITS: RangeInclusive<usize> = 12..=19;
 
-/// Refuses cards with an impossible number, expiration date or CVV, and cards that have expired before `this_month`.
+/// Rejects cards with an invalid number, expiration date or CVV, and cards that expired before
+/// `this_month`.
 pub fn verify(card: &Card, this_month: Month) -> Result<(), Reason> {
     if !is_number(card.number) {
         return Err(Reason::InvalidCardNumber);
@@ -23,7 +24,8 @@ pub fn verify(card: &Card, this_month: Month) -> Result<(), Reason> {
     Ok(())
 }
 
-/// Whether `text` has the right number of digits, a right check digit, and nothing else but spaces and dashes.
+/// Returns whether `text` has a valid number of digits, a correct check digit, and otherwise only
+/// spaces and dashes.
 fn is_number(text: &str) -> bool {
     let digits = || text.bytes().filter(u8::is_ascii_digit);
     let clean = text
@@ -32,8 +34,8 @@ fn is_number(text: &str) -> bool {
     clean && NUMBER_DIGITS.contains(&digits().count()) && luhn_sum(digits().rev()) % 10 == 0
 }
 
-/// The sum of Luhn's formula over digits given from the last to the first: every second one counts double, as the sum of
-/// its own digits.
+/// Computes the Luhn sum of digits given from last to first. Every second digit is doubled, and the
+/// digits of that product are summed.
 fn luhn_sum(digits_from_last: impl Iterator<Item = u8>) -> u32 {
     let values = digits_from_last.map(|digit| u32::from(digit - b'0'));
     values
@@ -48,7 +50,7 @@ fn luhn_sum(digits_from_last: impl Iterator<Item = u8>) -> u32 {
         .sum()
 }
 
-/// The month that `MM/YY` or `MM/YYYY` names. Two digits mean a year of this century.
+/// Parses `MM/YY` or `MM/YYYY`. A two-digit year is in this century.
 fn expiry(text: &str) -> Option<Month> {
     let (month, year) = text.trim().split_once('/')?;
     let digits = |text: &str| {

@@ -1,9 +1,9 @@
-//! Who may order: a name, a way to reach them, an address that a bill arrives at, and their consent.
+//! Customer validation: name, contact, billing address and consent.
 
 use crate::reason::Reason;
 use checkout::is_email;
 
-/// Refuses users without a name or an e-mail address.
+/// Rejects users without a name or an e-mail address.
 pub fn verify_user(name: &str, contact: &str) -> Result<(), Reason> {
     if name.trim().is_empty() {
         return Err(Reason::InvalidUserName);
@@ -14,7 +14,7 @@ pub fn verify_user(name: &str, contact: &str) -> Result<(), Reason> {
     Ok(())
 }
 
-/// Refuses an address with an empty field. No address is fine.
+/// Rejects an address with an empty field. The address itself is optional.
 pub fn verify_address(fields: Option<[&str; 5]>) -> Result<(), Reason> {
     let is_empty = |field: &str| field.trim().is_empty();
     if fields.is_some_and(|fields| fields.into_iter().any(is_empty)) {
@@ -23,7 +23,7 @@ pub fn verify_address(fields: Option<[&str; 5]>) -> Result<(), Reason> {
     Ok(())
 }
 
-/// Refuses customers who do not accept the terms.
+/// Rejects customers who do not accept the terms.
 pub fn verify_terms(accepted: bool) -> Result<(), Reason> {
     if accepted {
         Ok(())

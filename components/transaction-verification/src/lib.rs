@@ -1,7 +1,7 @@
 //! Checks that an order is complete and well-formed.
 //!
-//! Called by the orchestrator through `bookshop:shop/transaction-verification`. Every rule is pure; the library `checkout` keeps the
-//! order between the events and sees to it that they come in turn.
+//! Called by the orchestrator through `bookshop:shop/transaction-verification`. Every rule is pure.
+//! The `checkout` library stores the order between events and enforces their order.
 
 mod basket;
 #[allow(

@@ -1,19 +1,20 @@
-//! Why an order is rejected.
+//! Reasons for rejecting an order.
 
 use std::fmt;
 
 /// One reason for each thing that the customer has to correct.
 ///
-/// The texts are for the customer and hold nothing of what was entered: they may end up in logs.
+/// The messages are for the customer. They contain none of the input, because they may end up in
+/// logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// There is nothing in the basket.
+    /// The basket is empty.
     EmptyItems,
-    /// There are too many lines in the basket.
+    /// The basket has too many lines.
     TooManyItems,
     /// A line names no book.
     InvalidItem,
-    /// A line asks for too few or too many copies.
+    /// A line's quantity is out of range.
     InvalidQuantity,
     /// The catalogue has no such book.
     UnknownBook,
@@ -25,18 +26,18 @@ pub enum Reason {
     InvalidAddress,
     /// The terms are not accepted.
     TermsNotAccepted,
-    /// The card number cannot be one.
+    /// The card number is invalid.
     InvalidCardNumber,
-    /// The expiration date is not a month.
+    /// The expiration date is not a valid month.
     InvalidExpiry,
-    /// The expiration date is past.
+    /// The card has expired.
     CardExpired,
-    /// The verification value cannot be one.
+    /// The CVV is invalid.
     InvalidCvv,
 }
 
 impl Reason {
-    /// The name for programs, part of the WIT contract.
+    /// Returns the machine-readable code, which is part of the WIT contract.
     pub fn code(self) -> &'static str {
         match self {
             Self::EmptyItems => "EMPTY_ITEMS",

@@ -1,4 +1,4 @@
-//! What of an order is verified here, in the form in which it is kept between the events.
+//! The order data that this service verifies, and its stored form between events.
 
 use checkout::bindings::bookshop::shop::types::Order;
 use checkout::bytes::{Reader, Unreadable, Writer};
@@ -6,13 +6,13 @@ use checkout::bytes::{Reader, Unreadable, Writer};
 /// A line of the basket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Line<'a> {
-    /// The book, by title or identity.
+    /// The book's title or ID.
     pub name: &'a str,
-    /// How many copies.
+    /// The number of copies.
     pub quantity: i32,
 }
 
-/// A credit card. Secret.
+/// A credit card. Sensitive data.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Card<'a> {
     /// Digits, spaces and dashes.
@@ -23,7 +23,7 @@ pub struct Card<'a> {
     pub cvv: &'a str,
 }
 
-/// What a customer submitted. Nobody has checked it before.
+/// A customer's unvalidated input.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Submission<'a> {
     /// The basket.
@@ -36,12 +36,12 @@ pub struct Submission<'a> {
     pub address: Option<[&'a str; 5]>,
     /// Whether the customer accepted the terms.
     pub terms_accepted: bool,
-    /// How the customer pays.
+    /// The customer's card.
     pub card: Card<'a>,
 }
 
 impl<'a> Submission<'a> {
-    /// The part of an order that is verified.
+    /// Extracts the data to verify from an order.
     pub fn of(order: &'a Order) -> Self {
         let lines = order.items.iter().map(|item| Line {
             name: &item.name,
@@ -70,7 +70,7 @@ impl<'a> Submission<'a> {
         }
     }
 
-    /// The form in which it is kept.
+    /// Encodes the data for storage.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut writer = Writer::with_capacity(256);
         writer.list(&self.lines, |writer, line| {
@@ -89,10 +89,10 @@ impl<'a> Submission<'a> {
         writer.finish()
     }
 
-    /// Reads what [`Submission::to_bytes`] wrote.
+    /// Decodes the output of [`Submission::to_bytes`].
     ///
     /// # Errors
-    /// Something else wrote it.
+    /// The bytes are not in this format.
     pub fn from_bytes(bytes: &'a [u8]) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         Ok(Self {
@@ -143,7 +143,7 @@ mod tests {
             terms_accepted: true,
             card,
         };
-        // Compared without printing: a card is nothing for a log, not even that of a test.
+        // Compare without printing: card data must not appear in any log, even a test's.
         assert!(Submission::from_bytes(&submission.to_bytes()) == Ok(submission.clone()));
         submission.address = None;
         assert!(Submission::from_bytes(&submission.to_bytes()) == Ok(submission.clone()));

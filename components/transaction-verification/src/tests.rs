@@ -1,7 +1,7 @@
 use super::*;
 use submission::{Card, Line};
 
-/// A submission with something wrong in every part.
+/// Returns a submission in which every part is invalid.
 fn bad() -> Submission<'static> {
     Submission {
         lines: Vec::new(),
@@ -17,7 +17,7 @@ fn bad() -> Submission<'static> {
     }
 }
 
-/// What decides about a submission, and what the customer does about it.
+/// An expected rejection code, and the customer's fix for it.
 type Repair = (&'static str, fn(&mut Submission));
 
 #[track_caller]

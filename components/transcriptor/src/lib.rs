@@ -1,11 +1,11 @@
-//! Answers each line of a TCP connection with that line, until one says `exit`: docs/courses.md shows it.
+//! Echoes each line of a TCP connection until a line is `exit`. See docs/courses.md.
 
 mod transcript;
 
 use transcript::Transcript;
 use wasip3::exports::cli::run::Guest;
 
-/// Where it listens unless it is configured.
+/// Default port.
 const PORT: u16 = 12_345;
 
 /// The component.

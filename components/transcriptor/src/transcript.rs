@@ -1,21 +1,21 @@
-//! What the server says: each line that it hears, however the network cut it.
+//! The line echo protocol: echoes each received line, however the network splits it.
 
 use tcp_server::{Conversation, Next};
 
-/// What comes before each line.
+/// Prefix of each response line.
 const RECEIVED: &[u8] = b"Server received: ";
 /// The line that ends a conversation.
 const EXIT: &[u8] = b"exit";
-/// The longest line that is kept, in bytes, without its end.
+/// Maximum line length in bytes, excluding the line ending.
 const LINE_BYTES_MAX: usize = 8192;
-/// What is said to one that is longer.
+/// The response to a longer line.
 const TOO_LONG: &[u8] = b"Line too long: at most 8192 bytes\n";
 
-/// The line that is being heard.
+/// The line being received.
 #[derive(Debug, Default)]
 pub struct Transcript {
     line: Vec<u8>,
-    /// What follows of it is not kept.
+    /// Whether the rest of the line is discarded.
     is_too_long: bool,
 }
 
@@ -28,14 +28,14 @@ impl Conversation for Transcript {
             };
             self.add(text);
             if is_whole && self.finish(answer) == Next::Close {
-                // What was said after it was said to nobody.
+                // Ignore any input after it.
                 return Next::Close;
             }
         }
         Next::Listen
     }
 
-    /// A last line needs no end.
+    /// The last line needs no line ending.
     fn end(&mut self, answer: &mut Vec<u8>) {
         if self.is_too_long || !self.line.is_empty() {
             self.finish(answer);
@@ -45,16 +45,16 @@ impl Conversation for Transcript {
 
 impl Transcript {
     fn add(&mut self, text: &[u8]) {
-        // One more may be the first half of a Windows line end.
+        // Allow one extra byte, which may be the first half of a Windows line ending.
         self.is_too_long |= self.line.len() + text.len() > LINE_BYTES_MAX + 1;
         if !self.is_too_long {
             self.line.extend(text);
         }
     }
 
-    /// Answers the line, and begins the next one.
+    /// Responds to the line and starts the next one.
     fn finish(&mut self, answer: &mut Vec<u8>) -> Next {
-        // Its memory goes with it, so a connection that says little takes little.
+        // This frees the buffer, so a quiet connection uses little memory.
         let line = std::mem::take(&mut self.line);
         let line = line.strip_suffix(b"\r").unwrap_or(&line);
         if std::mem::take(&mut self.is_too_long) || line.len() > LINE_BYTES_MAX {
@@ -75,7 +75,8 @@ impl Transcript {
 mod tests {
     use super::*;
 
-    /// What is answered to these pieces and the end of the connection, and whether the server closed it.
+    /// Returns the response to these chunks followed by EOF, and whether the server closed the
+    /// connection.
     fn answers(pieces: &[&[u8]]) -> (String, Next) {
         let mut transcript = Transcript::default();
         let mut answer = Vec::new();

@@ -1,10 +1,11 @@
-//! `bookshop-host load` without the host, to work on it: `cargo run -p shop-load --example load -- --help`.
+//! Standalone `bookshop-host load` for development:
+//! `cargo run -p shop-load --example load -- --help`.
 
 use clap::Parser;
 use std::error::Error;
 use std::process::ExitCode;
 
-/// Sends orders to a running bookshop, and draws the balance.
+/// Send orders to a running bookshop and reconcile payments and stock
 #[derive(Debug, Parser)]
 struct Line {
     #[command(flatten)]

@@ -1,39 +1,41 @@
-//! What can be typed after `bookshop-host load`.
+//! Command-line arguments of `bookshop-host load`.
 
 use crate::mix::Mix;
 use clap::Args;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-/// What to order, how fast, and where. Nothing is ordered at an address that was not named: these are real orders.
+/// The orders to send, their rate and their destination. Addresses have no defaults, because these
+/// are real orders.
 #[derive(Debug, Clone, Args)]
 pub struct Arguments {
-    /// How many orders to send
+    /// Number of orders to send
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub orders: u32,
-    /// How many of them are due each second, whatever the answers take
+    /// Orders scheduled per second, regardless of response times
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub rate: u32,
-    /// Where the shop is, separated by commas; a host that does not answer is left for the next
+    /// Comma-separated addresses of the shop; if a host does not respond, the next one is used
     #[arg(long, value_name = "ADDR,…", required = true, value_delimiter = ',', value_parser = address)]
     pub hosts: Vec<SocketAddr>,
-    /// Api addresses of hosts on this machine, separated by commas: they know what was paid
+    /// Comma-separated API addresses of hosts on this machine, used to query payments
     #[arg(long, value_name = "ADDR,…", required = true, value_delimiter = ',', value_parser = address)]
     pub api: Vec<SocketAddr>,
-    /// How many orders may be under way; one that is due while all are waits, and its latency counts on
+    /// Maximum number of orders in flight; further orders wait, and the wait counts towards their
+    /// latency
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub clients: u32,
-    /// The same seed makes the same orders
+    /// Random seed; the same seed generates the same orders
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
-    /// Shares of each kind of order: good, fraud, oversold, malformed, repeated
+    /// Share of each kind of order: good, fraud, oversold, malformed, repeated
     #[arg(
         long,
         value_name = "KIND=N,…",
         default_value = "good=80,fraud=5,oversold=5,malformed=5,repeated=5"
     )]
     pub mix: Mix,
-    /// How long to wait afterwards until the orders are carried out
+    /// How long to wait afterwards for the orders to be executed
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
     pub wait: Duration,
     /// Print the result as JSON
@@ -41,7 +43,7 @@ pub struct Arguments {
     pub json: bool,
 }
 
-/// An address as people type it, in the forms that all commands take.
+/// Parses an address in any of the forms that all commands accept.
 fn address(text: &str) -> Result<SocketAddr, String> {
     let plain = text
         .strip_prefix("http://")
@@ -58,7 +60,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
         .map_err(|_| "write IP:PORT, for example 127.0.0.1:8080".to_owned())
 }
 
-/// Longest wait: longer than any queue of a course takes.
+/// Maximum wait. Longer than any queue in a course takes to drain.
 const WAIT_MAX_S: u64 = 24 * 3600;
 
 fn duration(text: &str) -> Result<Duration, String> {

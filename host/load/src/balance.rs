@@ -1,42 +1,43 @@
-//! Whether the books balance: what this load bought, against what the shop was paid and what it has left.
+//! Reconciliation: compares this load's purchases with the shop's payments and remaining stock.
 //!
-//! An order that is not carried out yet may be paid for or not, and its copies taken or not: each of them widens what is right.
+//! An order that is not yet executed may or may not be paid, and its copies may or may not be
+//! taken. Each such order widens the accepted range.
 
 use crate::Look;
 use crate::fate::{Fates, Pile};
 use crate::tally::Tally;
 use serde::Serialize;
 
-/// Books that are named if their copies do not fit; more say nothing more.
+/// Maximum number of books listed with a stock mismatch. More would add no information.
 const BOOKS_NAMED_MAX: usize = 5;
 
-/// What came of it all.
+/// The result of the reconciliation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Balance {
     pub approved: u64,
     pub completed: u64,
     pub failed: u64,
     pub waiting: u64,
-    /// What customers paid during the load, less what they got back.
+    /// Amount paid during the load, net of refunds.
     pub paid_cents: i64,
-    /// What the completed orders cost.
+    /// Total cost of the completed orders.
     pub due_cents: u64,
-    /// Copies that the shop has less than before.
+    /// Decrease in stock, in copies.
     pub copies_gone: i64,
     /// Copies in the completed orders.
     pub copies_sold: u64,
-    /// What does not fit, one sentence each.
+    /// The discrepancies, one sentence each.
     pub differences: Vec<String>,
 }
 
 impl Balance {
-    /// Whether everything fits.
+    /// Returns whether there are no discrepancies.
     pub fn is_even(&self) -> bool {
         self.differences.is_empty()
     }
 }
 
-/// Compares the looks at the shop before and after with what became of the orders.
+/// Reconciles the shop's state before and after the load with the orders' outcomes.
 pub fn draw(tally: &Tally, fates: &Fates, before: &Look, after: &Look) -> Balance {
     let mut differences = Vec::new();
     orders(tally, fates, &mut differences);
@@ -76,7 +77,7 @@ fn orders(tally: &Tally, fates: &Fates, differences: &mut Vec<String>) {
     }
 }
 
-/// Checks payments, and returns what was paid.
+/// Checks the payments and returns the net amount paid.
 fn money(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<String>) -> i64 {
     let (old, new) = (before.payments, after.payments);
     let less = |new: u64, old: u64| new as i64 - old as i64;
@@ -113,7 +114,7 @@ fn money(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
     paid
 }
 
-/// Checks the copies of each book, and returns how many are gone.
+/// Checks each book's stock and returns the total decrease.
 fn stock(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<String>) -> i64 {
     let (mut all_gone, mut wrong) = (0, 0);
     for (place, book) in before.books.iter().enumerate() {
@@ -145,7 +146,7 @@ fn stock(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
     all_gone
 }
 
-/// What belongs to orders that may or may not have had an effect.
+/// Sums a quantity over the orders whose effect is uncertain.
 fn open(fates: &Fates, of: impl Fn(&Pile) -> u64) -> u64 {
     of(&fates.waiting) + of(&fates.unknown)
 }
@@ -157,7 +158,7 @@ fn orders_of(count: u64) -> String {
     }
 }
 
-/// An amount as people write it.
+/// Formats an amount in euros.
 pub fn euros(cents: i64) -> String {
     let sign = if cents < 0 { "-" } else { "" };
     let cents = cents.unsigned_abs();

@@ -1,4 +1,4 @@
-//! What the shop sells: `GET /books`.
+//! The shop's catalogue, from `GET /books`.
 
 use crate::hosts::{Hosts, NoAnswer, told};
 use crate::http::Request;
@@ -12,11 +12,11 @@ use tokio::time::Instant;
 pub struct Book {
     pub id: String,
     pub price_cents: u64,
-    /// Copies that can be ordered. Below 0 if the shop has sold what it did not have.
+    /// Copies available to order. Negative if the shop has oversold.
     pub stock: i64,
 }
 
-/// All of them, in the shop's order.
+/// All books, in the shop's order.
 pub type Books = Arc<[Book]>;
 
 #[derive(Deserialize)]
@@ -33,10 +33,10 @@ struct Listed {
     stock: i64,
 }
 
-/// Asks for them.
+/// Fetches the catalogue.
 ///
 /// # Errors
-/// No host answered in time, or with something else.
+/// No host responded in time, or the response was not a catalogue.
 pub async fn read(shop: &mut Hosts, until: Instant) -> Result<Books, NoAnswer> {
     let answer = shop.ask(&Request::get("/books"), until).await?;
     if answer.status != StatusCode::OK {

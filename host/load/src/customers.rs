@@ -1,5 +1,6 @@
-//! Sends the orders. Each is due at its own time, and its latency counts from then on, whenever a customer has time for it: an answer that takes long
-//! makes the next orders late, and does not hide how late (*coordinated omission*).
+//! Sends the orders. Each order has a scheduled time, and its latency is measured from then, even
+//! if no customer is free to send it. A slow response thus delays later orders without hiding that
+//! delay (*coordinated omission*).
 
 use crate::LoadError;
 use crate::arguments::Arguments;
@@ -20,28 +21,29 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-/// How long a customer tries to order. Who got no answer until then is asked for once more at the end.
+/// How long a customer keeps trying to place an order. Orders still without a response are tried
+/// once more at the end.
 const TRY_FOR: Duration = Duration::from_secs(30);
 
-/// How often the progress is shown.
+/// Progress display interval.
 const SHOWN_EVERY: Duration = Duration::from_millis(200);
 
-/// What all customers share.
+/// State shared by all customers.
 struct Load {
     arguments: Arguments,
     books: Books,
     begin: Instant,
-    /// The order that nobody has taken yet.
+    /// Number of the next unclaimed order.
     next: AtomicU32,
-    /// Makes the keys of this load differ from those of all others, whatever the seed.
+    /// Makes this load's idempotency keys unique, regardless of the seed.
     name: u64,
     tally: Mutex<Tally>,
 }
 
-/// Sends all orders, or those until Ctrl-C, and returns when the last is answered.
+/// Sends all orders, stopping early on Ctrl-C, and returns after the last response.
 ///
 /// # Errors
-/// There is nothing to order, or no randomness for keys.
+/// There are too few books to order, or no randomness for the keys.
 pub async fn serve(
     arguments: &Arguments,
     books: Books,
@@ -101,14 +103,14 @@ impl Load {
         act(&mut self.tally.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The next order and when it is due.
+    /// Claims the next order and returns it with its scheduled time.
     fn take(&self) -> Option<(u32, Instant)> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let after = Duration::from_secs(1) * number / self.arguments.rate;
         (number < self.arguments.orders).then(|| (number, self.begin + after))
     }
 
-    /// Sends one order until there is an answer.
+    /// Sends one order, retrying until there is a response.
     async fn order(&self, number: u32, due: Instant, hosts: &mut [Hosts; 2], hurry: &mut Wishes) {
         let mut random = Random::of(self.arguments.seed, number.into());
         let kind = self.arguments.mix.draw(&mut random);
@@ -150,7 +152,7 @@ impl Load {
     }
 }
 
-/// Counts an order by what was said to it, and to its repetition.
+/// Tallies an order by the responses to it and to its repetition.
 fn note(
     tally: &mut Tally,
     kind: Kind,
@@ -176,7 +178,7 @@ fn note(
     }
 }
 
-/// Reads an answer to a checkout.
+/// Interprets a checkout response.
 pub fn word(answer: &Answer) -> Word {
     let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
     let text = |value: &Value| value.as_str().map(str::to_owned);

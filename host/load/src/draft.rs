@@ -1,4 +1,4 @@
-//! Makes orders. They follow from the seed, the order's number and the shop's books.
+//! Generates orders deterministically from the seed, the order's number and the shop's books.
 
 use crate::books::Book;
 use crate::mix::Kind;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 /// A line of a basket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Line {
-    /// The book, by its place in the catalogue.
+    /// The book's index in the catalogue.
     pub book: usize,
     pub quantity: u64,
 }
@@ -21,20 +21,20 @@ pub struct Draft {
     pub body: Bytes,
 }
 
-/// A card that any shop's test takes.
+/// A test card that every shop accepts.
 const CARD: &str = "4111 1111 1111 1111";
-/// Passes the check of its digits, and begins as no issuer's cards do.
+/// Has a valid check digit, but a prefix that no issuer uses.
 const FRAUD_CARD: &str = "9991 1111 1111 1115";
-/// Customers: as many as a small town has.
+/// Number of distinct customers: about a small town.
 const CUSTOMERS: u32 = 5_000;
-/// Different books in one basket.
+/// Maximum number of distinct books in a basket.
 const LINES_MAX: u32 = 3;
-/// Copies of each.
+/// Maximum number of copies per book.
 const COPIES_MAX: u32 = 2;
 
 const METHODS: [&str; 3] = ["Standard", "Express", "Next-Day"];
 
-/// Texts that are no orders: not JSON, not an object, and with values of the wrong type.
+/// Invalid order bodies: not JSON, not an object, or with values of the wrong type.
 const MALFORMED: [&str; 4] = [
     "{\"user\": ",
     "\"an order, please\"",
@@ -42,7 +42,8 @@ const MALFORMED: [&str; 4] = [
     "{\"items\": 5, \"termsAccepted\": \"yes\"}",
 ];
 
-/// One order. There are at least two books: the last one is for those who want too many.
+/// Generates one order. Requires at least two books, because the last is reserved for oversold
+/// orders.
 pub fn make(kind: Kind, books: &[Book], random: &mut Random) -> Draft {
     let (scarce, plenty) = books.split_last().expect("there are at least two books");
     let lines = match kind {
@@ -82,7 +83,7 @@ pub fn make(kind: Kind, books: &[Book], random: &mut Random) -> Draft {
     }
 }
 
-/// A few books, each once.
+/// Generates a basket of a few distinct books.
 fn basket(books: usize, random: &mut Random) -> Vec<Line> {
     let first = random.below(books as u32) as usize;
     let lines = 1 + random.below(LINES_MAX.min(books as u32)) as usize;

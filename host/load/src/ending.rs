@@ -1,18 +1,19 @@
-//! Ctrl-C: the first time it ends the load, the second time everything that takes time. There is a balance in both cases.
+//! Ctrl-C handling. The first press stops the load, and the second stops all waiting. The
+//! reconciliation runs in both cases.
 
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// How often somebody wanted an end.
+/// Counts the interrupt requests.
 #[derive(Debug)]
 pub struct Ending {
     wishes: watch::Receiver<u32>,
-    /// Listens for as long as anybody asks.
+    /// The signal listener, which runs until this value is dropped.
     _listener: JoinSet<()>,
 }
 
 impl Ending {
-    /// Takes Ctrl-C over from its default action.
+    /// Installs the Ctrl-C handler in place of the default action.
     pub fn begin() -> Self {
         let (sender, wishes) = watch::channel(0);
         let mut listener = JoinSet::new();
@@ -20,7 +21,8 @@ impl Ending {
             while tokio::signal::ctrl_c().await.is_ok() {
                 sender.send_modify(|wishes| *wishes += 1);
             }
-            // Without signals nobody wants an end, and nobody may take the closed channel for one.
+            // Without signals there are no interrupts. Keep the channel open, so that closing it is
+            // not mistaken for one.
             std::future::pending::<()>().await;
         });
         Self {
@@ -29,7 +31,7 @@ impl Ending {
         }
     }
 
-    /// Ends as somebody else says: with the first wish, and the second.
+    /// Uses the given channel as the interrupt count, instead of signals.
     #[cfg(test)]
     pub fn of(wishes: watch::Receiver<u32>) -> Self {
         Self {
@@ -38,12 +40,12 @@ impl Ending {
         }
     }
 
-    /// For who sends orders.
+    /// Returns the view for tasks that send orders.
     pub fn of_load(&self) -> Wishes {
         self.watch(2)
     }
 
-    /// For who waits for them to be carried out: one more wish is enough.
+    /// Returns the view for tasks that wait for execution, which one more interrupt ends.
     pub fn of_wait(&self) -> Wishes {
         self.watch((*self.wishes.borrow() + 1).min(2))
     }
@@ -56,11 +58,11 @@ impl Ending {
     }
 }
 
-/// A view of it.
+/// A view of the interrupt count.
 #[derive(Debug, Clone)]
 pub struct Wishes {
     wishes: watch::Receiver<u32>,
-    /// How many it takes until nothing is waited for.
+    /// Number of interrupts that ends all waiting.
     patience: u32,
 }
 
@@ -70,12 +72,12 @@ impl Wishes {
         self.wished(1).await;
     }
 
-    /// Returns once nothing is to be waited for.
+    /// Returns once all waiting must stop.
     pub async fn no_more_waiting(&mut self) {
         self.wished(self.patience).await;
     }
 
-    /// Whether no more orders are to be sent.
+    /// Returns whether sending orders must stop.
     pub fn is_load_over(&self) -> bool {
         *self.wishes.borrow() >= 1
     }

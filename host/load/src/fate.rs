@@ -1,4 +1,4 @@
-//! What became of the orders that were approved: asks for each, a few at a time, until all are carried out or the wait is over.
+//! Tracks approved orders: polls them, a few at a time, until all are processed or the wait ends.
 
 use crate::books::Books;
 use crate::customers::word;
@@ -16,14 +16,14 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-/// Orders that are asked for at the same time: the shop has better things to do.
+/// Number of orders polled concurrently. Kept low to limit the load on the shop.
 const AT_ONCE: usize = 8;
-/// The wait after a round in which nothing had changed.
+/// Delay after a round in which no order changed state.
 const PAUSE: Duration = Duration::from_millis(200);
-/// How long the last look may take, once the wait is over.
+/// Time limit for the final poll after the wait ends.
 const LAST_LOOK: Duration = Duration::from_secs(30);
 
-/// Some orders: how many, what they cost, and copies by the place of their book.
+/// Totals for a set of orders: count, cost, and copies per book index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Pile {
     pub orders: u64,
@@ -32,7 +32,7 @@ pub struct Pile {
 }
 
 impl Pile {
-    /// One more.
+    /// Adds one order.
     pub fn add(&mut self, lines: &[Line], books: &Books) {
         self.orders += 1;
         for line in lines {
@@ -42,22 +42,22 @@ impl Pile {
     }
 }
 
-/// What became of them.
+/// Final states of the tracked orders.
 #[derive(Debug, Clone, Default)]
 pub struct Fates {
     pub completed: Pile,
     pub failed: u64,
-    /// Why.
+    /// Failure reasons.
     pub failures: Counts,
-    /// Those in the queue, or being carried out.
+    /// Orders that are queued or being processed.
     pub waiting: Pile,
-    /// The shop does not know them.
+    /// Number of orders that the shop has no record of.
     pub lost: u64,
-    /// Nobody said whether they were approved, or what became of them.
+    /// Orders whose approval or final state could not be determined.
     pub unknown: Pile,
 }
 
-/// What the shop says of an order.
+/// An order's state as reported by the shop.
 #[derive(Debug)]
 enum Fate {
     Completed,
@@ -67,7 +67,8 @@ enum Fate {
     Unknown,
 }
 
-/// Waits until all orders of the tally are carried out, at the longest `until`. Those without an answer get another chance first.
+/// Waits until all orders in the tally are processed or `until` passes. Retries unanswered orders
+/// first.
 pub async fn follow(
     tally: &mut Tally,
     books: &Books,
@@ -89,7 +90,7 @@ pub async fn follow(
     }
     let mut open: VecDeque<Approved> = tally.approved.iter().cloned().collect();
     let all = open.len();
-    // How many have been seen to wait since the last that did not.
+    // Consecutive polls that found an order still pending.
     let mut still = 0;
     while !open.is_empty() && Instant::now() < until {
         let batch: Vec<Approved> = open.drain(..open.len().min(AT_ONCE)).collect();
@@ -134,7 +135,7 @@ pub async fn follow(
     fates
 }
 
-/// Sends the orders once more that nobody answered. Their keys make sure that none becomes two.
+/// Resends unanswered orders. Their idempotency keys prevent duplicates.
 async fn ask_again(tally: &mut Tally, hosts: &mut Hosts, until: Instant) {
     while let Some(order) = tally.unanswered.last() {
         let Ok(answer) = hosts.ask(&order.request, until).await else {
@@ -161,10 +162,10 @@ impl Fates {
     }
 }
 
-/// Asks for several orders at the same time.
+/// Polls several orders concurrently.
 struct Asker {
     addresses: Vec<SocketAddr>,
-    /// Those that nobody uses.
+    /// Idle connection sets.
     hosts: Vec<Hosts>,
 }
 

@@ -1,4 +1,4 @@
-//! Several hosts that do the same: who does not answer is left for the next.
+//! Failover between equivalent hosts: a request that fails is retried on the next host.
 
 use crate::http::{Answer, Connection, Request};
 use crate::tally::Counts;
@@ -8,26 +8,26 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// The wait once all hosts have been asked in vain. Doubles each time.
+/// Initial backoff after all hosts have failed. Doubles each round.
 const PAUSE: Duration = Duration::from_millis(50);
-/// The longest, also if a host asks for more.
+/// Maximum backoff, even if a host requests a longer one.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// Nobody answered in time.
+/// No host responded in time.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct NoAnswer(pub String);
 
-/// Connections to all of them. One request at a time.
+/// Connections to all hosts. Sends one request at a time.
 pub struct Hosts {
     connections: Vec<Connection>,
     current: usize,
-    /// What went wrong and was tried again.
+    /// Errors that caused a retry.
     pub troubles: Counts,
 }
 
 impl Hosts {
-    /// Begins with the one in that place, counted round and round.
+    /// Starts with the host at index `place`, modulo the number of hosts.
     pub fn new(addresses: &[SocketAddr], place: usize) -> Self {
         Self {
             connections: addresses.iter().copied().map(Connection::new).collect(),
@@ -36,10 +36,10 @@ impl Hosts {
         }
     }
 
-    /// Asks one after another until one of them has an answer that another would not better.
+    /// Tries the hosts in turn until one returns a non-retryable response.
     ///
     /// # Errors
-    /// None had until then.
+    /// No host returned such a response before `until`.
     pub async fn ask(&mut self, request: &Request, until: Instant) -> Result<Answer, NoAnswer> {
         let mut pause = PAUSE;
         let mut asked_to_wait = Duration::ZERO;
@@ -68,14 +68,14 @@ impl Hosts {
     }
 }
 
-/// Whether trying again does not help.
+/// Returns whether the status is non-retryable.
 fn is_final(status: StatusCode) -> bool {
     !status.is_server_error()
         && status != StatusCode::TOO_MANY_REQUESTS
         && status != StatusCode::REQUEST_TIMEOUT
 }
 
-/// An error as it is counted: `503 OVERLOADED`.
+/// Returns the label under which an error is counted, such as `503 OVERLOADED`.
 pub fn told(answer: &Answer) -> String {
     let status = answer.status.as_u16();
     let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();

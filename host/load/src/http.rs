@@ -1,4 +1,4 @@
-//! One connection to one host, kept for as long as it works.
+//! A connection to one host, reused until it fails.
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
@@ -11,24 +11,25 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// Longest wait for an answer: twice the time that the shop gives itself for a checkout. A host that is paused takes connections and never answers.
+/// Response timeout: twice the shop's own checkout timeout. A paused host accepts connections but
+/// never responds.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// Longest answer that is read: far more than all books of the catalogue.
+/// Response size limit, far above the size of the full catalogue.
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 
-/// What is asked. It may be asked again, of any host.
+/// A request that can be retried on any host.
 #[derive(Debug, Clone)]
 pub struct Request {
     pub method: Method,
     pub path: String,
-    /// What makes several tries one.
+    /// Idempotency key shared by all attempts.
     pub key: Option<String>,
     pub body: Bytes,
 }
 
 impl Request {
-    /// Reads what is there.
+    /// Creates a GET request.
     pub fn get(path: impl Into<String>) -> Self {
         Self {
             method: Method::GET,
@@ -39,16 +40,16 @@ impl Request {
     }
 }
 
-/// What a host said.
+/// A host's response.
 #[derive(Debug, Clone)]
 pub struct Answer {
     pub status: StatusCode,
-    /// How long it wants to be left alone.
+    /// Retry delay requested by the host.
     pub retry_after: Option<Duration>,
     pub body: Bytes,
 }
 
-/// Why a host said nothing.
+/// The reason why no response arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Silence {
     #[error("no connection")]
@@ -59,7 +60,7 @@ pub enum Silence {
     Late,
 }
 
-/// A host, and the connection to it if there is one.
+/// A host's address and its connection, if open.
 pub struct Connection {
     address: SocketAddr,
     open: Option<Open>,
@@ -67,12 +68,12 @@ pub struct Connection {
 
 struct Open {
     sender: SendRequest<Full<Bytes>>,
-    /// Drives the connection, and ends with it.
+    /// Drives the connection and ends when it closes.
     _driver: JoinSet<()>,
 }
 
 impl Connection {
-    /// None yet.
+    /// Creates the handle without connecting.
     pub fn new(address: SocketAddr) -> Self {
         Self {
             address,
@@ -80,12 +81,12 @@ impl Connection {
         }
     }
 
-    /// Asks once.
+    /// Sends the request once.
     ///
     /// # Errors
-    /// Nobody knows whether the host did what it was asked, except for [`Silence::NoConnection`].
+    /// The host may have executed the request, unless the error is [`Silence::NoConnection`].
     pub async fn ask(&mut self, request: &Request) -> Result<Answer, Silence> {
-        // Taken out, so that a connection whose answer nobody waits for is not used again.
+        // Take the connection so that it is not reused if this request is abandoned.
         let open = self.open.take();
         let (open, answer) = timeout(ANSWER_MAX, exchange(self.address, open, request))
             .await
@@ -101,7 +102,7 @@ async fn exchange(
     request: &Request,
 ) -> Result<(Open, Answer), Silence> {
     let kept = match open {
-        // The host may have closed it meanwhile.
+        // The host may have closed the idle connection.
         Some(mut open) => open.sender.ready().await.is_ok().then_some(open),
         None => None,
     };
@@ -136,11 +137,11 @@ async fn exchange(
 
 async fn connect(address: SocketAddr) -> Option<Open> {
     let stream = TcpStream::connect(address).await.ok()?;
-    // A request is one small write that the answer depends on.
+    // A request is a single small write, and the response waits on it.
     stream.set_nodelay(true).ok()?;
     let (sender, connection) = handshake(TokioIo::new(stream)).await.ok()?;
     let mut driver = JoinSet::new();
-    // How it ended is seen by whoever waits for an answer.
+    // The pending request observes any connection error.
     driver.spawn(async move { drop(connection.await) });
     Some(Open {
         sender,

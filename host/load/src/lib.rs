@@ -1,8 +1,9 @@
 //! A load generator for clusters that run the bookshop: `bookshop-host load`.
 //!
-//! Customers order at a steady rate, whatever the answers take. Once their orders are carried out the books have to balance: no order lost, every
-//! completed one paid for once, every copy sold once. This crate knows the shop, which the host does not; it is a client like any other, and
-//! prints nothing but its progress.
+//! Customers place orders at a fixed rate, regardless of response times. After the orders are
+//! processed, the books must balance: no order is lost, every completed order is charged once, and
+//! every copy is sold once. Unlike the host, this crate is specific to the shop. It is an ordinary
+//! client and prints only its progress.
 
 mod arguments;
 mod balance;
@@ -29,39 +30,41 @@ use progress::Progress;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long the look before the load may take: who mistyped an address wants to know soon.
+/// Timeout for reading the shop's state before the load. Short, so that a mistyped address fails
+/// fast.
 const FIRST_LOOK_MAX: Duration = Duration::from_secs(3);
-/// How long one after it may take: hosts may be about to come back.
+/// Timeout for reading the shop's state after the load. Hosts may still be restarting.
 const LAST_LOOK_MAX: Duration = Duration::from_secs(30);
-/// How long a balance may be off at first, and how often it is drawn again.
+/// How long a mismatched balance is recomputed, and at what interval.
 const BALANCE_PATIENCE: Duration = Duration::from_secs(3);
 const BALANCE_PAUSE: Duration = Duration::from_millis(250);
 
-/// Why there is no load, or no balance.
+/// The reason why the load could not run or the balance could not be computed.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    /// No host answers, or not with what was asked for.
+    /// No host responded, or the response was unexpected.
     #[error("cannot read {what}")]
     Unread {
-        /// What would have been read.
+        /// The data being read.
         what: &'static str,
-        /// Why not.
+        /// The cause.
         source: NoAnswer,
     },
     /// The shop has nothing to sell.
     #[error("the shop has fewer than two books: there is nothing to order")]
     NoBooks,
-    /// The operating system has no random numbers, which keys are made of.
+    /// The operating system could not provide random bytes for idempotency keys.
     #[error("cannot make a key for these orders: {0}")]
     Entropy(getrandom::Error),
 }
 
-/// Sends the orders, waits until they are carried out, and draws the balance. Has to be called inside a runtime of tokio, with time and network.
+/// Sends the orders, waits until they are processed, and computes the balance. Must be called
+/// inside a tokio runtime with timers and I/O enabled.
 ///
-/// Ctrl-C ends the load, and then the wait: there is a balance all the same.
+/// The first Ctrl-C ends the load and the next ends the wait. The balance is still computed.
 ///
 /// # Errors
-/// See [`LoadError`]. A balance that does not balance is no error: see [`Report::is_balanced`].
+/// See [`LoadError`]. A mismatched balance is not an error: see [`Report::is_balanced`].
 pub async fn run(arguments: &Arguments) -> Result<Report, LoadError> {
     run_until(arguments, &Ending::begin()).await
 }
@@ -78,7 +81,8 @@ async fn run_until(arguments: &Arguments, ending: &Ending) -> Result<Report, Loa
     let fates = fate::follow(&mut load, books, hosts, until, ending, &mut progress).await;
     progress.end();
 
-    // Somebody may still put away the last of an order that is told to be done: what is off now may be right in a moment.
+    // A worker may still be finishing an order that is reported as done, so a mismatch can be
+    // transient.
     let patience = Instant::now() + BALANCE_PATIENCE.min(arguments.wait);
     let balance = loop {
         let after = look(&mut shop, &mut api, LAST_LOOK_MAX).await?;
@@ -91,7 +95,7 @@ async fn run_until(arguments: &Arguments, ending: &Ending) -> Result<Report, Loa
     Ok(Report::of(load, &fates, balance))
 }
 
-/// What the shop has, and what it was paid.
+/// The shop's stock and payment totals.
 #[derive(Debug, Clone)]
 struct Look {
     books: books::Books,

@@ -1,27 +1,28 @@
-//! What kinds of orders there are, and how many of each.
+//! Order kinds and their proportions.
 
 use crate::random::Random;
 use serde::Serialize;
 use std::str::FromStr;
 
-/// A kind of order, by what the customer is up to.
+/// An order kind, by customer behaviour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
-    /// A few books, paid honestly.
+    /// A few books, paid with a valid card.
     Good,
-    /// A card that no issuer has: the shop has to reject it.
+    /// A card number that belongs to no issuer. The shop must reject it.
     Fraud,
-    /// More than half of all copies of one book, the same for all of this kind: one of them can have them at most.
+    /// More than half of one book's stock. All such orders use the same book, so at most one can
+    /// succeed.
     Oversold,
-    /// No order at all: the shop has to refuse it.
+    /// An invalid request. The shop must refuse it.
     Malformed,
-    /// A good order, sent twice at the same time: it counts once.
+    /// A good order, sent twice concurrently. It must count once.
     Repeated,
 }
 
 impl Kind {
-    /// All of them.
+    /// All kinds.
     pub const ALL: [Self; 5] = [
         Self::Good,
         Self::Fraud,
@@ -30,7 +31,7 @@ impl Kind {
         Self::Repeated,
     ];
 
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::Good => "good",
@@ -42,15 +43,15 @@ impl Kind {
     }
 }
 
-/// Shares of the kinds, in their order.
+/// Weights of the kinds, in the order of [`Kind::ALL`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mix([u32; Kind::ALL.len()]);
 
-/// Largest share: the sum of all of them stays a number.
+/// Maximum weight, which keeps the sum from overflowing.
 const SHARE_MAX: u32 = 1_000_000;
 
 impl Mix {
-    /// One of the kinds, as often as its share says.
+    /// Picks a kind at random, in proportion to its weight.
     pub fn draw(&self, random: &mut Random) -> Kind {
         let mut place = random.below(self.0.iter().sum());
         for (kind, share) in Kind::ALL.into_iter().zip(self.0) {

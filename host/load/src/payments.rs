@@ -1,4 +1,4 @@
-//! What the shop was paid: `payment.totals`.
+//! Reads the shop's payment totals from `payment.totals`.
 
 use crate::hosts::{Hosts, NoAnswer, told};
 use crate::http::Request;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-/// The sums of all payments, as `wit/shop/payment.wit` has them.
+/// Payment totals, as defined in `wit/shop/payment.wit`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Sums {
@@ -19,10 +19,10 @@ pub struct Sums {
     pub refunded_cents: u64,
 }
 
-/// Asks for them.
+/// Fetches the totals.
 ///
 /// # Errors
-/// No host answered in time, or with something else.
+/// No host responded in time, or the response was unexpected.
 pub async fn read(api: &mut Hosts, until: Instant) -> Result<Sums, NoAnswer> {
     let request = Request {
         method: Method::POST,

@@ -1,14 +1,14 @@
-//! How far the load is: a bar where a person watches for longer than a second, nothing everywhere else.
+//! Progress bar, shown only on a terminal and only after the first second.
 
 use crate::tally::Outcomes;
 use indicatif::{ProgressBar, ProgressStyle};
 use std::io::{IsTerminal, stderr};
 use std::time::{Duration, Instant};
 
-/// Nobody wants to see a bar for less.
+/// Shorter runs show no bar.
 const SHOWN_AFTER: Duration = Duration::from_secs(1);
 
-/// The bar.
+/// The progress bar.
 pub struct Progress {
     begin: Instant,
     bar: Option<ProgressBar>,
@@ -24,20 +24,20 @@ impl Default for Progress {
 }
 
 impl Progress {
-    /// So many of `all` orders are sent and answered.
+    /// Shows how many of `all` orders have been sent and have finished.
     pub fn ordering(&mut self, total: &Outcomes, all: u32) {
         let answered = total.approved + total.rejected + total.refused;
         let doing = format!("orders, {} approved; Ctrl-C ends the load", total.approved);
         self.show(answered + total.unanswered, all.into(), doing);
     }
 
-    /// So many of `all` approved orders are carried out.
+    /// Shows that `done` of `all` approved orders have been processed.
     pub fn carrying_out(&mut self, done: usize, all: usize) {
         let doing = "carried out; Ctrl-C ends the wait".to_owned();
         self.show(done as u64, all as u64, doing);
     }
 
-    /// Takes the bar away.
+    /// Clears the bar.
     pub fn end(&mut self) {
         if let Some(bar) = self.bar.take() {
             bar.finish_and_clear();

@@ -1,10 +1,11 @@
-//! Numbers that look random and follow from a seed, so that the same command sends the same orders.
+//! Seeded pseudorandom numbers, so that the same command sends the same orders.
 
-/// SplitMix64: small, and good enough to choose books by.
+/// SplitMix64: small, and good enough for choosing books.
 pub struct Random(u64);
 
 impl Random {
-    /// Those of one place of a seed: one order's do not depend on how many came before it.
+    /// Creates an independent generator for index `place` of `seed`, so that an order does not
+    /// depend on earlier orders.
     pub fn of(seed: u64, place: u64) -> Self {
         let mut random = Self(seed);
         let own = random.next().wrapping_add(place);
@@ -18,12 +19,12 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// From 0 to below `end`, which is not 0.
+    /// Returns a number in `0..end`. `end` must not be 0.
     pub fn below(&mut self, end: u32) -> u32 {
         (self.next() % u64::from(end)) as u32
     }
 
-    /// One of some things, of which there is at least one.
+    /// Picks one element of a non-empty slice.
     pub fn choose<'a, T>(&mut self, things: &'a [T]) -> &'a T {
         &things[self.below(things.len() as u32) as usize]
     }

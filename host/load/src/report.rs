@@ -1,4 +1,4 @@
-//! The result, for people and for programs.
+//! The load report, in human-readable and JSON form.
 
 use crate::balance::{Balance, euros};
 use crate::fate::Fates;
@@ -8,7 +8,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What a load came to. `Display` is for people, `Serialize` for programs.
+/// The result of a load run. `Display` is human-readable and `Serialize` is machine-readable.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
     seconds: f64,
@@ -22,7 +22,7 @@ pub struct Report {
     is_balanced: bool,
 }
 
-/// Percentiles, in milliseconds since an order was due.
+/// Latency percentiles in milliseconds, measured from each order's scheduled time.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 struct Latency {
     p50: f64,
@@ -35,7 +35,7 @@ impl Latency {
     fn of(mut latencies_us: Vec<u64>) -> Self {
         latencies_us.sort_unstable();
         let at = |percent: usize| {
-            // The smallest that is at least as long as so many of all.
+            // Nearest-rank method.
             let place = (latencies_us.len() * percent).div_ceil(100).max(1) - 1;
             latencies_us
                 .get(place)
@@ -65,7 +65,7 @@ impl Report {
         }
     }
 
-    /// Whether no order was lost, none charged wrongly, and no copy sold twice.
+    /// Returns `true` if no order was lost or charged incorrectly and no copy was sold twice.
     #[must_use]
     pub fn is_balanced(&self) -> bool {
         self.is_balanced
@@ -122,9 +122,9 @@ impl fmt::Display for Report {
     }
 }
 
-/// The most frequent ones first.
+/// Writes the counts, most frequent first.
 fn list(out: &mut fmt::Formatter<'_>, what: &str, counts: &Counts) -> fmt::Result {
-    /// More are in the JSON.
+    /// The JSON report includes the rest.
     const SHOWN_MAX: usize = 5;
     if counts.0.is_empty() {
         return Ok(());

@@ -1,4 +1,4 @@
-//! What became of the orders that were sent, as their customers know it.
+//! Outcomes of the sent orders, as seen by the client.
 
 use crate::draft::Line;
 use crate::http::Request;
@@ -7,19 +7,19 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Different texts that are counted: they come from outside, and might all differ.
+/// Maximum number of distinct strings counted. They come from the server and could all differ.
 const TEXTS_MAX: usize = 50;
-/// Characters of each that are kept.
+/// Strings are truncated to this many characters.
 const TEXT_CHARACTERS_MAX: usize = 200;
-/// What all further ones count as.
+/// Key for all strings beyond the limit.
 const OTHERS: &str = "others";
 
-/// How often each text came.
+/// Number of occurrences of each string.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Counts(pub BTreeMap<String, u64>);
 
 impl Counts {
-    /// It came once more.
+    /// Counts one occurrence.
     pub fn add(&mut self, text: &str) {
         self.add_times(text, 1);
     }
@@ -31,7 +31,7 @@ impl Counts {
         *self.0.entry(key).or_default() += times;
     }
 
-    /// Adds others.
+    /// Adds the counts of `others`.
     pub fn merge(&mut self, others: &Self) {
         for (text, times) in &others.0 {
             self.add_times(text, *times);
@@ -39,15 +39,15 @@ impl Counts {
     }
 }
 
-/// What the shop said to orders of one kind.
+/// Outcome counts for orders of one kind.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Outcomes {
     pub sent: u64,
     pub approved: u64,
     pub rejected: u64,
-    /// They were no orders to the shop.
+    /// Requests that the shop refused as invalid.
     pub refused: u64,
-    /// Nobody answered in time. Any of them may have been approved.
+    /// Orders with no response in time. Any of them may have been approved.
     pub unanswered: u64,
 }
 
@@ -58,7 +58,7 @@ pub struct Approved {
     pub lines: Vec<Line>,
 }
 
-/// An order that nobody answered.
+/// An order that received no response.
 #[derive(Debug, Clone)]
 pub struct Unanswered {
     pub kind: Kind,
@@ -66,37 +66,37 @@ pub struct Unanswered {
     pub lines: Vec<Line>,
 }
 
-/// What the shop says to an order.
+/// The shop's response to an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Word {
-    /// It goes on, under this identity.
+    /// Approved, with the order ID.
     Approved(String),
-    /// It ends here, with this code.
+    /// Rejected, with the reason code.
     Rejected(String),
-    /// It is none, with status and code.
+    /// Refused as invalid, with the status and error code.
     Refused(String),
 }
 
-/// All of it.
+/// All results of a load run.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
     pub kinds: BTreeMap<Kind, Outcomes>,
     /// Why orders were rejected or refused.
     pub reasons: Counts,
-    /// What went wrong and was tried again.
+    /// Errors that caused a retry.
     pub troubles: Counts,
-    /// How long each answer took since its order was due, in microseconds.
+    /// Latency of each response from the order's scheduled time, in microseconds.
     pub latencies_us: Vec<u64>,
     pub approved: Vec<Approved>,
     pub unanswered: Vec<Unanswered>,
-    /// Repeated orders that became two.
+    /// Repeated orders that were duplicated.
     pub doubled: u64,
-    /// From the first order to the last answer.
+    /// Time from the first order to the last response.
     pub took: Duration,
 }
 
 impl Tally {
-    /// The shop said this to an order.
+    /// Records the shop's response to an order.
     pub fn answered(&mut self, kind: Kind, word: Word, lines: Vec<Line>) {
         let outcomes = self.kinds.entry(kind).or_default();
         match word {
@@ -115,7 +115,7 @@ impl Tally {
         }
     }
 
-    /// The sums of all kinds.
+    /// Returns the totals across all kinds.
     pub fn total(&self) -> Outcomes {
         let mut total = Outcomes::default();
         for outcomes in self.kinds.values() {

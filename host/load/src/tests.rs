@@ -1,4 +1,4 @@
-//! Whole loads against a shop in this process.
+//! End-to-end load runs against an in-process shop.
 
 mod shop;
 
@@ -26,7 +26,7 @@ fn arguments(addresses: &[SocketAddr], api: SocketAddr, more: &str) -> Arguments
         .arguments
 }
 
-/// Orders of all kinds, as fast as they go.
+/// Orders of all kinds at the maximum rate.
 const LOAD: &str = "--orders 300 --rate 100000 --clients 8 --wait 1s";
 
 async fn load(mistake: Mistake, more: &str) -> Report {
@@ -59,7 +59,7 @@ async fn a_shop_without_mistakes_balances() {
     assert_eq!(of("fraud", "sent"), of("fraud", "rejected"));
     assert_eq!(of("malformed", "sent"), of("malformed", "refused"));
     assert_eq!(of("repeated", "sent"), of("repeated", "approved"));
-    // One of them has more than half of all copies.
+    // One oversold order succeeds and takes more than half of the stock.
     assert_eq!(report["balance"]["failed"], of("oversold", "approved") - 1);
 }
 
@@ -105,7 +105,7 @@ async fn orders_that_nobody_carries_out_are_waited_for_and_fit() {
 async fn latency_counts_from_when_an_order_was_due() {
     let slow = Mistake::Slow(Duration::from_millis(20));
     let report = load(slow, "--orders 20 --rate 1000 --clients 1 --mix good=1").await;
-    // The last one is due after 19 ms, and there are 20 answers of 20 ms before it has its own.
+    // The last order is due at 19 ms but completes only after 20 responses of 20 ms each.
     let longest = json(&report)["latency_ms"]["max"]
         .as_f64()
         .expect("a number");
@@ -115,7 +115,7 @@ async fn latency_counts_from_when_an_order_was_due() {
 #[tokio::test]
 async fn a_host_that_is_down_is_left_for_another() {
     let shop = Shop::open(1, Mistake::None).await;
-    // Bound and not listening: it refuses connections for as long as this test has it.
+    // Bound but not listening, so it refuses connections while this test holds the socket.
     let down = TcpSocket::new_v4().unwrap();
     down.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let hosts = [down.local_addr().unwrap(), shop.addresses[0]];

@@ -1,7 +1,7 @@
-//! `/v1/chaos`: faults on the links of the whole cluster, whichever host is asked.
+//! `/v1/chaos`: fault injection on the links of the whole cluster, through any host.
 //!
-//! What is said and answered, and this host's own part of it (`?scope=host`). A link belongs to the host that sends;
-//! [`everywhere`] hands each host its own.
+//! This module has the request and response types and the handlers for this host (`?scope=host`).
+//! Each link is owned by its sending host. [`everywhere`] distributes the links to their owners.
 
 use crate::admin::{Admin, AdminError};
 use crate::config::Config;
@@ -16,46 +16,46 @@ pub mod kill;
 #[cfg(test)]
 mod tests;
 
-/// The direction from one host to another.
+/// A one-way link between two hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
-    /// Name of the host that sends.
+    /// Name of the sending host.
     pub from: String,
-    /// Name of the host that would receive.
+    /// Name of the receiving host.
     pub to: String,
 }
 
-/// `POST /v1/chaos`: what to inject where. A kind that is left out stays as it is on those links.
+/// Body of `POST /v1/chaos`. Omitted fault kinds stay unchanged on the given links.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Injection {
-    /// Where.
+    /// The affected links.
     pub links: Vec<Link>,
-    /// The share of messages that vanish; 0 ends that.
+    /// Percentage of messages to drop. 0 removes the fault.
     #[serde(default)]
     pub drop_percent: Option<Percent>,
-    /// How long messages wait; 0 ends that.
+    /// Message delay. 0 removes the fault.
     #[serde(default)]
     pub delay_ms: Option<u64>,
-    /// How much longer or shorter than `delay_ms` they may wait.
+    /// Maximum deviation from `delay_ms` in either direction.
     #[serde(default)]
     pub jitter_ms: Option<u64>,
-    /// Time after which it ends by itself; none: when it is healed.
+    /// Time until the fault expires. `None` means that it lasts until healed.
     #[serde(default)]
     pub for_ms: Option<u64>,
 }
 
-/// `POST /v1/chaos/heal`: where to end all faults.
+/// Body of `POST /v1/chaos/heal`: the links to remove all faults from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Healing {
-    /// None: everywhere.
+    /// `None` means all links.
     #[serde(default)]
     pub links: Option<Vec<Link>>,
 }
 
-/// `POST /v1/chaos/services/NAME/stop|start`: on which host.
+/// Body of `POST /v1/chaos/services/NAME/stop|start`: the target host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Place {
@@ -63,53 +63,53 @@ pub struct Place {
     pub host: String,
 }
 
-/// A link with at least one fault, as `GET /v1/chaos` shows it.
+/// A link with at least one fault, as returned by `GET /v1/chaos`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FaultyLink {
-    /// Name of the host that sends.
+    /// Name of the sending host.
     pub from: String,
-    /// Name of the host that would receive.
+    /// Name of the receiving host.
     pub to: String,
-    /// The share of messages that vanish.
+    /// Percentage of messages dropped.
     pub drop_percent: Option<Percent>,
-    /// When that ends by itself.
+    /// Time until the drop fault expires.
     pub drop_for_ms: Option<u64>,
-    /// How long messages wait.
+    /// Message delay.
     pub delay_ms: Option<u64>,
-    /// How much longer or shorter they may wait.
+    /// Maximum deviation from the delay in either direction.
     pub jitter_ms: Option<u64>,
-    /// When that ends by itself.
+    /// Time until the delay fault expires.
     pub delay_for_ms: Option<u64>,
 }
 
-/// A host whose part is missing in an answer.
+/// A host whose data is missing from a response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Missing {
     /// Name of the host.
     pub host: String,
-    /// Why.
+    /// The reason why its data is missing.
     pub reason: String,
 }
 
-/// `GET /v1/chaos`: the faults of the cluster, or of one host.
+/// Response of `GET /v1/chaos`: the faults of the cluster or of one host.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Faults {
     /// Links with a fault.
     pub links: Vec<FaultyLink>,
-    /// Hosts that did not say which they have.
+    /// Hosts that did not report their faults.
     pub missing: Vec<Missing>,
 }
 
-/// What one host did: a sentence for each link.
+/// Changes made by one host, one line per link.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Done {
     lines: Vec<String>,
 }
 
-/// The indices of the hosts that would receive, by that of the host that sends.
+/// Indices of the receiving hosts, keyed by the index of the sending host.
 type Plan = BTreeMap<usize, BTreeSet<usize>>;
 
-/// Faults on the links from this host.
+/// Returns the faults on this host's outgoing links.
 ///
 /// # Errors
 /// [`AdminError::Refused`]: chaos is not enabled.
@@ -132,10 +132,11 @@ pub fn faults(admin: &Admin) -> Result<Faults, AdminError> {
     })
 }
 
-/// Injects faults into links from this host.
+/// Injects faults into this host's outgoing links.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: a link begins elsewhere, or the fault makes no sense. [`AdminError::Refused`]: chaos is not enabled.
+/// - [`AdminError::Invalid`]: a link starts at another host, or the fault is invalid.
+/// - [`AdminError::Refused`]: chaos is not enabled.
 pub fn inject(admin: &Admin, injection: &Injection) -> Result<Done, AdminError> {
     admin.chaos.check_enabled()?;
     let fault = injection.fault()?;
@@ -148,10 +149,10 @@ pub fn inject(admin: &Admin, injection: &Injection) -> Result<Done, AdminError> 
     Ok(done)
 }
 
-/// Ends all faults of links from this host.
+/// Removes all faults from this host's outgoing links.
 ///
 /// # Errors
-/// As [`inject`].
+/// See [`inject`].
 pub fn heal(admin: &Admin, healing: &Healing) -> Result<Done, AdminError> {
     admin.chaos.check_enabled()?;
     let links = match &healing.links {
@@ -190,7 +191,7 @@ impl From<ChaosError> for AdminError {
     }
 }
 
-/// The links by their hosts, each once.
+/// Groups the links by sending host and removes duplicates.
 fn plan(config: &Config, links: &[Link]) -> Result<Plan, AdminError> {
     let mut plan = Plan::new();
     for Link { from, to } in links {
@@ -210,7 +211,7 @@ fn plan(config: &Config, links: &[Link]) -> Result<Plan, AdminError> {
     Ok(plan)
 }
 
-/// The indices of the hosts that would receive, of links that must begin here.
+/// Returns the indices of the receiving hosts. All links must start at this host.
 fn own_links(admin: &Admin, links: &[Link]) -> Result<BTreeSet<usize>, AdminError> {
     if let Some(link) = links.iter().find(|link| link.from != admin.host.as_str()) {
         return Err(AdminError::Invalid(format!(

@@ -1,4 +1,4 @@
-//! One request to the admin interface of a host.
+//! Client for single requests to a host's admin interface.
 
 use crate::os::Os;
 use crate::os::clock::timeout;
@@ -16,23 +16,23 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Whether a host can serve.
+/// Path of the readiness check.
 pub const READY_PATH: &str = "/readyz";
-/// Where components are handed over, and what they are then.
+/// Path for uploading components. The response describes the uploaded component.
 pub const COMPONENTS_PATH: &str = "/v1/control/components";
 /// Media type of a component.
 pub const COMPONENT_MEDIA: &str = "application/wasm";
-/// The file with the token of a host, in the folder of that host.
+/// Name of the token file in a host's data directory.
 pub const TOKEN_FILE: &str = "admin-token";
-/// Hexadecimal digits of a token.
+/// Token length in hexadecimal digits.
 const TOKEN_DIGITS: usize = 64;
-/// The largest answer that is read: a log request may return all lines that are kept.
+/// Response size limit. A log request can return all retained lines.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
-/// Why there is no answer.
+/// The reason why no response was received.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// Nobody listens there.
+    /// Nothing listens on the address.
     #[error(
         "no host answers at {address}; is it running? (`bookshop-host run`, or give another --admin)"
     )]
@@ -43,7 +43,7 @@ pub enum ClientError {
         #[source]
         source: io::Error,
     },
-    /// The answer did not come in time.
+    /// The request timed out.
     #[error("the host at {address} did not answer within {} ms", .after.as_millis())]
     Timeout {
         /// The address.
@@ -51,7 +51,7 @@ pub enum ClientError {
         /// The time waited.
         after: Duration,
     },
-    /// What listens there is no admin interface, or it went away in the middle.
+    /// The server is not an admin interface, or it disconnected mid-response.
     #[error("the answer of {address} cannot be read: {reason}; is it the admin address of a host?")]
     Protocol {
         /// The address.
@@ -61,16 +61,16 @@ pub enum ClientError {
     },
 }
 
-/// Where an admin interface is, and how to speak to it.
+/// Address and TLS settings of an admin interface.
 #[derive(Debug, Clone)]
 pub struct Place {
     address: SocketAddr,
-    /// What to show there, and whose certificate to expect; none on loopback.
+    /// Client TLS configuration and expected server name. `None` on loopback.
     tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
 }
 
 impl Place {
-    /// One that other machines reach.
+    /// Creates a TLS endpoint, for an interface that other machines can reach.
     #[must_use]
     pub fn secured(
         address: SocketAddr,
@@ -84,17 +84,17 @@ impl Place {
     }
 }
 
-/// One on this machine.
+/// Creates a plaintext endpoint on this machine.
 impl From<SocketAddr> for Place {
     fn from(address: SocketAddr) -> Self {
         Self { address, tls: None }
     }
 }
 
-/// Sends a request and reads the answer. A body makes it a POST.
+/// Sends a request and reads the response. A request with a body is a POST.
 ///
 /// # Errors
-/// See [`ClientError`]. An answer with an error status is an answer.
+/// See [`ClientError`]. A response with an error status is returned as `Ok`.
 pub async fn request(
     os: &Os,
     place: impl Into<Place>,
@@ -105,10 +105,11 @@ pub async fn request(
     request_with(None, os, place, path, body, within).await
 }
 
-/// The same by somebody who has the token of the host. Without one, what a host says where its token is read there, if this user may.
+/// Like [`request`], but authenticates with the host's token. If `token` is `None` and the host
+/// replies with the path of its token file, retries with that token if this user can read it.
 ///
 /// # Errors
-/// As for [`request`].
+/// See [`request`].
 pub async fn request_with(
     token: Option<&str>,
     os: &Os,
@@ -121,10 +122,10 @@ pub async fn request_with(
     send(os, &place.into(), path, content, token, within).await
 }
 
-/// Hands a component over, and reads the answer.
+/// Uploads a component and reads the response.
 ///
 /// # Errors
-/// As for [`request`].
+/// See [`request`].
 pub async fn hand_over(
     token: Option<&str>,
     os: &Os,
@@ -160,10 +161,10 @@ async fn send(
         .map(|answer| (answer.status, answer.value))
 }
 
-/// The token in a file.
+/// Reads a token file.
 ///
 /// # Errors
-/// `InvalidData`: it has something else. Others as the operating system says.
+/// `InvalidData` if the file does not contain a token, or any I/O error.
 pub fn read_token(file: &Path, os: &Os) -> io::Result<String> {
     let bytes = os.disk.read(file)?;
     let token = std::str::from_utf8(&bytes).unwrap_or_default().trim();
@@ -177,7 +178,8 @@ pub fn read_token(file: &Path, os: &Os) -> io::Result<String> {
     }
 }
 
-/// The token that a host asks for, if this user may read it. It is for the owner of its file: whoever else listens in place of the host does not get it.
+/// Returns the token that the host requests, if this user can read it. The server must run as root
+/// or as the token file's owner, so that an impostor on the host's port does not receive the token.
 fn offered(os: &Os, answer: &Value, theirs: SocketAddr, ours: SocketAddr) -> Option<String> {
     let file = Path::new(answer.pointer("/error/token_file")?.as_str()?);
     if file.file_name()? != TOKEN_FILE {
@@ -187,21 +189,22 @@ fn offered(os: &Os, answer: &Value, theirs: SocketAddr, ours: SocketAddr) -> Opt
     match os.network.owners(&[(theirs, ours)]).as_deref() {
         Ok([Some(user)]) if *user == 0 || *user == owner => {}
         Ok(_) => return None,
-        // Where the system tells nobody, hosts have only their tokens to know each other by.
+        // If the OS does not report socket owners, the token is the only way for hosts to
+        // authenticate each other.
         Err(_) => {}
     }
     read_token(file, os).ok()
 }
 
-/// What a host answered.
+/// A host's response.
 struct Answer {
     status: StatusCode,
     value: Value,
-    /// The token with which it would answer otherwise.
+    /// The token to retry with after a 403.
     offered: Option<String>,
 }
 
-/// The reason that an answer with an error status gives.
+/// Returns the message of an error response.
 #[must_use]
 pub fn reason(answer: &Value) -> String {
     let message = answer["error"]["message"].as_str();
@@ -234,9 +237,9 @@ async fn exchange(
         None => builder.body(Bytes::new()),
     };
     let request = request.map_err(|error| protocol(error.to_string()))?;
-    // One client per request: a host that refuses a request may close its connection.
+    // Use one client per request, because a host may close the connection after refusing a request.
     let (tls, server_name) = place.tls.clone().unzip();
-    // No proxy: hosts are reached directly, as they reach each other.
+    // No proxy: connect directly, as hosts do with each other.
     let options = Options {
         tls,
         server_name,
@@ -254,7 +257,7 @@ async fn exchange(
     })?;
     let (status, body) = (response.status(), response.body());
     let value = match path {
-        // Made for orchestrators, and a text.
+        // The readiness check is for orchestrators and returns plain text.
         READY_PATH => Value::String(String::from_utf8_lossy(body).into_owned()),
         _ => serde_json::from_slice(body).map_err(|error| protocol(error.to_string()))?,
     };

@@ -1,4 +1,5 @@
-//! `POST /v1/services/NAME/stop|start`: on this host alone (`?scope=host`), or on every host that runs the service.
+//! `POST /v1/services/NAME/stop|start`: on this host only (`?scope=host`), or on every host that
+//! runs the service.
 
 use crate::admin::{Admin, AdminError, client};
 use crate::config::Host;
@@ -6,15 +7,15 @@ use crate::services::supervisor::SupervisorError;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// What another host gets beyond the drain timeout before it counts as not answering.
+/// Time added to the drain timeout before a peer counts as unresponsive.
 const PEER_MARGIN: Duration = Duration::from_secs(2);
 
-/// What to do with a service.
+/// A lifecycle operation on a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Change {
-    /// Let it finish its calls and take no more.
+    /// Finish in-flight calls and accept no new ones.
     Stop,
-    /// Load it and let it take calls.
+    /// Load the service and accept calls.
     Start,
 }
 
@@ -26,7 +27,7 @@ impl Change {
         }
     }
 
-    /// What the service does afterwards.
+    /// Describes the service's state after the change.
     pub(super) fn done(self) -> &'static str {
         match self {
             Self::Stop => "is stopped",
@@ -35,10 +36,10 @@ impl Change {
     }
 }
 
-/// Changes the service on this host.
+/// Applies the change on this host.
 ///
 /// # Errors
-/// As the supervisor says.
+/// Returns the supervisor's error.
 pub async fn own(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
     let changed = match change {
         Change::Stop => admin.supervisor.stop(service).await,
@@ -49,10 +50,12 @@ pub async fn own(admin: &Admin, service: &str, change: Change) -> Result<Value, 
     Ok(json!({ "message": message }))
 }
 
-/// Changes the service on every host it is placed on.
+/// Applies the change on every host that the service is placed on.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service. [`AdminError::Refused`]: at least one host did not do it; the message says which did.
+/// - [`AdminError::NotFound`]: the service is unknown.
+/// - [`AdminError::Refused`]: at least one host failed. The message also lists the hosts that
+///   succeeded.
 pub async fn everywhere(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
     let Some(config) = admin.config.service(service) else {
         return Err(supervisor_error(SupervisorError::Unknown(
@@ -88,10 +91,10 @@ pub async fn everywhere(admin: &Admin, service: &str, change: Change) -> Result<
     Err(AdminError::Refused(message))
 }
 
-/// Changes the service on another host.
+/// Applies the change on a peer.
 ///
 /// # Errors
-/// Why that host did not do it, in words.
+/// Returns a description of the failure.
 pub(super) async fn on_peer(
     admin: &Admin,
     host: &Host,

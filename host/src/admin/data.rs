@@ -1,4 +1,5 @@
-//! `GET /v1/data`: which groups exist, and which hosts have their state. `apply` and `backup` rely on this, not on the cluster file.
+//! `GET /v1/data`: which groups exist and which hosts store their state. `apply` and `backup` rely
+//! on this instead of the cluster file.
 
 use crate::admin::{Admin, registry, status};
 use crate::config::{Config, GroupName, HostName};
@@ -16,26 +17,27 @@ pub struct Data {
     pub services: Vec<StoredService>,
     /// Removed services that a reachable host has not deleted yet.
     pub deleting: BTreeSet<String>,
-    /// Services that hosts have state of, although no revision has or removed them.
+    /// Services whose state is stored on a host although no revision lists or removes them.
     pub unlisted: BTreeSet<String>,
 }
 
-/// The replicas of each host that answers.
+/// The replicas of each reachable host.
 type Replicas = BTreeMap<String, Vec<LocalReplica>>;
 
-/// What the registry knows of where state can be.
+/// The registry's information about where state may be stored.
 struct History {
-    /// The cluster files that hosts may run, the active one first.
+    /// The cluster files that hosts may be running, starting with the active one.
     configs: Vec<Config>,
     /// The revision that last removed each service.
     removals: BTreeMap<String, u64>,
-    /// The revision and the file that each silent host ran last, where that is known.
+    /// The revision and cluster file that each unreachable host last ran, if known.
     last_run: Option<BTreeMap<String, (u64, Config)>>,
 }
 
-/// Asks all hosts, and the registry if there is one.
+/// Queries all hosts, and the registry if there is one.
 pub async fn show(admin: &Admin) -> Data {
-    // Admin addresses may be unreachable from here, and earlier versions do not list their replicas there.
+    // Admin addresses may be unreachable from this host, and older versions do not list their
+    // replicas there.
     let mut replicas = admin.replicas.elsewhere();
     for part in status::parts(admin).await {
         let host = part.host.name.clone();
@@ -85,7 +87,7 @@ pub async fn show(admin: &Admin) -> Data {
     data
 }
 
-/// None if there is no revision.
+/// Returns `None` if there is no revision.
 async fn history(admin: &Admin, replicas: &Replicas) -> Result<Option<History>, RegistryError> {
     let (registry, path) = (registry::registry(admin), &admin.config.path);
     let is_down = |host: &HostName| admin.peers.is_down(host);
@@ -108,7 +110,8 @@ async fn history(admin: &Admin, replicas: &Replicas) -> Result<Option<History>, 
     }))
 }
 
-/// The hosts that have or may have the state of a group that is placed on `hosts`. None if it was never founded.
+/// Returns the hosts that store or may store the state of a group placed on `hosts`. Returns `None`
+/// if the group was never founded.
 fn holders(
     group: &str,
     hosts: &BTreeSet<String>,
@@ -127,7 +130,8 @@ fn holders(
             let was_placed = Layout::of(config, group).is_some_and(|it| it.hosts.contains(host));
             was_placed && removed_in.is_none_or(|removed_in| removed_in <= revision)
         }),
-        // Without the registry, a majority of hosts without a replica is the best evidence.
+        // Without the registry, a majority of hosts with no replica is the best evidence that the
+        // group does not exist.
         None => !replicas.is_empty() || 2 * silent.clone().count() >= hosts.len(),
     };
     let mut holders: BTreeSet<String> = silent.clone().filter(may_have).cloned().collect();

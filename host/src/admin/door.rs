@@ -1,8 +1,10 @@
-//! Who may use the admin interface of a host, and for what: root, the user who runs the host, and a client that shows one of its tokens.
+//! Authentication and roles for a host's admin interface. Access is granted to root, the user who
+//! runs the host, and clients that present one of the host's tokens.
 //!
-//! The first two are known by the socket at their end of the connection, so their programs need nothing. The tokens are in files of the host's folder
-//! that only they may read; they can give them to others: one for operators, one for who may only look, as Prometheus. Where the system does not say whose a
-//! socket is, everybody needs one.
+//! The first two are identified by the owner of the client socket and need no credentials. The
+//! tokens are stored in the host's data directory, in files that only those users can read and
+//! share. One token is for operators and the other is for read-only clients such as Prometheus. If
+//! the OS does not report socket owners, every client needs a token.
 
 use crate::admin::client::{TOKEN_FILE, read_token};
 use crate::config::{Cluster, HostName};
@@ -17,22 +19,22 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The file with the token of those who may only read, beside that of operators.
+/// Name of the read-only token file, in the same directory as the operator token.
 pub const READ_TOKEN_FILE: &str = "read-token";
 const TOKEN_BYTES: usize = 32;
 const ROOT: u32 = 0;
 
-/// What somebody may do.
+/// An access level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// See how the cluster is.
+    /// View the cluster's status.
     Read,
-    /// Change it, and see what services keep.
+    /// Change the cluster and read service data.
     Operate,
 }
 
 impl Role {
-    /// Its name in the description of the interface.
+    /// Returns the name used in the API description.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -42,37 +44,37 @@ impl Role {
     }
 }
 
-/// Somebody who may use the admin interface.
+/// An authenticated client of the admin interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Visitor {
-    /// What they are known by, for the log.
+    /// The client's identity, for the log.
     pub name: String,
-    /// What they may do.
+    /// The client's access level.
     pub role: Role,
 }
 
-/// What a host knows its operators by.
+/// Authenticates clients of the admin interface.
 pub struct Door {
     user: u32,
     operating: Token,
     reading: Token,
-    /// Clients by what their certificates let them do.
+    /// Client certificate names, by role.
     clients: [(Role, Vec<HostName>); 2],
 }
 
-/// A secret that lets in whoever shows it.
+/// A bearer token.
 struct Token {
     file: PathBuf,
-    /// Tokens are compared by their digests: how long that takes says nothing of the token.
+    /// Comparing digests keeps the comparison time from leaking the token.
     digest: [u8; 32],
 }
 
 impl Token {
-    /// That of this file, which is made if it is not there.
+    /// Loads the token from `file`, creating it if it does not exist.
     fn of(file: PathBuf, os: &Os) -> io::Result<Self> {
         let token = match read_token(&file, os) {
             Ok(token) => token,
-            // Whatever else is there was not written by this program.
+            // A file with invalid contents was not written by the host, so replace it.
             Err(error)
                 if matches!(
                     error.kind(),
@@ -94,12 +96,12 @@ impl Token {
 }
 
 impl Door {
-    /// The door of the host with this folder. Its tokens are made at the first start.
+    /// Loads the tokens from the host's data directory, creating them on first start.
     ///
     /// # Errors
-    /// A token can neither be read nor written.
+    /// A token file cannot be read or written.
     pub fn of(host_folder: &Path, cluster: &Cluster, os: &Os) -> io::Result<Self> {
-        // Whoever is told of them works in another folder.
+        // The paths are sent to clients, which have a different working directory.
         let folder = resolved(host_folder);
         Ok(Self {
             user: process::user(),
@@ -112,11 +114,13 @@ impl Door {
         })
     }
 
-    /// Who has the other ends of connections, each from the first address to the second, if they need no token. Asked as soon as they are
-    /// accepted: later their users may have closed them.
+    /// Identifies the clients that need no token, by socket owner. Each pair is a connection's
+    /// source and destination address. Call this immediately after accepting, because the client
+    /// may close its socket later.
     pub async fn know(&self, ends: Vec<(SocketAddr, SocketAddr)>, os: &Os) -> Vec<Option<Visitor>> {
         let (count, network) = (ends.len(), Arc::clone(&os.network));
-        // Where the kernel only has a list, that is as long as the machine has connections, and this thread answers probes.
+        // Some kernels offer only a list of all connections on the machine. Scanning it must not
+        // block this thread, which answers probes.
         let owners = task::blocking(move || network.owners(&ends)).await;
         let owners = owners.ok().and_then(Result::ok);
         let owners = owners.unwrap_or_else(|| vec![None; count]);
@@ -135,11 +139,11 @@ impl Door {
     }
 
     fn admits(&self, user: u32) -> bool {
-        // Users of other containers have no number here, and are all shown as one.
+        // Users from other containers have no mapped ID here and all appear as `NOBODY`.
         user == ROOT || (user == self.user && user != NOBODY)
     }
 
-    /// Who has the other end of a connection, by the certificate that they showed. All hosts of a cluster operate it together.
+    /// Identifies a client by its certificate. Every host of the cluster is an operator.
     #[must_use]
     pub fn certified(&self, who: &Identity) -> Option<Visitor> {
         let is_named = |names: &[HostName]| names.iter().any(|name| name.as_str() == who.name);
@@ -154,7 +158,7 @@ impl Door {
         role.map(|role| Visitor { name, role })
     }
 
-    /// Who sent a request, by the token that it has: `Authorization: Bearer TOKEN`.
+    /// Identifies a client by its token: `Authorization: Bearer TOKEN`.
     #[must_use]
     pub fn visitor(&self, headers: &HeaderMap) -> Option<Visitor> {
         let shown = headers.get(header::AUTHORIZATION)?;
@@ -171,7 +175,7 @@ impl Door {
         Some(Visitor { name, role })
     }
 
-    /// Where the token of operators is.
+    /// Returns the path of the operator token file.
     #[must_use]
     pub fn token_file(&self) -> &Path {
         &self.operating.file
@@ -203,7 +207,7 @@ mod tests {
         let admitted = |user: u32| [0, 999, 1000, NOBODY].map(|other| door(user).admits(other));
         assert_eq!(admitted(999), [true, true, false, false]);
         assert_eq!(admitted(0), [true, false, false, false]);
-        // Who that is nobody can tell.
+        // This user ID does not identify a single user.
         assert_eq!(admitted(NOBODY), [true, false, false, false]);
     }
 

@@ -1,5 +1,6 @@
-//! The groups of replicated services, over all hosts: `groups` of the status, `GET /v1/groups/SERVICE`, `POST /v1/groups/SERVICE/transfer`. [`changes`] has
-//! what changes their members, [`snapshots`] what becomes of their states.
+//! Cluster-wide view of replica groups: `groups` in the status, `GET /v1/groups/SERVICE` and
+//! `POST /v1/groups/SERVICE/transfer`. [`changes`] handles membership changes, and [`snapshots`]
+//! handles checkpoints and backups.
 
 use crate::admin::{Admin, AdminError, client, status};
 use crate::config::{GroupName, HostName, ServiceConfig};
@@ -18,12 +19,12 @@ mod slices;
 pub use slices::{Slices, unsettled};
 pub mod snapshots;
 
-/// How long another host may take to say who the members are.
+/// Timeout for fetching the membership from a peer.
 const MEMBERS_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a leader may take to hand over: several elections.
+/// Timeout for a leadership transfer, long enough for several elections.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The replica of a service on one host, as that host shows it.
+/// A replica's status as reported by its own host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ReplicaPart {
     pub(super) service: String,
@@ -36,103 +37,106 @@ pub struct ReplicaPart {
 }
 
 impl ReplicaPart {
-    /// Whether the disk has no room for what it is to keep.
+    /// Returns whether the replica's disk is full.
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
         self.status.is_disk_full
     }
 }
 
-/// A group as the status shows it.
+/// A group's entry in the status.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct GroupPart {
-    /// The service, with its partition if it is divided: `orders:3`.
+    /// The service name, including the partition if it is partitioned: `orders:3`.
     pub service: String,
-    /// The partition, from 1; 0 if the service is not divided.
+    /// Partition number, starting at 1. 0 if the service is not partitioned.
     pub partition: u32,
-    /// The host that leads, if any replica knows it.
+    /// The leader's host, if any replica knows it.
     pub leader: Option<String>,
-    /// The newest term that any replica knows.
+    /// The latest term known to any replica.
     pub term: u64,
-    /// One for each host that the service is placed on, and for each member elsewhere.
+    /// One entry for each host that the service is placed on and for each member on another host.
     pub replicas: Vec<Replica>,
-    /// Hosts that were removed by an operator, and stay away until they are added.
+    /// Hosts that an operator removed. They stay out until they are added again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept_out: Vec<String>,
-    /// Replicas that have the state and a vote.
+    /// Number of voting replicas that have the state.
     #[serde(default)]
     pub copies: usize,
-    /// How many there are to be, by the cluster file.
+    /// Number of replicas required by the cluster file.
     #[serde(default)]
     pub copies_wanted: usize,
-    /// Of a partition.
+    /// Slice counts, if the group is a partition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slices: Option<Slices>,
 }
 
-/// A replica as the status shows it.
+/// A replica's entry in the status.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Replica {
-    /// Where it is.
+    /// The replica's host.
     pub host: String,
-    /// Its number in the group; only where the members are asked for, so below.
+    /// Replica ID within the group. This and the next four fields are set only when the membership
+    /// is requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<u64>,
-    /// `voter`, `learner`, or `leaving`; none if it is no member.
+    /// `voter`, `learner` or `leaving`. `None` if the replica is not a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
-    /// The last entry that it has, as far as the leader knows.
+    /// The replica's last log index, as known to the leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matched: Option<u64>,
-    /// Entries of the leader that it has not.
+    /// Number of entries by which the replica trails the leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<u64>,
-    /// Whether the leader has heard of it lately.
+    /// Whether the leader has recently received a message from the replica.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub active: Option<bool>,
-    /// How its state was found to differ from that of others.
+    /// Description of a detected divergence from the other replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diverged: Option<String>,
-    /// How far it is with getting the whole state from another replica, if it has to.
+    /// Progress of a full state transfer from another replica, if one is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fetching: Option<Fetching>,
-    /// `leader`, `follower`, `candidate`, `learner`, `removed`, or `unreachable` if its host does not answer or has not recovered it yet.
+    /// `leader`, `follower`, `candidate`, `learner` or `removed`. `unreachable` if the host does
+    /// not respond or has not recovered the replica yet.
     pub role: String,
-    /// Entries that it has ever applied.
+    /// Total number of applied entries.
     pub applied: Option<u64>,
-    /// Hash of all that it keeps, as of `state_hash_at`: replicas that agree have the same.
+    /// Hash of the whole state at `state_hash_at`. Consistent replicas have the same hash.
     pub state_hash: Option<String>,
-    /// The position that `state_hash` is of.
+    /// The log position at which `state_hash` was computed.
     pub state_hash_at: Option<u64>,
-    /// What the service stores, in bytes.
+    /// Size of the service's data in bytes.
     pub data_bytes: Option<u64>,
-    /// What the answers to idempotency keys take.
+    /// Size of the results stored for idempotency keys.
     pub session_bytes: Option<u64>,
-    /// Timers that are set.
+    /// Number of pending timers.
     pub timers: Option<u64>,
-    /// Messages on their way.
+    /// Number of pending outbox messages.
     pub messages: Option<u64>,
-    /// Which of its host's `state` threads runs its commands, from 0: groups on the same one wait for each other.
+    /// Zero-based index of the `state` thread that runs the replica's commands. Groups on the same
+    /// thread block each other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<usize>,
 }
 
 impl GroupPart {
-    /// The last entry that any replica has.
+    /// Returns the highest applied position of any replica.
     #[must_use]
     pub fn newest(&self) -> u64 {
         let applied = self.replicas.iter().filter_map(|replica| replica.applied);
         applied.max().unwrap_or(0)
     }
 
-    /// The replica on a host.
+    /// Returns the replica on `host`.
     #[must_use]
     pub fn replica(&self, host: &str) -> Option<&Replica> {
         self.replicas.iter().find(|replica| replica.host == host)
     }
 }
 
-/// The replicas of a service on this host.
+/// Returns the service's replicas on this host.
 #[must_use]
 pub fn own(slot: &Slot, host: &HostName) -> Vec<ReplicaPart> {
     let groups = slot.service.config.groups().zip(&slot.groups);
@@ -151,7 +155,7 @@ pub fn own(slot: &Slot, host: &HostName) -> Vec<ReplicaPart> {
     groups.filter_map(part).collect()
 }
 
-/// The groups of all services, of what their hosts say.
+/// Builds the groups of all services from the hosts' reports.
 #[must_use]
 pub fn all<'a>(
     services: &[ServiceConfig],
@@ -176,7 +180,7 @@ fn group<'a>(
     said: impl Iterator<Item = &'a ReplicaPart> + Clone,
 ) -> GroupPart {
     let term = said.clone().map(|part| part.term).max().unwrap_or(0);
-    // Who lags behind may name the leader of an older term.
+    // A lagging replica may report the leader of an older term.
     let leader = said
         .clone()
         .filter(|part| part.term == term)
@@ -221,9 +225,10 @@ fn group<'a>(
 }
 
 impl GroupPart {
-    /// Takes in who the members are.
+    /// Merges the membership into the replica list.
     fn join(&mut self, membership: Membership) {
-        // A host that gets a new replica has two until that one has caught up. What it says of itself is of the newer one.
+        // A host with a replacement replica has two members until the new one catches up. The
+        // host's own report describes the newer one.
         for part in membership.members.into_iter().rev() {
             let MemberPart {
                 id,
@@ -271,18 +276,18 @@ impl GroupPart {
     }
 }
 
-/// Where to hand the lead over to.
+/// Target of a leadership transfer.
 #[derive(Debug, Default, Deserialize)]
 pub struct Transfer {
-    /// The host; none for the one that is furthest.
+    /// The target host. `None` selects the most up-to-date follower.
     #[serde(default)]
     to: Option<String>,
 }
 
-/// The group of a service, as all of its hosts show it.
+/// Returns a service's group, merged from the reports of all hosts.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service, or it is not replicated.
+/// [`AdminError::NotFound`]: the service is unknown or not replicated.
 pub async fn members(admin: &Admin, service: &str) -> Result<GroupPart, AdminError> {
     let (config, name) = replicated(admin, service)?;
     let parts = status::parts(admin).await;
@@ -308,10 +313,10 @@ pub async fn members(admin: &Admin, service: &str) -> Result<GroupPart, AdminErr
     Ok(part)
 }
 
-/// Who the members are, as this host's replica knows it.
+/// Returns the membership as known to this host's replica.
 ///
 /// # Errors
-/// [`AdminError::Refused`]: it has none that takes part.
+/// [`AdminError::Refused`]: this host has no participating replica.
 pub async fn members_own(admin: &Admin, service: &str) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     let members = group_here(admin, service)?.members().await;
@@ -319,7 +324,7 @@ pub async fn members_own(admin: &Admin, service: &str) -> Result<Value, AdminErr
     Ok(json!(members))
 }
 
-/// Asks another host's admin interface.
+/// Sends a request to a peer's admin interface.
 async fn ask(
     admin: &Admin,
     host: &str,
@@ -349,7 +354,7 @@ fn no_replica(admin: &Admin, service: &str) -> String {
     format!("{} has no replica of {service}", admin.host)
 }
 
-/// The host that leads, if it is known.
+/// Returns the leader's host, or an error if no leader is known.
 fn leader_of(group: &GroupPart) -> Result<String, AdminError> {
     let nobody = || {
         AdminError::Refused(format!(
@@ -360,10 +365,11 @@ fn leader_of(group: &GroupPart) -> Result<String, AdminError> {
     group.leader.clone().ok_or_else(nobody)
 }
 
-/// Has the leader of a service hand over the lead, wherever it is.
+/// Transfers a service's leadership, forwarding the request to the leader's host.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service or host. [`AdminError::Refused`]: why it was not handed over.
+/// - [`AdminError::NotFound`]: the service or host is unknown.
+/// - [`AdminError::Refused`]: the transfer failed.
 pub async fn transfer(
     admin: &Admin,
     service: &str,
@@ -374,7 +380,8 @@ pub async fn transfer(
     let to = successor(&group, &leader, transfer.to)?;
     if to == leader {
         admin.services.chosen.record(service, group.term);
-        // No refusal: the caller cannot know who was elected, and goes on to the next partition.
+        // Not an error: the caller cannot know who was elected and must continue with the next
+        // partition.
         return Ok(json!({ "message": format!("{to} leads {service} already") }));
     }
     if leader == admin.host.as_str() {
@@ -385,10 +392,10 @@ pub async fn transfer(
     ask(admin, &leader, &path, Some(&body), TRANSFER_TIMEOUT).await
 }
 
-/// Hands over the lead that this host has.
+/// Transfers leadership away from this host.
 ///
 /// # Errors
-/// As [`transfer`].
+/// See [`transfer`].
 pub async fn transfer_own(
     admin: &Admin,
     service: &str,
@@ -422,7 +429,7 @@ async fn hand_over(admin: &Admin, service: &str, to: &str) -> Result<Value, Admi
     Ok(json!({ "message": format!("{to} leads {service}") }))
 }
 
-/// The host that is to lead: the one that is asked for, or the one that has the least to catch up with.
+/// Returns the next leader: the requested host, or else the most up-to-date follower.
 fn successor(group: &GroupPart, leader: &str, asked: Option<String>) -> Result<String, AdminError> {
     if let Some(to) = asked {
         if group.replica(&to).is_none() {
@@ -437,7 +444,7 @@ fn successor(group: &GroupPart, leader: &str, asked: Option<String>) -> Result<S
     }
     let others = group.replicas.iter().filter(|it| it.host != leader);
     let best = others.filter(|it| it.role == "follower").max_by(|a, b| {
-        // Of several the first in the configuration.
+        // Break ties in configuration order.
         a.applied.cmp(&b.applied).then(std::cmp::Ordering::Greater)
     });
     best.map(|best| best.host.clone()).ok_or_else(|| {
@@ -448,7 +455,7 @@ fn successor(group: &GroupPart, leader: &str, asked: Option<String>) -> Result<S
     })
 }
 
-/// The service of a group, and which of its groups that is.
+/// Resolves a group name to its service and parsed name.
 fn replicated<'a>(
     admin: &'a Admin,
     group: &str,

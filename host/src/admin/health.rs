@@ -1,22 +1,24 @@
-//! `/livez` and `/readyz`: what orchestrators and load balancers ask, without a token. 200 is yes, 503 no.
+//! `/livez` and `/readyz`: health checks for orchestrators and load balancers. They need no token
+//! and return 200 on success or 503 on failure.
 //!
-//! A host that does not answer the first should be started again; one that answers no to the second should get no requests for now.
+//! A host that does not respond to `/livez` should be restarted. A host that fails `/readyz` should
+//! temporarily receive no traffic.
 
 use crate::admin::{Admin, status};
 use crate::transport::probe::Intention;
 use http::{Method, StatusCode};
 
-/// A question.
+/// A health check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Probe {
-    /// Whether the host does anything at all.
+    /// Checks that the host responds at all.
     Live,
-    /// Whether it does all that is placed on it.
+    /// Checks that the host serves everything placed on it.
     Ready,
 }
 
 impl Probe {
-    /// The question of a request, if it is one.
+    /// Returns the health check that matches a request, if any.
     #[must_use]
     pub fn of(method: &Method, path: &str) -> Option<Self> {
         let is_asked = *method == Method::GET || *method == Method::HEAD;
@@ -27,11 +29,11 @@ impl Probe {
         }
     }
 
-    /// The answer. Only operators are told what is missing.
+    /// Returns the response. Only operators see the reason for a failure.
     #[must_use]
     pub fn answer(self, admin: &Admin, is_operator: bool) -> (StatusCode, String) {
         let missing = match self {
-            // A host whose state is not safe any more ends by itself.
+            // A host whose state is no longer safe exits by itself.
             Self::Live => Vec::new(),
             Self::Ready if *admin.intention.borrow() != Intention::Stay => {
                 vec!["the host is stopping".into()]

@@ -1,4 +1,5 @@
-//! `GET /v1/logs`: the last lines of this host's log, or those after a sequence number, waiting for the first if asked to.
+//! `GET /v1/logs`: this host's latest log lines, or those after a sequence number, with optional
+//! long polling.
 
 use crate::admin::{Admin, AdminError};
 use crate::os::clock::sleep;
@@ -8,22 +9,22 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Lines returned at once unless the request says less.
+/// Default and maximum number of lines per response.
 const LINES_MAX: usize = 10_000;
-/// Longest wait for a new line; a follower asks again.
+/// Maximum wait for a new line. A following client then polls again.
 const WAIT_MAX: Duration = Duration::from_secs(30);
-/// How often a waiting request looks for new lines.
+/// Interval at which a waiting request checks for new lines.
 const POLL: Duration = Duration::from_millis(50);
-/// What the host's own lines are asked for by.
+/// The service name that selects the host's own lines.
 const HOST: &str = "host";
 
-/// Which lines are wanted.
+/// A log filter.
 struct Wanted {
-    /// `host` for the host's own; none for all.
+    /// `host` selects the host's own lines. Empty selects all lines.
     services: Vec<String>,
     level: Level,
     since_ms: u64,
-    /// In lower case.
+    /// Search string, in lower case.
     text: Option<String>,
 }
 
@@ -68,12 +69,19 @@ impl Wanted {
     }
 }
 
-/// Lines of some services (`service=a,b`, `host` for the host's own) or of all, of a level and worse (`level=`), from a moment on (`since_ms=`), with a text in
-/// sentence or fields, whatever its case (`grep=`): the last `limit=`, or with `after=` the first ones after that number, for which it waits up to `wait_ms=`.
-/// `next` is the number to go on after.
+/// Returns the log lines selected by the query:
+/// - `service=a,b`: only these services. `host` selects the host's own lines.
+/// - `level=`: minimum severity.
+/// - `since_ms=`: earliest timestamp.
+/// - `grep=`: case-insensitive substring of the message or fields.
+/// - `limit=`: return the last `limit` lines.
+/// - `after=`: return the first lines after this sequence number instead, waiting up to `wait_ms=`.
+///
+/// `next` in the response is the `after` value for the next request.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: not a number, no level. [`AdminError::NotFound`]: no such service.
+/// - [`AdminError::Invalid`]: a number or level is invalid.
+/// - [`AdminError::NotFound`]: a service is unknown.
 pub async fn read(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Value, AdminError> {
     let wanted = Wanted::of(admin, query)?;
     let wanted = |line: &LogRecord| wanted.has(line);
@@ -84,7 +92,7 @@ pub async fn read(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Val
         let ring = admin.log.lock();
         return Ok(json!({ "lines": ring.last(limit, wanted), "next": ring.last_sequence() }));
     };
-    // A host that has started again counts from 1 again.
+    // Sequence numbers start from 1 again after a host restarts.
     let is_of_before = after > admin.log.lock().last_sequence();
     let after = if is_of_before { 0 } else { after };
     let until = admin.os.clock.monotonic() + wait;
@@ -93,7 +101,8 @@ pub async fn read(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Val
             let ring = admin.log.lock();
             let lines = ring.after(after, limit, wanted);
             if !lines.is_empty() || admin.os.clock.monotonic() >= until {
-                // A cut-off answer goes on where it ended; a complete one goes on after everything that was looked at.
+                // Resume after the last returned line if the response is truncated, otherwise after
+                // all scanned lines.
                 let cut_off = lines.last().filter(|_| lines.len() == limit);
                 let next = cut_off.map_or(ring.last_sequence(), |line| line.sequence);
                 return Ok(json!({ "lines": lines, "next": next }));

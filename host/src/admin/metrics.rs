@@ -1,9 +1,11 @@
-//! `GET /metrics`: what this host has counted since it started, and how it is now, in the format of Prometheus.
+//! `GET /metrics`: this host's counters since startup and its current gauges, in Prometheus format.
 //!
-//! Nothing is counted for it that is not there anyway. Each host is scraped itself; only `bookshop_problems` needs the other hosts. Names and units are part of what
-//! programs rely on; `docs/observe.md` lists them, and `config/prometheus` has alerts that use them. Every label has its values from the cluster
-//! file, but for callers, of which [`Callers`](crate::telemetry::Callers) tells a few apart, and for what services record themselves, which
-//! [`Metrics`](crate::telemetry::Metrics) bounds.
+//! The endpoint exposes only data that the host already collects. Each host is scraped separately,
+//! and only `bookshop_problems` queries other hosts. Names and units are a stable interface:
+//! `docs/observe.md` lists them, and the alerts in `config/prometheus` use them. Label values come
+//! from the cluster file, with two bounded exceptions: callers (see
+//! [`Callers`](crate::telemetry::Callers)) and metrics recorded by services (see
+//! [`Metrics`](crate::telemetry::Metrics)).
 
 use crate::admin::console::queue::{self, Queues};
 use crate::admin::status::LinkPart;
@@ -18,7 +20,7 @@ mod groups;
 mod guests;
 mod services;
 
-/// The page of this moment.
+/// Renders the current metrics.
 pub async fn page(admin: &Admin) -> String {
     let mut page = Page::default();
     let part = status::own(admin);
@@ -88,7 +90,7 @@ fn peers(page: &mut Page, links: &[LinkPart]) {
     }
 }
 
-/// By the names that the libraries of Prometheus have for it, which dashboards for all programs know.
+/// Writes process metrics under the standard Prometheus names, which generic dashboards expect.
 fn machine(page: &mut Page, admin: &Admin) {
     let uptime = admin.os.clock.monotonic().saturating_sub(admin.started);
     let began = admin.os.clock.wall().saturating_sub(uptime);
@@ -97,7 +99,7 @@ fn machine(page: &mut Page, admin: &Admin) {
         "When the host started, in seconds since 1970.",
     )
     .is(&[], began.as_secs_f64());
-    // What the kernel does not say is left out.
+    // Omit values that the kernel does not report.
     let used = usage::own().ok();
     #[allow(clippy::cast_precision_loss, reason = "nobody computes that long")]
     let cpu = used.map(|used| used.cpu_ms as f64 / 1000.0);
@@ -123,7 +125,7 @@ fn machine(page: &mut Page, admin: &Admin) {
     .may_be(&[], process::open_files_max());
 }
 
-/// What the replicas of this host write together.
+/// Writes metrics for the write-ahead log shared by this host's replicas.
 fn log(page: &mut Page, log: &LogSnapshot) {
     for (name, help, value) in [
         (

@@ -1,6 +1,8 @@
-//! The admin interface of a host: what `bookshop-host status`, `logs`, `stop` and the others talk to.
+//! A host's admin interface, used by `bookshop-host status`, `logs`, `stop` and other commands.
 //!
-//! JSON over HTTP/1.1 below `/v1/`, over TLS where other machines reach it, and the web console at `/`. [`server`] speaks the protocol, the others do the work.
+//! It serves JSON over HTTP/1.1 under `/v1/` and the web console at `/`. It uses TLS when other
+//! machines can reach it. [`server`] handles the protocol, and the other modules implement the
+//! operations.
 
 use crate::admin::client::Place;
 use crate::admin::console::Console;
@@ -52,17 +54,17 @@ pub mod traces;
 
 pub use door::Door;
 
-/// Everything the admin interface works on.
+/// Shared state of the admin interface.
 pub struct Admin {
     /// The whole configuration.
     pub config: Arc<Config>,
     /// This host.
     pub host: HostName,
-    /// Its services.
+    /// This host's services.
     pub services: Arc<Services>,
-    /// Carries out calls, on the thread of the admin interface.
+    /// Dispatches calls on the admin interface's thread.
     pub dispatch: Arc<dyn Dispatch>,
-    /// The components of the hosts; none if the cluster keeps no state of its own.
+    /// Distributes components among hosts. `None` if the cluster has no control state.
     pub spread: Option<Spread>,
     /// Stops and starts services.
     pub supervisor: Supervisor,
@@ -70,40 +72,41 @@ pub struct Admin {
     pub parent: Parent,
     /// Restarts this host in place.
     pub restart: Restart,
-    /// What is known of the other hosts.
+    /// The known state of the other hosts.
     pub peers: Arc<Peers>,
     /// Faults on the links to other hosts.
     pub chaos: Chaos,
-    /// States that are kept for whoever reads them.
+    /// States pinned for readers.
     pub pins: Pins,
-    /// What the host knows of its own replicas and of those on other hosts.
+    /// The known replicas on this host and on other hosts.
     pub replicas: discovery::Registry,
-    /// What its replicas write to their log.
+    /// Write-ahead log counters of this host's replicas.
     pub log_counters: Arc<LogCounters>,
-    /// What calls of this host became.
+    /// Traces of this host's calls.
     pub traces: Arc<Traces>,
-    /// What consoles of this host show.
+    /// State of this host's web consoles.
     pub console: Console,
-    /// Who may use it.
+    /// Client authentication.
     pub door: Door,
-    /// How it is secured where other machines reach it, and how others are; none if all are on loopback.
+    /// TLS credentials for this host's admin interface and for connecting to others. `None` if all
+    /// are on loopback.
     pub credentials: Option<Credentials>,
     /// The log.
     pub log: Log,
-    /// What the host is about to do.
+    /// The host's next lifecycle action.
     pub intention: watch::Receiver<Intention>,
-    /// How far the host is with the active revision.
+    /// The host's progress in rolling out the active revision.
     pub rollout: watch::Receiver<RolloutStatus>,
-    /// Whether this process has answered yes to `/readyz`.
+    /// Whether `/readyz` has succeeded in this process.
     pub was_ready: AtomicBool,
     /// When the host started, on its monotonic clock.
     pub started: Duration,
-    /// The outside.
+    /// Operating system access.
     pub os: Os,
 }
 
 impl Admin {
-    /// How the admin interface of a host is reached.
+    /// Returns the endpoint of a host's admin interface.
     #[must_use]
     pub fn place(&self, host: &Host) -> Place {
         match &self.credentials {
@@ -117,43 +120,43 @@ impl Admin {
     }
 }
 
-/// Why a request to the admin interface failed, in the form it is answered with.
+/// An admin request error. Each variant maps to an HTTP status.
 #[derive(Debug, thiserror::Error)]
 pub enum AdminError {
-    /// The request makes no sense: 400.
+    /// The request is invalid: 400.
     #[error("{0}")]
     Invalid(String),
-    /// There is no such thing: 404.
+    /// The resource does not exist: 404.
     #[error("{0}")]
     NotFound(String),
-    /// There is such a path, for other requests: 405.
+    /// The path does not support this method: 405.
     #[error("{path} takes {allowed}")]
     Method {
-        /// What was asked for.
+        /// The requested path.
         path: String,
-        /// The methods that it takes.
+        /// The allowed methods.
         allowed: String,
     },
-    /// It cannot be done as things are: 409.
+    /// The request conflicts with the current state: 409.
     #[error("{0}")]
     Refused(String),
-    /// It does as much of this as it may: 503.
+    /// A concurrency limit has been reached: 503.
     #[error("{0}")]
     Busy(String),
-    /// The caller may only read: 403.
+    /// The caller has read-only access: 403.
     #[error("{who} may only read, and this changes something or shows what services keep; it needs the token in {}", .token_file.display())]
     ReadOnly {
-        /// How they are known.
+        /// The caller's identity.
         who: String,
-        /// Where the token is that allows more.
+        /// Path of the operator token.
         token_file: PathBuf,
     },
-    /// The caller is not known to be an operator: 403.
+    /// The caller is not authenticated: 403.
     #[error(
         "this host answers root and the user who runs it; anybody else needs its token: ask one of them for {}, and name your copy by --admin-token or BOOKSHOP_ADMIN_TOKEN_FILE", .token_file.display()
     )]
     Stranger {
-        /// Where the token is.
+        /// Path of the token file.
         token_file: PathBuf,
     },
 }

@@ -1,7 +1,8 @@
-//! The pipe between a host and the process that started it (`bookshop-host run`).
+//! The pipe between a host and its parent process (`bookshop-host run`).
 //!
-//! One JSON object a line. Down the host's standard input come [`FromParent`], up its standard output go [`ToParent`]; log lines
-//! use standard error. The end of standard input means that the parent is gone, however it ended: the host then drains and stops.
+//! Each line is one JSON object. The host reads [`FromParent`] from standard input, writes
+//! [`ToParent`] to standard output, and logs to standard error. EOF on standard input means that
+//! the parent has exited, for whatever reason. The host then drains and stops.
 
 use crate::os::task::{self, Task};
 use serde::{Deserialize, Serialize};
@@ -10,23 +11,25 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// Requests waiting for the pipe; each waits for its answer, so there are as many as admin requests.
+/// Capacity of the outgoing queue. Each request waits for its response, so there is at most one per
+/// admin request.
 const REQUESTS_MAX: usize = 64;
 
-/// What is known about a host.
+/// The status of a host process.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostStatus {
-    /// Its name.
+    /// Host name.
     pub name: String,
-    /// `starting`, `running`, `stopping`, `stopped` (by the operator), `restarting` (it ended by itself, or restarts in place) or `unknown`.
+    /// `starting`, `running`, `stopping`, `stopped` (by the operator), `restarting` (exited
+    /// unexpectedly, or restarting in place) or `unknown`.
     pub state: String,
-    /// Its process, if it has one.
+    /// Process ID, if there is a process.
     pub pid: Option<u32>,
-    /// Seconds since that process started, or restarted in place.
+    /// Seconds since the process started or restarted in place.
     pub uptime_s: Option<u64>,
 }
 
-/// What an operator wants of the parent.
+/// An operator's request to the parent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HostRequest {
@@ -36,32 +39,32 @@ pub enum HostRequest {
     Start(String),
 }
 
-/// A line from the parent.
+/// A message from the parent.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FromParent {
-    /// The state of all hosts, sent whenever it changes. Uptimes are as of `wall_s`.
+    /// The status of all hosts, sent whenever it changes. Uptimes are as of that change.
     Hosts(Vec<HostStatus>),
-    /// The answer to a request: what was done, or why not.
+    /// The response to a request: a success or error message.
     Answer(u64, Result<String, String>),
 }
 
-/// A line from a host.
+/// A message from a host.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ToParent {
-    /// The host serves.
+    /// The host is serving.
     Ready,
-    /// The host drains, and is ready again as a new image in the same process.
+    /// The host is draining and will become ready again as a new image in the same process.
     Restarting,
-    /// A request, with a number for its answer.
+    /// A request, with an ID for matching the response.
     Request(u64, HostRequest),
 }
 
-/// Why the parent did not do what was asked.
+/// The reason why a request to the parent failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ParentError {
-    /// This host was started on its own.
+    /// This host was started standalone.
     #[error(
         "this host was started on its own (--host), so nobody can stop or start hosts from here; use what started it"
     )]
@@ -69,12 +72,12 @@ pub enum ParentError {
     /// The parent refused.
     #[error("{0}")]
     Refused(String),
-    /// The parent is gone.
+    /// The parent has exited.
     #[error("the process that started this host is gone")]
     Gone,
 }
 
-/// A handle to the parent, or to the lack of one.
+/// A handle to the parent process, if there is one.
 #[derive(Clone)]
 pub struct Parent {
     hosts: watch::Receiver<Vec<HostStatus>>,
@@ -90,7 +93,7 @@ enum Outgoing {
 }
 
 impl Parent {
-    /// No parent: this host knows only itself.
+    /// Creates a handle for a standalone host.
     #[must_use]
     pub fn none() -> Self {
         Self {
@@ -99,7 +102,8 @@ impl Parent {
         }
     }
 
-    /// Talks to the parent over this host's standard input and output. The second value resolves when the parent is gone.
+    /// Connects to the parent over this host's standard input and output. The returned task
+    /// finishes when the parent exits.
     pub fn connect(
         input: impl AsyncRead + Send + Unpin + 'static,
         output: impl AsyncWrite + Send + Unpin + 'static,
@@ -121,28 +125,29 @@ impl Parent {
         )
     }
 
-    /// What the parent last said about all hosts; empty without a parent.
+    /// Returns the host statuses last sent by the parent. Empty if there is no parent.
     #[must_use]
     pub fn hosts(&self) -> Vec<HostStatus> {
         self.hosts.borrow().clone()
     }
 
-    /// Tells the parent that this host serves. Without a parent nobody hears it.
+    /// Notifies the parent, if any, that this host is serving.
     pub async fn ready(&self) {
         if let Some(outgoing) = &self.outgoing {
-            // A parent that is gone is noticed by the reading side.
+            // The reader task detects when the parent has exited.
             let _ = outgoing.send(Outgoing::Ready).await;
         }
     }
 
-    /// Tells the parent that this host restarts in place: that it does not answer for a moment is not its end.
+    /// Notifies the parent of a restart in place, so that the brief outage is not treated as a
+    /// failure.
     pub async fn restarting(&self) {
         if let Some(outgoing) = &self.outgoing {
             let _ = outgoing.send(Outgoing::Restarting).await;
         }
     }
 
-    /// Asks the parent to stop or start a host, and waits until it is done.
+    /// Requests that the parent stop or start a host, and waits for completion.
     ///
     /// # Errors
     /// See [`ParentError`].
@@ -193,7 +198,7 @@ async fn read(
     waiting: &Waiting,
 ) {
     let mut lines = BufReader::new(input).lines();
-    // A line that cannot be read ends the connection, as its end does.
+    // Treat a read error like EOF.
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
             Ok(FromParent::Hosts(now)) => drop(hosts.send(now)),
@@ -203,20 +208,20 @@ async fn read(
                     .unwrap_or_else(PoisonError::into_inner)
                     .remove(&number)
                 {
-                    // The caller may have gone.
+                    // The caller may have stopped waiting.
                     let _ = reply.send(answer);
                 }
             }
-            // A newer parent may say more than this host understands.
+            // A newer parent may send messages that this host does not understand.
             Err(_) => {}
         }
     }
 }
 
-/// Writes one line of the protocol.
+/// Writes one protocol line.
 ///
 /// # Errors
-/// As the pipe says.
+/// Writing to the pipe failed.
 pub async fn send(
     output: &mut (impl AsyncWrite + Unpin),
     message: &impl Serialize,

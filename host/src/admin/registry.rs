@@ -1,6 +1,8 @@
-//! `/v1/control`: the active cluster file, those before it, and another in its place, for which the components come first.
+//! `/v1/control`: reads the active and earlier cluster files, and applies a new one after its
+//! components are uploaded.
 //!
-//! Any host answers for all: what is active is asked of the service `control`, wherever it is led.
+//! Any host can serve these requests. It queries the `control` service, whose leader may be on
+//! another host.
 
 use crate::admin::{Admin, AdminError, data};
 use crate::component::depot::{COMPONENT_BYTES_MAX, DepotError};
@@ -27,28 +29,29 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a component on its way may stand still: others wait for its room, and it comes from a file on this machine.
+/// Idle timeout for a component upload. Short, because other uploads wait for its memory and the
+/// source is a local file.
 const STILL_MAX: Duration = Duration::from_secs(5);
-/// What has been sent before is there within this time.
+/// Minimum timeout, enough to read data that has already been sent.
 const MOMENT: Duration = Duration::from_millis(200);
-/// All revisions that the registry remembers.
+/// Number of revisions that the registry retains.
 const HISTORY_MAX: u32 = 50;
 
-/// The state of the cluster as `GET /v1/control` shows it.
+/// Response of `GET /v1/control`: the cluster's control state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ControlPart {
-    /// What is active; none before the first file.
+    /// The active revision. `None` before the first one.
     pub current: Option<Value>,
-    /// How far hosts are.
+    /// Rollout progress of each host.
     pub standings: Vec<Standing>,
-    /// Who has the turn.
+    /// The host that holds the rollout turn.
     pub turn: Option<Turn>,
-    /// The newest revisions, the newest first.
+    /// Recent revisions, newest first.
     pub history: Vec<RevisionEntry>,
-    /// The folder in which this host and its neighbours keep their data.
+    /// The data directory of this host and the others on its machine.
     #[serde(default)]
     pub data: Option<PathBuf>,
-    /// What this host runs while there is no revision.
+    /// The file that this host runs while there is no revision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_with: Option<StartedWith>,
 }
@@ -56,68 +59,68 @@ pub struct ControlPart {
 /// The file that a host was started with, before any revision is active.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartedWith {
-    /// Its text, if the host could read it.
+    /// The file's contents, if the host could read them.
     pub config: Option<String>,
-    /// Why it does not become the first revision.
+    /// The reason why the file cannot become the first revision.
     pub obstacle: Option<String>,
 }
 
-/// What `POST /v1/control/apply` takes.
+/// Body of `POST /v1/control/apply`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Apply {
-    /// The file, and what it replaces.
+    /// The new file and the revision that it replaces.
     #[serde(flatten)]
     pub application: Application,
-    /// Whether what services keep may be lost.
+    /// Whether loss of service data is acceptable.
     #[serde(default)]
     pub accept_data_loss: bool,
 }
 
-/// What it answers with.
+/// Response of `POST /v1/control/apply`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Done {
     /// The revision of the file.
     pub revision: u64,
 }
 
-/// What `POST /v1/control/components/missing` takes.
+/// Body of `POST /v1/control/components/missing`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Wanted {
     /// Digests of components.
     pub digests: Vec<Digest>,
 }
 
-/// What it answers with.
+/// Response of `POST /v1/control/components/missing`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Missing {
-    /// Those that the host does not have.
+    /// Digests of the components that the host lacks.
     pub missing: Vec<Digest>,
 }
 
-/// What `POST /v1/control/fits` takes.
+/// Body of `POST /v1/control/fits`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Candidate {
     /// The service.
     pub service: String,
-    /// The component that could take the place of what it runs; this host has it.
+    /// The proposed replacement component, which must be stored on this host.
     pub digest: Digest,
 }
 
-/// What it answers with, if it could.
+/// Response of `POST /v1/control/fits` if the component is compatible.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Fits {}
 
-/// What `POST /v1/control/components` answers with.
+/// Response of `POST /v1/control/components`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Kept {
-    /// The digest of what came.
+    /// Digest of the uploaded component.
     pub digest: Digest,
 }
 
-/// What is active, what was, and how far the hosts are.
+/// Returns the active revision, the history and each host's rollout progress.
 ///
 /// # Errors
-/// [`AdminError::Refused`]: the cluster keeps no state of its own, or there is no majority to say so.
+/// [`AdminError::Refused`]: the cluster has no control state, or no quorum.
 pub async fn show(admin: &Admin) -> Result<ControlPart, AdminError> {
     let registry = registry(admin);
     let current = registry.current().await.map_err(refused)?;
@@ -142,7 +145,7 @@ pub async fn show(admin: &Admin) -> Result<ControlPart, AdminError> {
     })
 }
 
-/// An earlier version wrote the values of `config` into the history.
+/// Redacts `config` values, which older versions wrote into the history.
 fn without_values(entry: RevisionEntry) -> RevisionEntry {
     RevisionEntry {
         summary: difference::hide_values(&entry.summary),
@@ -150,16 +153,17 @@ fn without_values(entry: RevisionEntry) -> RevisionEntry {
     }
 }
 
-/// Puts a file in force.
+/// Makes a cluster file the active revision.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: the file is wrong. [`AdminError::Refused`]: it cannot be applied as things are, and why.
+/// - [`AdminError::Invalid`]: the file is invalid.
+/// - [`AdminError::Refused`]: the file cannot be applied in the current state.
 pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
     let (registry, application) = (registry(admin), &apply.application);
     let config = read(admin, &application.config)?;
     check_components(&config, &application.components)?;
     let current = registry.current().await.map_err(refused)?;
-    // Hosts keep state before the first revision too.
+    // Hosts can have state before the first revision.
     let before = match &current {
         Some(value) => read(admin, &value.config)?,
         None => Config::clone(&admin.config),
@@ -171,7 +175,7 @@ pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
     };
     let data = resolved(&admin.config.cluster.data);
     let text = &application.config;
-    // A swap keeps the file, and must not wait for hosts that do not answer.
+    // A hot swap leaves the file unchanged and must not wait for unresponsive hosts.
     let stored = match current.as_ref().is_some_and(|value| value.config == *text) {
         true => Vec::new(),
         false => data::show(admin).await.services,
@@ -194,7 +198,8 @@ pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
     }
 }
 
-/// Makes removals final that cannot wait until the hosts run `revision`: no earlier revision records them, or another kind of service takes the name.
+/// Finalizes removals that cannot wait until the hosts run `revision`: either no earlier revision
+/// records the service, or a different kind of service reuses its name.
 async fn remove_at_once(
     registry: &Registry,
     revision: u64,
@@ -217,10 +222,11 @@ async fn remove_at_once(
     Ok(())
 }
 
-/// A revision with its file.
+/// Returns a revision and its file.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: it is not kept. [`AdminError::Refused`]: as for [`show`].
+/// - [`AdminError::NotFound`]: the revision is not retained.
+/// - [`AdminError::Refused`]: see [`show`].
 pub async fn at(admin: &Admin, revision: &str) -> Result<Value, AdminError> {
     let revision: u64 = revision
         .parse()
@@ -233,10 +239,10 @@ pub async fn at(admin: &Admin, revision: &str) -> Result<Value, AdminError> {
     })
 }
 
-/// Those of these components that this host does not have.
+/// Returns the digests of the components that this host lacks.
 ///
 /// # Errors
-/// [`AdminError::Refused`]: the cluster keeps no state of its own, or the disk does not do it.
+/// [`AdminError::Refused`]: the cluster has no control state, or a disk operation failed.
 pub async fn missing(admin: &Admin, digests: Vec<Digest>) -> Result<Missing, AdminError> {
     let missing = spread(admin)?.depot().missing(digests).await;
     missing
@@ -244,10 +250,11 @@ pub async fn missing(admin: &Admin, digests: Vec<Digest>) -> Result<Missing, Adm
         .map_err(|error| AdminError::Refused(chain(&error)))
 }
 
-/// Whether a component could take the place of what a service runs, as this host sees it. Nothing changes.
+/// Checks on this host whether a component can replace a service's current one. Changes nothing.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service. [`AdminError::Refused`]: it could not, and why.
+/// - [`AdminError::NotFound`]: the service is unknown.
+/// - [`AdminError::Refused`]: the component cannot replace the current one.
 pub async fn fits(admin: &Admin, candidate: Candidate) -> Result<Fits, AdminError> {
     let component = spread(admin)?.pinned(candidate.digest);
     let fits = admin.supervisor.fits(&candidate.service, component).await;
@@ -257,10 +264,11 @@ pub async fn fits(admin: &Admin, candidate: Candidate) -> Result<Fits, AdminErro
     })
 }
 
-/// Keeps a component that somebody hands over.
+/// Stores an uploaded component.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: it is too large, or does not come to its end. [`AdminError::Refused`]: as for [`missing`].
+/// - [`AdminError::Invalid`]: the upload is too large or incomplete.
+/// - [`AdminError::Refused`]: see [`missing`].
 pub async fn keep<B>(admin: &Admin, body: B) -> Result<Kept, AdminError>
 where
     B: Body<Data = Bytes> + Unpin,
@@ -270,11 +278,11 @@ where
     let unusable = |error: DepotError| AdminError::Refused(chain(&error));
     let clock = admin.os.clock.as_ref();
     let mut body = Limited::new(body, COMPONENT_BYTES_MAX);
-    // Room in memory is for what comes: whoever only says that something will come has none.
+    // Reserve memory only after the first bytes arrive, so that an idle client holds none.
     let first = next_part(&mut body, STILL_MAX, clock).await?;
     let came = clock.monotonic();
     let _room = depot.room().await.map_err(unusable)?;
-    // What stood still while it waited is not waited for once more.
+    // Time spent waiting for memory counts toward the idle timeout.
     let waited = clock.monotonic().saturating_sub(came);
     let mut within = STILL_MAX.saturating_sub(waited).max(MOMENT);
     let read = async {
@@ -291,7 +299,7 @@ where
     Ok(Kept { digest })
 }
 
-/// The next bytes of a component; none at its end.
+/// Returns the next chunk of the upload, or `None` at its end.
 async fn next_part<B>(
     body: &mut B,
     within: Duration,
@@ -311,7 +319,7 @@ where
         else {
             return Ok(None);
         };
-        // Trailers are no part of it.
+        // Skip trailers.
         if let Ok(part) = frame.into_data() {
             return Ok(Some(part));
         }
@@ -332,14 +340,16 @@ fn unfinished(within: Duration) -> AdminError {
     ))
 }
 
-/// An entry must never name what could be lost with one host.
+/// Replicates components to a majority. A log entry must never reference a component that one host
+/// failure could lose.
 async fn put_on_majority(spread: &Spread, components: &[Component]) -> Result<(), AdminError> {
     let mut problems = Vec::new();
     for component in components.iter().flat_map(Component::named) {
         let Component {
             service, digest, ..
         } = &component;
-        // Of an earlier revision others may have it; if nobody has, the next says so.
+        // Peers may have the component from an earlier revision. If none does, the next step
+        // reports it.
         let _ = spread.obtain(&component, None).await;
         if let Err(error) = spread.to_majority(digest).await {
             let short = short_digest(digest);
@@ -366,13 +376,14 @@ pub(super) fn registry(admin: &Admin) -> Registry {
     )
 }
 
-/// Reads a file as if it were the one that this host was started with: relative paths mean the same.
+/// Parses a file as if this host had been started with it, so that relative paths resolve the same
+/// way.
 fn read(admin: &Admin, text: &str) -> Result<Config, AdminError> {
     let config = Config::parse(&admin.config.path, text);
     config.map_err(|error| AdminError::Invalid(error.to_string()))
 }
 
-/// Each service has one component, and nothing else has.
+/// Checks that there is exactly one component per service and no others.
 fn check_components(config: &Config, components: &[Component]) -> Result<(), AdminError> {
     let mut named: Vec<&str> = components.iter().map(|it| it.service.as_str()).collect();
     named.sort_unstable();

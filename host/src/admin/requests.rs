@@ -1,4 +1,5 @@
-//! What the requests to the admin interface do: those that [`Route`](super::routes::Route) lists, but for what is no JSON.
+//! Handlers for the JSON routes of the admin interface, which [`Route`](super::routes::Route)
+//! lists.
 
 use crate::admin::client::{COMPONENT_MEDIA, COMPONENTS_PATH};
 use crate::admin::console::queue::Queues;
@@ -17,14 +18,16 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The largest request has a cluster file of 256 KiB with the digests of its components.
+/// Body size limit. The largest request holds a 256 KiB cluster file and its component digests.
 const BODY_BYTES_MAX: usize = 1 << 20;
-/// A value of a store has a megabyte, and each of its bytes up to six characters in JSON.
+/// Body size limit for store values. A value can be 1 MB, and JSON needs up to six characters per
+/// byte.
 const VALUES_BYTES_MAX: usize = 8 << 20;
-/// How long a request may take to come as a whole, but for components, which have a time of their own. It comes from this machine.
+/// Timeout for receiving the whole body, sized for a local client. Component uploads have a
+/// separate timeout.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Does what a request is for, and returns what to say about it.
+/// Executes a request and returns the response body.
 ///
 /// # Errors
 /// See [`AdminError`].
@@ -194,7 +197,7 @@ async fn store(
     })
 }
 
-/// The last part of the paths that end in `stop` or `start`.
+/// Parses the last segment of a path that ends in `stop` or `start`.
 fn change(verb: &str) -> Change {
     if verb == "stop" {
         Change::Stop
@@ -218,7 +221,7 @@ fn check<B>(request: &Request<B>) -> Result<(), AdminError> {
         .get(header::CONTENT_TYPE)
         .and_then(|value| value.to_str().ok()?.split(';').next())
         .map(str::trim);
-    // Neither is a type that a page of another origin may send without being asked.
+    // A cross-origin page cannot send either type without a CORS preflight.
     let needed = match request.uri().path() {
         COMPONENTS_PATH => COMPONENT_MEDIA,
         _ => "application/json",
@@ -261,7 +264,7 @@ async fn body_within<T: serde::de::DeserializeOwned>(
     })
 }
 
-/// Parameters of a query.
+/// Parses a query string.
 fn query(text: &str) -> BTreeMap<String, String> {
     text.split('&')
         .filter_map(|pair| pair.split_once('='))
@@ -269,7 +272,7 @@ fn query(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// A value with the characters that `%2F` and the like stand for. What is no UTF-8 is replaced.
+/// Percent-decodes a value, replacing invalid UTF-8.
 fn decoded(value: &str) -> String {
     let mut parts = value.split('%');
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();

@@ -1,16 +1,18 @@
-//! `POST /v1/hosts/NAME/restart`: a host begins anew in the same process, asked directly or through any other.
+//! `POST /v1/hosts/NAME/restart`: restarts a host in place. Any host accepts the request and
+//! forwards it.
 
 use crate::admin::{Admin, AdminError, client};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// How long another host may take to answer that it will.
+/// Timeout for a peer to acknowledge the request.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Asks `name` to drain and to restart in place. The answer comes before it does.
+/// Requests that host `name` drain and restart in place. Returns before the restart happens.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such host. [`AdminError::Refused`]: it does not answer, or cannot.
+/// - [`AdminError::NotFound`]: the host is unknown.
+/// - [`AdminError::Refused`]: the host does not respond or cannot restart in place.
 pub async fn host(admin: &Admin, name: &str) -> Result<Value, AdminError> {
     let Some(host) = admin.config.host(name) else {
         let known: Vec<&str> = admin

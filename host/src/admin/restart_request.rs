@@ -1,49 +1,51 @@
-//! What ends a host's serving, and the wish for a restart in place: a new image of the program in the same process.
+//! Shutdown reasons, and the signal for a restart in place: a new image of the binary in the same
+//! process.
 //!
-//! The host's user drains it and replaces the process; this only carries the wish there.
+//! This module only delivers the signal. The code that owns the host drains it and replaces the
+//! process image.
 
 use std::future::pending;
 use tokio::sync::watch;
 
-/// What ends a host's serving.
+/// The reason why a host stops serving.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ending {
-    /// What it keeps is not safe any more, and why. It is not to be drained.
+    /// The host's state is no longer safe, for the given reason. The host must not be drained.
     Failed(String),
-    /// It was told to stop.
+    /// A stop was requested.
     Stopped,
-    /// It is to start over in the same process.
+    /// A restart in the same process was requested.
     RestartInPlace,
 }
 
-/// Why a host does not restart in place.
+/// The reason why a host cannot restart in place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RestartError {
-    /// The process is not the host's own.
+    /// The host does not own its process.
     #[error(
         "this host runs inside another program, which cannot be replaced; stop the host and start it again"
     )]
     NotAlone,
 }
 
-/// Asks for a restart in place. Clones ask the same host.
+/// A handle for requesting a restart in place. Clones refer to the same host.
 #[derive(Debug, Clone)]
 pub struct Restart(Option<watch::Sender<bool>>);
 
 impl Restart {
-    /// For a host that is a process of its own, which [`Restart::asked`] is waited for in.
+    /// Creates a handle for a host that owns its process and awaits [`Restart::asked`].
     #[must_use]
     pub fn in_place() -> Self {
         Self(Some(watch::channel(false).0))
     }
 
-    /// For a host inside another program: every wish is refused.
+    /// Creates a handle that refuses all requests, for a host embedded in another program.
     #[must_use]
     pub fn refused() -> Self {
         Self(None)
     }
 
-    /// Asks the host to drain and to start over. Returns at once; asking twice is asking once.
+    /// Requests that the host drain and restart. Returns immediately and is idempotent.
     ///
     /// # Errors
     /// See [`RestartError`].
@@ -55,10 +57,10 @@ impl Restart {
         Ok(())
     }
 
-    /// Waits until somebody asks.
+    /// Waits until a restart is requested.
     pub async fn asked(&self) {
         match &self.0 {
-            // The sender is here, so the channel does not end.
+            // `self` holds the sender, so the channel cannot close.
             Some(asked) => drop(asked.subscribe().wait_for(|asked| *asked).await),
             None => pending().await,
         }

@@ -1,6 +1,8 @@
-//! Going back with one request: to an earlier revision of the cluster's file, or to what a service had before a trial.
+//! Single-request rollback to an earlier revision of the cluster file, or from a canary to the
+//! stable version.
 //!
-//! The same as `bookshop-host apply --revision N`, `rollback` and `swap`, of which all is in the cluster already. `registry` decides whether it can be done.
+//! These are the equivalents of `bookshop-host apply --revision N`, `rollback` and `swap` for data
+//! that the cluster already has. `registry` validates the change.
 
 use crate::admin::registry::{self, Apply, Done};
 use crate::admin::{Admin, AdminError};
@@ -8,23 +10,26 @@ use crate::config::Config;
 use crate::control::difference::{Side, difference, summary};
 use crate::control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
 
-/// Who did it, for the history.
+/// The author recorded in the history.
 const BY: &str = "console";
 
-/// Puts the file of an earlier revision in force, with the components of then.
+/// Applies the file and components of an earlier revision.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: it is not kept. [`AdminError::Refused`]: it is active, or cannot be applied as things are.
+/// - [`AdminError::NotFound`]: the revision is not retained.
+/// - [`AdminError::Refused`]: the revision is already active, or cannot be applied in the current
+///   state.
 pub async fn to_revision(admin: &Admin, revision: &str) -> Result<Done, AdminError> {
     let earlier = registry::at(admin, revision).await?;
     let current = current(admin).await?;
     put(admin, &current, earlier.config, earlier.components).await
 }
 
-/// Ends the trial of a version: it gets all calls of its service if `is_taken`, and none otherwise.
+/// Ends a service's canary. Promotes it to all calls if `is_taken`, and otherwise withdraws it.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: the service has none on trial. [`AdminError::Refused`]: as for [`to_revision`].
+/// - [`AdminError::NotFound`]: the service has no canary.
+/// - [`AdminError::Refused`]: see [`to_revision`].
 pub async fn trial(admin: &Admin, service: &str, is_taken: bool) -> Result<Done, AdminError> {
     let current = current(admin).await?;
     let mut components = current.components.clone();

@@ -1,12 +1,12 @@
-//! What the admin interface answers, and what somebody has to be allowed for it. [`server`](super::server) answers nothing that is not listed here;
-//! `openapi.json` describes the same for programs.
+//! The admin interface's routes and the roles that they require. [`server`](super::server) serves
+//! only the routes listed here, and `openapi.json` describes them.
 
 use crate::admin::console::page::File;
 use crate::admin::door::Role;
 use crate::admin::health::Probe;
 use http::Method;
 
-/// The description of all routes.
+/// The OpenAPI description of all routes.
 pub const DESCRIPTION: &str = include_str!("openapi.json");
 
 /// A method and a path.
@@ -14,18 +14,18 @@ pub const DESCRIPTION: &str = include_str!("openapi.json");
 pub struct Route {
     /// `GET` or `POST`.
     method: &'static str,
-    /// With names in braces where anything may stand.
+    /// Path pattern. A name in braces matches any segment.
     pub path: &'static str,
     kind: Kind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// Says how the cluster is.
+    /// Reads cluster status.
     Look,
-    /// Changes nothing either, but says what services keep, or is a part of a change.
+    /// Makes no change, but reads service data or is one step of a change.
     Ask,
-    /// Changes something, and is written to the log.
+    /// Makes a change and is logged.
     Change,
 }
 
@@ -44,7 +44,7 @@ const fn change(path: &'static str) -> Route {
     Route { method, path, kind }
 }
 
-/// All of them, but for the files of the console and the probes, which are for everybody.
+/// All routes except the console's files and the health checks, which are public.
 const ROUTES: &[Route] = &[
     get("/openapi.json"),
     get("/metrics"),
@@ -93,7 +93,7 @@ const ROUTES: &[Route] = &[
 ];
 
 impl Route {
-    /// That of a request, if there is one.
+    /// Returns the route that matches a request, if any.
     #[must_use]
     pub fn of(method: &Method, path: &str) -> Option<&'static Self> {
         let is_meant = |route: &&Self| {
@@ -108,7 +108,7 @@ impl Route {
         ROUTES.iter().find(is_meant)
     }
 
-    /// The methods that a path takes, with commas between them; empty if there is no such path.
+    /// Returns a path's allowed methods, separated by commas. Empty if the path is unknown.
     #[must_use]
     pub fn methods(path: &str) -> String {
         let known = [Method::GET, Method::POST];
@@ -119,7 +119,7 @@ impl Route {
         known.map(Method::as_str).collect::<Vec<_>>().join(", ")
     }
 
-    /// What somebody has to be allowed.
+    /// Returns the required role.
     #[must_use]
     pub fn needs(&self) -> Role {
         match self.kind {
@@ -128,7 +128,7 @@ impl Route {
         }
     }
 
-    /// Whether it changes something.
+    /// Returns whether the route makes a change.
     #[must_use]
     pub fn is_change(&self) -> bool {
         self.kind == Kind::Change
@@ -173,7 +173,7 @@ mod tests {
         }
     }
 
-    /// `METHOD PATH` of all that the description has, with the role that it names.
+    /// Returns `METHOD PATH ROLE` for each operation in the description.
     fn described(description: &Value) -> BTreeSet<String> {
         let paths = description["paths"].as_object().expect("it has paths");
         let of = |(path, methods): (&String, &Value)| {

@@ -1,17 +1,21 @@
-//! The room of an admin interface for connections: some for operators, and a little for those who are not known yet, of which each machine gets a part.
+//! Connection limits of the admin interface: one pool for authenticated clients, and another with a
+//! per-address limit for unauthenticated ones.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Connections of operators served at once: a few people and scripts. A browser that opens the console takes six for a moment, and then one.
+/// Maximum number of authenticated connections, sized for a few people and scripts. A browser
+/// opening the console briefly uses six, then one.
 const OPERATORS_MAX: usize = 128;
-/// The same of those who still have to say who they are, beside them: whoever is not let in takes no operator's place.
+/// Maximum number of unauthenticated connections. They are counted separately so that they cannot
+/// displace operators.
 const STRANGERS_MAX: usize = 256;
-/// Those of one address: a crowd from one machine keeps no other machine out.
+/// Maximum number of unauthenticated connections per address, so that one machine cannot lock out
+/// others.
 const STRANGERS_EACH_MAX: usize = 16;
 
-/// See the module.
+/// Tracks the connection slots in use.
 #[derive(Default)]
 pub struct Seats(Mutex<Taken>);
 
@@ -21,15 +25,16 @@ struct Taken {
     strangers: BTreeMap<IpAddr, usize>,
 }
 
-/// The place of one connection, until it is dropped.
+/// One connection's slot, released on drop.
 pub struct Seat {
     seats: Arc<Seats>,
-    /// Where it is from, as long as it is not known of whom.
+    /// The client's address while it is unauthenticated.
     stranger: Option<IpAddr>,
 }
 
 impl Seats {
-    /// A place for a connection from this address; none if it has to go.
+    /// Reserves a slot for a connection from this address. Returns `None` if the connection must be
+    /// closed.
     #[must_use]
     pub fn enter(self: &Arc<Self>, from: IpAddr, is_known: bool) -> Option<Seat> {
         let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -51,7 +56,8 @@ impl Seats {
 }
 
 impl Seat {
-    /// The same among operators, now that it is known of whom the connection is; none if those have no more room.
+    /// Moves a newly authenticated connection to the operator pool. Returns `None` if that pool is
+    /// full.
     #[must_use]
     pub fn known(self) -> Option<Self> {
         match self.stranger {
@@ -100,7 +106,7 @@ mod tests {
         assert!(other.is_some());
         drop((crowd, known, other));
         let all: usize = (1..100).map(|number| enter(number, false, 20).len()).sum();
-        // Each was given back, since the machines came one after another.
+        // Each machine releases its slots before the next one connects.
         assert_eq!(all, 99 * STRANGERS_EACH_MAX);
         let held: Vec<_> = (1..100)
             .flat_map(|number| enter(number, false, 20))

@@ -1,9 +1,13 @@
-//! The HTTP side of the admin interface.
+//! The HTTP server of the admin interface.
 //!
-//! Only operators are answered, and those who may look ([`Door`](super::Door)); every change is written to the log with who asked for it. A page in an operator's
-//! browser can send requests to loopback too: [`origin`] refuses them unless they are of the console that this host serves, and a POST must say
-//! `application/json`, or `application/wasm` where components are handed over, which a page from elsewhere cannot without asking first, and the asking is never
-//! answered. The files of the console are for everybody: they say nothing of the cluster.
+//! Only operators and read-only clients are served ([`Door`](super::Door)). Every change is logged
+//! with its requester.
+//!
+//! A web page in an operator's browser can also send requests to loopback. [`origin`] refuses them
+//! unless they come from this host's console. In addition, a POST must have the content type
+//! `application/json`, or `application/wasm` for component uploads. A cross-origin page needs a
+//! CORS preflight to send those types, and preflights are never granted. The console's files are
+//! public because they contain no cluster data.
 
 use crate::admin::console::events::Events;
 use crate::admin::console::page::File;
@@ -40,22 +44,22 @@ mod monitoring;
 
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 const STRANGERS_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
-/// Connections that are looked up together, which takes as long as for one.
+/// Maximum batch size for socket owner lookups. A batch takes as long as a single lookup.
 const TOGETHER_MAX: usize = 256;
 const JSON: &str = "application/json";
 
-/// An answer, or events that go on.
+/// A complete response or an event stream.
 type Answer = Response<Either<Full<Bytes>, Events>>;
 
-/// What a connection has to say for itself.
+/// Authentication state of a connection.
 #[derive(Clone)]
 struct Coming {
     known: Option<Visitor>,
-    /// Whether it is over TLS.
+    /// Whether the connection uses TLS.
     is_secured: bool,
 }
 
-/// Serves the admin interface until `stopped`, and the requests under way then to their end.
+/// Serves the admin interface until `stopped`, then finishes the requests in flight.
 pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch::Receiver<bool>) {
     let mut open: Vec<Task<()>> = Vec::new();
     let seats: Arc<Seats> = Arc::default();
@@ -70,7 +74,7 @@ pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch:
             _ = stopped.wait_for(|stop| *stop) => break,
             stream = accepting.next() => stream,
         };
-        // Whoever comes in crowds keeps the others waiting for a moment, and out of no place.
+        // A burst of connections delays other clients briefly but does not take their slots.
         let mut streams = vec![stream];
         while streams.len() < TOGETHER_MAX
             && let Some(stream) = accepting.waiting().await
@@ -86,7 +90,8 @@ pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch:
         let known = admin.door.know(ends, &admin.os).await;
         open.retain(|task| !task.is_finished());
         for ((stream, from), known) in streams.into_iter().zip(from).zip(known) {
-            // Without a place it is closed at once: an operator sees that, and can ask again.
+            // Without a slot, the connection is closed immediately. An operator sees the failure
+            // and can retry.
             if let Some(seat) = seats.enter(from, known.is_some()) {
                 let (admin, stopped) = (Arc::clone(&admin), stopped.clone());
                 open.push(match is_remote {
@@ -97,7 +102,7 @@ pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch:
         }
     }
     for task in open {
-        // A connection that panicked is as closed as any other.
+        // Ignore panics: the connection is closed either way.
         let _ = task.await;
     }
 }
@@ -116,7 +121,7 @@ async fn plain(
     connection(admin, stream, coming, stopped).await;
 }
 
-/// A connection that may be from another machine. A client that shows a certificate is known by it.
+/// Serves a TLS connection, which may be remote. A client certificate identifies the client.
 async fn secured(
     admin: Arc<Admin>,
     stream: TcpStream,
@@ -129,7 +134,7 @@ async fn secured(
     };
     let shake = TlsAcceptor::from(credentials.admin_server()).accept(stream);
     let shaken = timeout(admin.os.clock.as_ref(), STRANGERS_HEADER_TIMEOUT, shake).await;
-    // Whoever it is hears from the TLS library what is wrong.
+    // The TLS library reports the handshake failure to the client.
     let Ok(Ok(stream)) = shaken else {
         return;
     };
@@ -176,7 +181,7 @@ async fn connection<S>(
         .header_read_timeout(header_timeout);
     let connection = builder.serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
-    // Clients that go away in the middle have nobody left to tell.
+    // If the client disconnects mid-request, there is nowhere to report the error.
     tokio::select! {
         biased;
         _ = &mut connection => return,
@@ -217,7 +222,8 @@ async fn respond(
     let is_page = file.is_some_and(File::is_page);
     let came = origin::check_with_page(&request, is_page, is_secured);
     let by_token = admin.door.visitor(request.headers());
-    // A page that points its name here (DNS rebinding) passes for the user of the browser. But it has no token, cannot complete TLS, and sends `Host`.
+    // A page that uses DNS rebinding appears to be the browser's user. But it has no token, cannot
+    // complete TLS, and sends `Host`.
     let is_program = !request.headers().contains_key(header::ORIGIN)
         && !request.headers().contains_key("sec-fetch-site");
     let visitor = match came {
@@ -262,7 +268,7 @@ async fn respond(
     }
     let what = format!("{}: {method} {uri}", visitor.name);
     if found.is_change() {
-        // Before it is done: what ends this host is written down as well.
+        // Log first so that a request that kills this host is also recorded.
         admin.log.info(None, &what);
     }
     let answered = requests::carry_out(admin, request).await;
@@ -302,7 +308,7 @@ fn events(events: Events) -> Answer {
     for (name, value) in [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),
-        // nginx would hold the events until a buffer is full.
+        // Otherwise nginx buffers the events.
         (header::HeaderName::from_static("x-accel-buffering"), "no"),
     ] {
         let value = HeaderValue::from_static(value);

@@ -1,4 +1,4 @@
-//! `GET /v1/status`: hosts and services of the cluster, added up over all hosts that answer.
+//! `GET /v1/status`: the cluster's hosts and services, aggregated over all hosts that respond.
 
 use crate::admin::client::Place;
 use crate::admin::groups::{self, ReplicaPart};
@@ -25,10 +25,10 @@ mod readiness;
 pub use problems::{Problem, Severity};
 pub use readiness::waits;
 
-/// How long another host may take to say how it is.
+/// Timeout for a peer's status report.
 const PEER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// One host's own part, which the host that was asked adds up.
+/// One host's status report. The host that handles the request aggregates these.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct HostPart {
     pub(super) host: HostStatus,
@@ -36,64 +36,66 @@ pub struct HostPart {
     pub(super) links: Vec<LinkPart>,
     #[serde(default)]
     pub(super) groups: Vec<ReplicaPart>,
-    /// What keeps it from serving all that is placed on it, right after its start or an election.
+    /// Reasons why the host does not yet serve everything placed on it, after startup or an
+    /// election.
     #[serde(default)]
     pub waits: Vec<String>,
-    /// What was written to the log of its replicas since it started.
+    /// Write-ahead log counters since startup.
     #[serde(default)]
     pub(super) log: LogSnapshot,
-    /// All of its replicas, also those of services that its file lacks. Earlier versions do not list them.
+    /// All local replicas, including those of services missing from the host's cluster file. Older
+    /// versions do not list them.
     #[serde(default)]
     pub(super) replicas: Option<Vec<LocalReplica>>,
-    /// Its groups that have not been founded.
+    /// Local groups that have not been founded.
     #[serde(default)]
     unfounded: Vec<String>,
-    /// How far it is with the active revision.
+    /// Rollout progress of the active revision.
     #[serde(default)]
     rollout: RolloutStatus,
 }
 
 impl HostPart {
-    /// Its replicas.
+    /// Returns the host's replicas.
     pub fn groups(&self) -> impl Iterator<Item = &ReplicaPart> + Clone {
         self.groups.iter()
     }
 }
 
-/// How one host finds another.
+/// One host's view of a peer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LinkPart {
     pub(super) from: String,
     pub(super) to: String,
-    /// `up`, `down` (it gets no calls from here), or `unknown` (it was not asked yet).
+    /// `up`, `down` (receives no calls from this host) or `unknown` (not probed yet).
     pub(super) state: String,
-    /// Why it is down.
+    /// The reason why the peer is down.
     pub(super) reason: Option<String>,
-    /// Seconds for which it has been down.
+    /// Seconds since the peer went down.
     pub(super) since_s: Option<u64>,
-    /// How long its last probe took.
+    /// Round-trip time of the last probe.
     pub(super) round_trip_us: Option<u64>,
-    /// How far its wall clock is ahead.
+    /// How far the peer's wall clock is ahead.
     pub(super) skew_ms: Option<i64>,
-    /// Whether `chaos` injects a fault into it.
+    /// Whether `chaos` injects a fault into this link.
     #[serde(default)]
     has_fault: bool,
 }
 
-/// A canary and the version beside it, and what came of the calls of both since it is there.
+/// Call counts of a canary and the stable version since the canary started.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CanaryPart {
-    /// SHA-256 of its component.
+    /// SHA-256 of the canary's component.
     pub digest: String,
-    /// Its share of the calls.
+    /// The canary's share of the calls.
     pub percent: u32,
-    /// Calls of the canary, failed ones included.
+    /// Calls to the canary, including failed calls.
     pub calls: u64,
-    /// Those that failed.
+    /// Failed calls to the canary.
     pub errors: u64,
-    /// Calls of the version beside it, failed ones included.
+    /// Calls to the stable version, including failed calls.
     pub stable_calls: u64,
-    /// Those that failed.
+    /// Failed calls to the stable version.
     pub stable_errors: u64,
 }
 
@@ -111,7 +113,8 @@ impl CanaryPart {
         }
     }
 
-    /// That of several hosts. While one is on its way to another share, it is the share of the first.
+    /// Sums the reports of several hosts. If their shares differ during a step, the first host's
+    /// share is used.
     pub(super) fn merged<'a>(mut parts: impl Iterator<Item = &'a Self>) -> Option<Self> {
         let first = parts.next()?.clone();
         let add = |mut sum: Self, part: &Self| {
@@ -133,40 +136,40 @@ pub struct ServicePart {
     pub(super) state: String,
     pub(super) reason: Option<String>,
     pub(super) version: Option<VersionPart>,
-    /// The component that gets a share of its calls.
+    /// The service's canary, if any.
     #[serde(default)]
     pub(super) canary: Option<CanaryPart>,
-    /// How its daemon is, if it is one.
+    /// Daemon status, if the service is a daemon.
     pub(super) daemon: Option<DaemonPart>,
-    /// Calls under way.
+    /// Calls in flight.
     pub(super) running: u32,
-    /// Calls waiting for their turn.
+    /// Calls waiting for admission.
     pub(super) waiting: u32,
-    /// Since the host started.
+    /// Call statistics since the host started.
     pub(super) figures: FiguresSnapshot,
-    /// Of the last `recent_s` seconds.
+    /// Call statistics for the last `recent_s` seconds.
     #[serde(default)]
     pub(super) recent: FiguresSnapshot,
     #[serde(default)]
     pub(super) recent_s: u64,
-    /// Calls of the last 10 to 20 seconds.
+    /// Call counts for the last 10 to 20 seconds.
     #[serde(default)]
     latest: CallCounts,
-    /// What it keeps here.
+    /// Storage usage on this host.
     #[serde(default)]
     pub(super) storage: Option<StoragePart>,
-    /// Its messages that were given up since the host started.
+    /// Outbox messages abandoned since the host started.
     #[serde(default)]
     pub(super) given_up: u64,
-    /// Seconds since the last of them.
+    /// Seconds since the last message was abandoned.
     #[serde(default)]
     given_up_s: u64,
-    /// What its calls cost since the host started.
+    /// Resource counters since the host started.
     #[serde(default)]
     pub(super) counters: CountersSnapshot,
 }
 
-/// How many calls there were, and how many of them failed.
+/// Numbers of calls and failures.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct CallCounts {
     calls: u64,
@@ -175,14 +178,14 @@ struct CallCounts {
     faults: u64,
 }
 
-/// How much a service keeps on a host.
+/// A service's storage usage on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoragePart {
-    /// Bytes that it stores.
+    /// Bytes stored.
     pub(super) bytes: u64,
-    /// Bytes that it may store: `limits.storage`.
+    /// The limit in bytes: `limits.storage`.
     pub(super) limit: u64,
-    /// Percent of the limit that its fullest partition uses.
+    /// Percentage of the limit used by the fullest partition.
     #[serde(default)]
     fullest_percent: u64,
 }
@@ -195,7 +198,7 @@ impl StoragePart {
             Some(bytes) => vec![bytes],
             None => kept.collect::<Option<_>>()?,
         };
-        // Each partition has the limit for itself.
+        // The limit applies to each partition separately.
         let limit = slot.service.config.limits.storage_bytes;
         Some(Self {
             fullest_percent: parts.iter().max()?.saturating_mul(100) / limit.max(1),
@@ -205,27 +208,28 @@ impl StoragePart {
     }
 }
 
-/// A daemon as shown.
+/// A daemon's entry in the status.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DaemonPart {
-    /// `starting`, `running`, `waiting` (it failed and runs again), `finished`, `stopping`, or `stopped`.
+    /// `starting`, `running`, `waiting` (failed and will restart), `finished`, `stopping` or
+    /// `stopped`.
     state: String,
-    /// Seconds for which it has been so.
+    /// Seconds in this state.
     since_s: Option<u64>,
-    /// How often it was started again after a failure, since its service was started.
+    /// Restarts after a failure since the service was started.
     restarts: u64,
-    /// The last failure since then.
+    /// The most recent failure since the service was started.
     last_error: Option<String>,
 }
 
-/// A version as shown.
+/// A version's entry in the status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionPart {
     pub(super) digest: String,
     pub(super) ordinal: u32,
 }
 
-/// This host's own part.
+/// Returns this host's status report.
 #[must_use]
 pub fn own(admin: &Admin) -> HostPart {
     let now = admin.os.clock.monotonic();
@@ -367,7 +371,8 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
     }
 }
 
-/// What each host says of itself that answers, in the order of the configuration, whichever host was asked. All are asked at once.
+/// Queries all hosts concurrently and returns the reports of those that respond, in configuration
+/// order.
 pub async fn parts(admin: &Admin) -> Vec<HostPart> {
     let others = admin
         .config
@@ -382,7 +387,7 @@ pub async fn parts(admin: &Admin) -> Vec<HostPart> {
         .collect();
     let mut parts = vec![own(admin)];
     for task in asked {
-        // One that panicked has not answered.
+        // A task that panicked counts as no response.
         parts.extend(task.await.ok().flatten());
     }
     let place = |part: &HostPart| {
@@ -403,7 +408,7 @@ async fn ask(os: &Os, place: Place, name: &str) -> Option<HostPart> {
     (status.is_success() && part.host.name == name).then_some(part)
 }
 
-/// The whole cluster, as this host sees it.
+/// Returns the status of the whole cluster, as seen by this host.
 pub async fn cluster(admin: &Admin) -> serde_json::Value {
     let parts = parts(admin).await;
     let problems = problems::of(admin, parts.iter().collect()).await;
@@ -444,7 +449,8 @@ pub async fn cluster(admin: &Admin) -> serde_json::Value {
     })
 }
 
-/// What the parent says of a host; what it says of itself where there is no parent; `unknown` where it says nothing.
+/// Returns a host's status according to the parent process, or else the host's own report, or else
+/// `unknown`.
 pub(super) fn host_status(admin: &Admin, name: &str, own: Option<HostStatus>) -> HostStatus {
     let said = admin
         .parent
@@ -452,7 +458,7 @@ pub(super) fn host_status(admin: &Admin, name: &str, own: Option<HostStatus>) ->
         .into_iter()
         .find(|host| host.name == name);
     match (said, own) {
-        // The host knows its uptime to the second, the parent knows whether it is meant to run.
+        // The host knows its exact uptime, and the parent knows whether it should be running.
         (Some(said), Some(own)) => HostStatus {
             uptime_s: own.uptime_s,
             ..said

@@ -1,4 +1,5 @@
-//! `/v1/stores/NAME`: the keys of a store, for operators. Any host answers for all, by the same calls that services make.
+//! `/v1/stores/NAME`: operator access to a store's keys. Any host serves these requests, using the
+//! same calls as services.
 
 use crate::admin::{Admin, AdminError};
 use crate::call::dispatch::Dispatch;
@@ -11,25 +12,25 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a call may take: several elections.
+/// Call timeout, long enough for several elections.
 const WITHIN: Duration = Duration::from_secs(5);
 
-/// A key, with its value where that was asked for: as text if it is UTF-8, and otherwise in base64.
+/// A key and, if requested, its value: as text if it is UTF-8, otherwise as base64.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
     /// The key.
     pub key: String,
-    /// Its value.
+    /// The value, if it is UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
-    /// Its value.
+    /// The value in base64, otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base64: Option<String>,
 }
 
 impl Entry {
-    /// A key with these bytes.
+    /// Creates an entry, choosing the encoding for `value`.
     #[must_use]
     pub fn new(key: String, value: Vec<u8>) -> Self {
         let (text, base64) = match String::from_utf8(value) {
@@ -39,10 +40,10 @@ impl Entry {
         Self { key, text, base64 }
     }
 
-    /// The bytes of its value.
+    /// Decodes the value.
     ///
     /// # Errors
-    /// It has none, or two, or what is no base64: in words.
+    /// Returns a message if neither or both encodings are set, or if the base64 is invalid.
     pub fn value(&self) -> Result<Vec<u8>, String> {
         let key = &self.key;
         match (&self.text, &self.base64) {
@@ -55,69 +56,69 @@ impl Entry {
     }
 }
 
-/// What `POST /v1/stores/NAME/list` takes.
+/// Body of `POST /v1/stores/NAME/list`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct List {
-    /// What the keys begin with.
+    /// Key prefix.
     pub prefix: String,
-    /// What they come after.
+    /// The key to continue after.
     pub after: Option<String>,
-    /// Whether their values are wanted.
+    /// Whether to include values.
     pub values: bool,
 }
 
-/// What it answers with: some of the keys.
+/// Response of `POST /v1/stores/NAME/list`: one page of keys.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Listed {
-    /// The keys, in the order of their bytes.
+    /// The entries, in byte order of their keys.
     pub entries: Vec<Entry>,
-    /// What to go on after; none if nothing follows.
+    /// The `after` value for the next page. `None` on the last page.
     pub next: Option<String>,
 }
 
-/// What `POST /v1/stores/NAME/get` takes.
+/// Body of `POST /v1/stores/NAME/get`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Wanted {
     /// The key.
     pub key: String,
 }
 
-/// What it answers with.
+/// Response of `POST /v1/stores/NAME/get`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Found {
-    /// The key with its value; none if it has none.
+    /// The key and its value. `None` if the key does not exist.
     pub entry: Option<Entry>,
 }
 
-/// What `POST /v1/stores/NAME/set` takes.
+/// Body of `POST /v1/stores/NAME/set`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Entries {
     /// Keys with their values.
     pub entries: Vec<Entry>,
 }
 
-/// What `POST /v1/stores/NAME/delete` takes.
+/// Body of `POST /v1/stores/NAME/delete`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Named {
     /// The keys.
     pub keys: Vec<String>,
 }
 
-/// What `POST /v1/stores/NAME/set` and `/delete` answer with.
+/// Response of `POST /v1/stores/NAME/set` and `/delete`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Changed {
-    /// How many keys got a value, or had one that was deleted.
+    /// Number of keys set, or of existing keys deleted.
     pub keys: u64,
 }
 
-/// Keys in one answer.
+/// Maximum number of keys per page.
 const KEYS_MAX: u32 = 1_000;
 
 /// Lists keys.
 ///
 /// # Errors
-/// See [`open`]. [`AdminError::Refused`]: the store does not answer.
+/// See [`open`]. [`AdminError::Refused`]: the store does not respond.
 pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
@@ -139,7 +140,7 @@ pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, Admin
         page.next = page.keys.get(values.len() - 1).cloned();
     }
     let pairs = page.keys.into_iter().zip(values);
-    // One that was deleted meanwhile has no value.
+    // A key deleted since the scan has no value.
     let entries = pairs.filter_map(|(key, value)| Some(Entry::new(key, value?)));
     Ok(Listed {
         entries: entries.collect(),
@@ -150,7 +151,7 @@ pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, Admin
 /// Reads a value.
 ///
 /// # Errors
-/// As for [`list`].
+/// See [`list`].
 pub async fn get(admin: &Admin, name: &str, wanted: Wanted) -> Result<Found, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
@@ -160,10 +161,12 @@ pub async fn get(admin: &Admin, name: &str, wanted: Wanted) -> Result<Found, Adm
     Ok(Found { entry })
 }
 
-/// Gives keys their values.
+/// Sets the values of keys.
 ///
 /// # Errors
-/// As for [`list`], and [`AdminError::Invalid`]: an entry has no value. [`AdminError::Refused`]: the store has no room for them, or they are too large.
+/// In addition to the errors of [`list`]:
+/// - [`AdminError::Invalid`]: an entry has no value.
+/// - [`AdminError::Refused`]: the store is full, or the entries are too large.
 pub async fn set(admin: &Admin, name: &str, entries: Entries) -> Result<Changed, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
@@ -178,7 +181,7 @@ pub async fn set(admin: &Admin, name: &str, entries: Entries) -> Result<Changed,
 /// Deletes keys.
 ///
 /// # Errors
-/// As for [`list`].
+/// See [`list`].
 pub async fn delete(admin: &Admin, name: &str, named: Named) -> Result<Changed, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
@@ -186,7 +189,7 @@ pub async fn delete(admin: &Admin, name: &str, named: Named) -> Result<Changed, 
     Ok(Changed { keys })
 }
 
-/// An operator by way of this host.
+/// Makes store calls through this host on behalf of an operator.
 struct Operator<'a>(&'a Admin);
 
 impl Caller for Operator<'_> {
@@ -208,10 +211,10 @@ impl Caller for Operator<'_> {
     }
 }
 
-/// The store of this name.
+/// Opens the named store.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: there is none; the message names those that there are.
+/// [`AdminError::NotFound`]: the store is unknown. The message lists the existing stores.
 fn open<'a, 'b>(
     operator: &'a mut Operator<'b>,
     name: &str,

@@ -1,6 +1,8 @@
-//! `GET /v1/traces` and `GET /v1/traces/ID`: what became of requests, from what all hosts remember of their calls.
+//! `GET /v1/traces` and `GET /v1/traces/ID`: request traces, assembled from the spans that all
+//! hosts retain.
 //!
-//! No host sends spans to another while they serve. The caller has the hosts asked, and [`way`] puts together what they say.
+//! Hosts do not exchange spans while serving a call. The host that handles the request queries the
+//! others, and [`way`] assembles their responses.
 
 use crate::admin::{Admin, AdminError, client, logs};
 use crate::os::clock::sleep;
@@ -16,36 +18,36 @@ use way::Way;
 
 pub mod way;
 
-/// How long another host may take. One that takes longer is named in the answer.
+/// Timeout for a peer. Peers that time out are listed in the response.
 const WITHIN: Duration = Duration::from_secs(2);
-/// How often it is looked for what is worth keeping longer.
+/// Interval between scans for traces to retain longer.
 const TEND_EVERY: Duration = Duration::from_secs(1);
-/// Traces of each kind that are listed unless the request says otherwise, and at most.
+/// Default and maximum number of traces listed per category.
 const LISTED: u64 = 10;
 const LISTED_MAX: u64 = 1_000;
-/// Traces that one answer is put together from: an order has about twenty.
+/// Maximum number of traces merged into one response. An order has about twenty.
 const TRACES_MAX: usize = 100;
-/// Longest identity that is looked for.
+/// Maximum length of an ID to search for.
 const IDENTITY_BYTES_MAX: usize = 128;
 
-/// A trace by the call that it began with.
+/// A trace, summarized by its root call.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Listed {
-    /// Its identity.
+    /// Trace ID.
     pub trace: TraceId,
-    /// When it began, in milliseconds since 1970.
+    /// Start time, in Unix milliseconds.
     pub began_ms: u64,
-    /// Who was called first.
+    /// The first service called.
     pub service: Arc<str>,
-    /// What was called.
+    /// The function called.
     pub function: Name,
-    /// Who called: where it came in, or a service that acts by itself.
+    /// The caller: an entry point, or a service acting on its own.
     pub caller: Arc<str>,
-    /// Where it came in.
+    /// The host at which the trace entered the cluster.
     pub host: Arc<str>,
-    /// How long it took until the answer.
+    /// Time until the response.
     pub took_us: u32,
-    /// The code of its error.
+    /// Error code, if the call failed.
     pub error: Option<Cow<'static, str>>,
 }
 
@@ -64,10 +66,10 @@ impl From<&Span> for Listed {
     }
 }
 
-/// The traces that began lately, of all hosts or of this one.
+/// Lists recent traces from all hosts, or from this host if `is_own`.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: `limit` is no number.
+/// [`AdminError::Invalid`]: `limit` is not a number.
 pub async fn list(
     admin: &Admin,
     query: &BTreeMap<String, String>,
@@ -99,10 +101,10 @@ pub async fn list(
     }))
 }
 
-/// What this host remembers of a trace, or of all traces with a call about `id`.
+/// Returns this host's spans of a trace, or of all traces with a call that mentions `id`.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: `traces` has something else than identities of traces.
+/// [`AdminError::Invalid`]: `traces` contains an invalid trace ID.
 pub fn own(admin: &Admin, id: &str, query: &BTreeMap<String, String>) -> Result<Value, AdminError> {
     let mut traces: Vec<TraceId> = id.parse().into_iter().collect();
     if let Some(more) = query.get("traces") {
@@ -113,10 +115,11 @@ pub fn own(admin: &Admin, id: &str, query: &BTreeMap<String, String>) -> Result<
     Ok(json!(admin.traces.find(&traces, Some(identity(id)))))
 }
 
-/// The way of one request, or of everything that was about one thing: an order by its identity.
+/// Returns the call tree of one request, or of all requests that mention an ID such as an order ID.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: nothing has such an identity. [`AdminError::NotFound`]: no host remembers a call of it.
+/// - [`AdminError::Invalid`]: the ID is malformed.
+/// - [`AdminError::NotFound`]: no host has a matching span.
 pub async fn way(admin: &Admin, id: &str) -> Result<Way, AdminError> {
     let is_plain = |it: u8| it.is_ascii_alphanumeric() || b"-_.:".contains(&it);
     if !(1..=IDENTITY_BYTES_MAX).contains(&id.len()) || !id.bytes().all(is_plain) {
@@ -131,7 +134,8 @@ pub async fn way(admin: &Admin, id: &str) -> Result<Way, AdminError> {
     traces.dedup();
     traces.truncate(TRACES_MAX);
     if traces.iter().any(|it| Some(*it) != trace) {
-        // A host on which a call was about it does not know where else its trace went.
+        // A host with a matching call does not know where else its trace went, so query all hosts
+        // by trace ID.
         (spans, silent) = gather(admin, id, &traces).await;
     }
     if spans.is_empty() {
@@ -157,7 +161,8 @@ async fn gather(admin: &Admin, id: &str, traces: &[TraceId]) -> (Vec<Span>, Vec<
     (others.into_iter().flatten().chain(own).collect(), silent)
 }
 
-/// Keeps what failed or was slow longer than the rest, and all that other hosts know of it, for as long as the host runs.
+/// Background task that retains failed and slow traces longer, and completes them with spans from
+/// other hosts. Runs for the lifetime of the host.
 pub async fn tend(admin: Arc<Admin>) {
     let has_others = admin.config.hosts.len() > 1;
     loop {
@@ -172,7 +177,7 @@ pub async fn tend(admin: Arc<Admin>) {
     }
 }
 
-/// Where a host says what it remembers of calls about `id`, and of these traces.
+/// Returns the path that fetches one host's spans for `id` and for these traces.
 fn path(id: &str, traces: &[TraceId]) -> String {
     let mut path = format!("/v1/traces/{id}?scope=host");
     if !traces.is_empty() {
@@ -182,7 +187,7 @@ fn path(id: &str, traces: &[TraceId]) -> String {
     path
 }
 
-/// What the other hosts answer, and which do not.
+/// Queries all peers. Returns their responses and the names of those that did not respond.
 async fn ask<T: serde::de::DeserializeOwned + Send + 'static>(
     admin: &Admin,
     path: &str,
@@ -205,7 +210,7 @@ async fn ask<T: serde::de::DeserializeOwned + Send + 'static>(
     for (name, task) in asked {
         match task.await {
             Ok(Some(answer)) => answers.push(answer),
-            // One that panicked has not answered.
+            // A task that panicked counts as no response.
             Ok(None) | Err(_) => silent.push(name),
         }
     }

@@ -1,6 +1,7 @@
-//! Why a call did not return its callee's answer, and its form as a WIT value.
+//! The reasons why a call can fail to return its callee's result, and their WIT representation.
 //!
-//! The WIT form is `bookshop:platform/call-error.call-error`, recognised by structure (the component model's types have no names).
+//! The WIT type is `bookshop:platform/call-error.call-error`. It is recognised by structure,
+//! because component model types have no names.
 
 pub mod wire;
 
@@ -11,77 +12,77 @@ use std::time::Duration;
 use wasmtime::component::Val;
 use wasmtime::component::types::Type;
 
-/// One case per thing a caller would do differently.
+/// A call failure. Each variant requires a different reaction from the caller.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// No such service or function: fix the name.
     #[error("{service}: {message}")]
     NotFound {
-        /// The service that was asked for.
+        /// The requested service.
         service: String,
-        /// What is missing.
+        /// Description of the missing service or function.
         message: String,
     },
-    /// The configuration does not allow it: add the grant.
+    /// The configuration does not allow the call: add the grant.
     #[error("{service}: {message}")]
     NotGranted {
         /// The service that lacks the grant.
         service: String,
-        /// What is not granted.
+        /// Description of the missing grant.
         message: String,
     },
-    /// The arguments do not have the callee's types, or are too large: change the caller.
+    /// The arguments do not match the callee's types, or are too large: change the caller.
     #[error("{service}: {message}")]
     Incompatible {
         /// The callee.
         service: String,
-        /// Which part, and why.
+        /// The offending part and the reason.
         message: String,
     },
-    /// The callee has as many calls as it may: come back later.
+    /// The callee is at its call limit: retry later.
     #[error("{service} is overloaded; try again in {} ms", .retry_after.as_millis())]
     Overloaded {
         /// The callee.
         service: String,
-        /// When trying again may succeed.
+        /// Time after which a retry may succeed.
         retry_after: Duration,
     },
-    /// The answer did not come in time; the call may have had effects.
+    /// The result did not arrive in time. The call may have had effects.
     #[error("{service}: {message}")]
     DeadlineExceeded {
         /// The callee.
         service: String,
-        /// Which time was exceeded.
+        /// The limit that was exceeded.
         message: String,
     },
-    /// The caller no longer wants the answer.
+    /// The caller no longer needs the result.
     #[error("the call was cancelled")]
     Cancelled,
-    /// The callee failed in the middle of the call: report it to its author.
+    /// The callee failed during the call: report it to its author.
     #[error("{service}: {message}")]
     Trapped {
         /// The callee.
         service: String,
-        /// How it failed.
+        /// Description of the failure.
         message: String,
     },
-    /// The callee does not run, or cannot be reached: try again later or elsewhere.
+    /// The callee is not running or is unreachable: retry later or on another host.
     #[error("{service} is unavailable: {message}")]
     Unavailable {
         /// The callee.
         service: String,
-        /// Why.
+        /// The reason.
         message: String,
         /// Whether the call may have had effects.
         maybe_executed: bool,
     },
-    /// The callee's leader is elsewhere.
+    /// The callee's leader is on another host.
     #[error("redirected to {to}")]
     Redirected {
-        /// The host to ask.
+        /// The host to send the call to.
         to: String,
     },
-    /// The call is too many calls away from where it entered, most likely in a cycle: break the cycle.
+    /// The call chain is too deep, most likely because of a cycle: break the cycle.
     #[error("{service}: {message}")]
     HopLimit {
         /// The callee that was not called.
@@ -89,26 +90,28 @@ pub enum CallError {
         /// The limit.
         message: String,
     },
-    /// The call's idempotency key was used before, for another call; nothing was executed: make a key of its own for each call.
+    /// The idempotency key was already used for a different call, and nothing was executed: use a
+    /// unique key for each call.
     #[error("{service}: {message}")]
     KeyReused {
         /// The callee.
         service: String,
-        /// What the key was used for.
+        /// The earlier use of the key.
         message: String,
     },
-    /// The call's idempotency key was used before, and its answer is no longer kept; nothing was executed: ask what came of it.
+    /// The idempotency key was already used and its result has expired. Nothing was executed: query
+    /// the outcome of the earlier call.
     #[error("{service}: {message}")]
     KeyExpired {
         /// The callee.
         service: String,
-        /// How long answers are kept.
+        /// Description of how long results are retained.
         message: String,
     },
 }
 
 impl CallError {
-    /// The name of the case in WIT, which is also the code in JSON answers.
+    /// Returns the WIT case name, which is also the code in JSON responses.
     #[must_use]
     pub fn code(&self) -> &'static str {
         match self {
@@ -127,7 +130,7 @@ impl CallError {
         }
     }
 
-    /// The service that it is about; none if it is about no particular one.
+    /// Returns the affected service, if there is one.
     #[must_use]
     pub fn service(&self) -> Option<&str> {
         match self {
@@ -145,7 +148,7 @@ impl CallError {
         }
     }
 
-    /// Whether the callee is to blame, and not its caller, its host, or how much there is to do.
+    /// Returns whether the callee is at fault, as opposed to its caller, its host or overload.
     #[must_use]
     pub fn blames_callee(&self) -> bool {
         match self {
@@ -164,10 +167,10 @@ impl CallError {
         }
     }
 
-    /// Whether the same call, repeated with the same idempotency key, can only fail in the same way, wherever it is sent.
+    /// Returns whether a retry with the same idempotency key must fail in the same way on any host.
     ///
-    /// A key makes it safe to send a call again after any failure; after these it is also pointless, and another host that has not
-    /// heard of the key yet must not be given the chance to execute the call.
+    /// A key makes a retry safe after any failure. After these errors a retry is also pointless,
+    /// and a host that has not seen the key yet must not get the chance to execute the call.
     #[must_use]
     pub fn is_final_for_key(&self) -> bool {
         match self {
@@ -185,7 +188,8 @@ impl CallError {
         }
     }
 
-    /// This error as the result of a retried call. If an earlier attempt may have been executed, the result must not claim that the call had no effect.
+    /// Adjusts this error for a retried call. If an earlier attempt may have been executed, the
+    /// result must not claim that the call had no effect.
     #[must_use]
     pub fn after_attempt(self, was_maybe_executed: bool) -> Self {
         let (service, last) = match self {
@@ -208,7 +212,7 @@ impl CallError {
         }
     }
 
-    /// This error, as one that came from another host, which its message then names.
+    /// Adds the name of the remote host that returned this error to its message.
     #[must_use]
     pub fn on_host(mut self, host: &str) -> Self {
         match &mut self {
@@ -226,7 +230,7 @@ impl CallError {
         self
     }
 
-    /// This error as a value of `bookshop:platform/call-error.call-error`.
+    /// Converts this error to a value of `bookshop:platform/call-error.call-error`.
     #[must_use]
     pub fn to_value(&self) -> Val {
         let failure = |service: &str, message: &str| {
@@ -279,19 +283,19 @@ fn record<const N: usize>(fields: [(&str, Val); N]) -> Val {
     )
 }
 
-/// Where a function's result has room for a [`CallError`].
+/// The position of a [`CallError`] in a function's result type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ErrorPlace {
     /// The result's error type is `call-error` itself.
     Error,
     /// The result's error type is a variant with a case `call(call-error)`.
     Case,
-    /// Nowhere: the call traps in the caller.
+    /// The result cannot hold one, so a failed call traps in the caller.
     None,
 }
 
 impl ErrorPlace {
-    /// Looks at the result type of a function.
+    /// Finds the position in a function's result type.
     #[must_use]
     pub fn of(result: Option<&Type>) -> Self {
         let Some(Type::Result(result)) = result else {
@@ -317,7 +321,7 @@ impl ErrorPlace {
         }
     }
 
-    /// The result that carries `error` to the caller, if there is room for it.
+    /// Returns the result value that carries `error` to the caller, if the type can hold it.
     #[must_use]
     pub fn result(self, error: &CallError) -> Option<Val> {
         let value = match self {

@@ -1,6 +1,7 @@
-//! A call and whoever can carry it out.
+//! Calls and the trait that executes them.
 //!
-//! Everything that causes a call (HTTP, a guest's import, the admin interface) makes an [`Invocation`] and hands it to a [`Dispatch`].
+//! Every source of calls (HTTP, a guest's import, the admin interface) creates an [`Invocation`]
+//! and passes it to a [`Dispatch`].
 
 use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
@@ -14,7 +15,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A service of this cluster by its place in the configuration.
+/// Identifies a service by its index in the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ServiceId(pub u32);
 
@@ -23,74 +24,78 @@ pub struct ServiceId(pub u32);
 pub enum Reach {
     /// On this host or, if the service does not run here, on another.
     Cluster,
-    /// On this host only: another one chose it, and would be asked in a circle.
+    /// On this host only. Another host forwarded the call, and forwarding it again could create a
+    /// loop.
     Here,
 }
 
 /// One call.
 pub struct Invocation {
-    /// Who is called.
+    /// The called service.
     pub service: ServiceId,
-    /// What is called; shared, since every call of a link names the same one.
+    /// The called function. Shared, because every call through a link names the same one.
     pub function: Arc<FunctionName>,
-    /// The function as the caller knows it; none: as this host knows its service. No part of requests.
+    /// The caller's signature for the function. `None` means this host's signature for the service.
+    /// Not used for HTTP requests.
     pub types: Option<Arc<Signature>>,
-    /// Its arguments.
+    /// The arguments.
     pub arguments: Payload,
-    /// Its identity and bounds.
+    /// The call's identity and limits.
     pub envelope: Envelope,
-    /// Where it may run.
+    /// Where the call may run.
     pub reach: Reach,
 }
 
-/// A function of a service, found by whoever wants to send it a message.
+/// The resolved destination of a message: a function of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Address {
     /// The service.
     pub service: String,
-    /// Its interface, by compatible version.
+    /// The interface, identified by its compatible version.
     pub interface: String,
     /// The function.
     pub function: String,
 }
 
-/// The answer of a call, to come. Dropping it cancels the call.
+/// The future result of a call. Dropping it cancels the call.
 pub type Answer = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send>>;
 
-/// A wait for the state of a replicated service to change.
+/// A request to wait until a replicated service's state changes.
 #[derive(Debug, Clone)]
 pub struct Wait {
-    /// The service, by name.
+    /// The service name.
     pub service: String,
-    /// The position that is known already.
+    /// The last position known to the caller.
     pub after: u64,
     /// How long to wait.
     pub timeout: Duration,
-    /// Identity and bounds of the call in which somebody waits.
+    /// Identity and limits of the waiting call.
     pub envelope: Envelope,
 }
 
-/// The position of a service, to come: beyond the one that was known, or that one again after the timeout. Dropping it ends the wait.
+/// Resolves to a service's new position, or to the known position after the timeout. Dropping it
+/// cancels the wait.
 pub type Position = Pin<Box<dyn Future<Output = Result<u64, CallError>> + Send>>;
 
-/// Carries calls out, here or elsewhere.
+/// Executes calls on this host or another.
 pub trait Dispatch: Send + Sync {
-    /// Carries out one call.
+    /// Executes one call.
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer;
 
-    /// Decides whether the trace that begins with a call of this service is recorded, if nobody has. Where nothing is recorded nobody does.
+    /// Decides whether to record the trace that starts with a call to this service, if still
+    /// undecided. Does nothing without tracing.
     fn choose(&self, _service: ServiceId, _envelope: &mut Envelope) {}
 
-    /// Where its calls are recorded, if anywhere.
+    /// Returns the trace store, if calls are recorded.
     fn traces(&self) -> Option<&Traces> {
         None
     }
 
-    /// Finds the function of an interface as an import of `from` would, and checks its arguments, a JSON array. Where there are no services,
-    /// none is found.
+    /// Resolves an interface function as an import of `from` would, and validates its arguments, a
+    /// JSON array. The default implementation finds nothing.
     ///
     /// # Errors
-    /// What is wrong and what to do, for people to read.
+    /// Returns a human-readable description of the problem and its fix.
     fn address(
         &self,
         _from: &ServiceConfig,
@@ -101,7 +106,8 @@ pub trait Dispatch: Send + Sync {
         Err(format!("no service exports {interface} with {function}"))
     }
 
-    /// Waits for a service to change, wherever its state is. Where there are no services, none is found.
+    /// Waits for a service's state to change, on whichever host stores it. The default
+    /// implementation finds no service.
     fn wait(self: Arc<Self>, wait: Wait) -> Position {
         Box::pin(std::future::ready(Err(CallError::NotFound {
             service: wait.service,

@@ -1,4 +1,4 @@
-//! What travels with each call: identity, deadline, trace, idempotency key, hop budget.
+//! The metadata sent with each call: identity, deadline, trace, idempotency key and hop budget.
 
 pub mod trace;
 
@@ -13,62 +13,63 @@ use std::time::Duration;
 
 use trace::TraceParent;
 
-/// Longest idempotency key that is taken from anybody (the draft standard for the header suggests UUIDs, 36 characters).
+/// Maximum length of an idempotency key from any source. The draft standard for the header suggests
+/// UUIDs, which have 36 characters.
 pub const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
-/// The header by which a caller says how new the state has to be that a query is answered from.
+/// The header that specifies how fresh the state behind a query must be.
 pub const CONSISTENCY_HEADER: &str = "bookshop-consistency";
-/// Its value where a state that is a little older than the call will do.
+/// The header value that permits slightly stale state.
 pub const STALE: &str = "stale";
-/// A caller leaves its callee this much less time than it has itself, at most, so that it can still
-/// handle the callee's lateness as an answer instead of being ended together with it.
+/// Maximum amount by which a callee's deadline precedes its caller's. The margin lets the caller
+/// handle the callee's timeout instead of timing out with it.
 const HOP_MARGIN: Duration = Duration::from_millis(10);
 
-/// Whether the calls of a trace are recorded: decided once, where it enters the cluster.
+/// Whether the calls of a trace are recorded. Decided once, where the trace enters the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recording {
-    /// Nobody has decided yet.
+    /// Not decided yet.
     Undecided,
-    /// All of them are.
+    /// All calls are recorded.
     All,
-    /// This one is if it fails, and none that it causes.
+    /// Only this call is recorded, and only if it fails.
     Failure,
-    /// None is.
+    /// No calls are recorded.
     Nothing,
 }
 
-/// Identity and bounds of one call.
+/// Identity and limits of one call.
 #[derive(Debug, Clone)]
 pub struct Envelope {
     /// The trace this call belongs to (W3C Trace Context, trace-id).
     pub trace_id: u128,
-    /// This call within its trace (W3C Trace Context, parent-id of what it causes).
+    /// This call's span ID (W3C Trace Context, parent-id of its children).
     pub span_id: u64,
-    /// The call that caused this one, here or outside; 0 if none did.
+    /// Span ID of the parent call, inside or outside the cluster. 0 if there is no parent.
     pub parent_id: u64,
-    /// Whether the trace begins with it in this cluster.
+    /// Whether this is the trace's first call in this cluster.
     pub is_first: bool,
     /// Whether the trace is recorded.
     pub recording: Recording,
-    /// What others that the trace passed through want to find again (W3C Trace Context, tracestate).
+    /// Vendor data from upstream systems (W3C Trace Context, tracestate).
     pub trace_state: Option<Arc<str>>,
-    /// What is learnt of this call while it is under way, if it is recorded.
+    /// Details collected while the call is in flight, if it is recorded.
     pub notes: Option<Arc<Notes>>,
-    /// Moment of the host's monotonic clock after which the answer is of no use.
+    /// Time on the host's monotonic clock after which the result is useless.
     pub deadline: Duration,
-    /// Calls with equal keys have one effect.
+    /// Calls with the same key take effect once.
     pub idempotency_key: Option<Arc<str>>,
-    /// Who calls: a service's name, or where the call entered (`http`, `admin`).
+    /// The calling service's name, or the entry point (`http`, `admin`).
     pub caller: Arc<str>,
-    /// Calls that may still be made below this one.
+    /// Remaining depth for nested calls.
     pub hops_left: u8,
-    /// Whether a query may be answered from a state that is a little older than the call.
+    /// Whether a query may read slightly stale state.
     pub is_stale_ok: bool,
-    /// What its request keeps on this host.
+    /// Request-scoped storage on this host.
     pub scope: Scope,
 }
 
 impl Envelope {
-    /// The envelope of a call that enters this host from outside.
+    /// Creates the envelope for a call that enters this host from outside.
     #[must_use]
     pub fn enter(
         entropy: &dyn Entropy,
@@ -96,9 +97,11 @@ impl Envelope {
         }
     }
 
-    /// The envelope of call number `ordinal` that `service` makes while it serves this one.
+    /// Creates the envelope for nested call number `ordinal`, which `service` makes while handling
+    /// this call.
     ///
-    /// `function` names what is called. The key derives from this call's, so a repeated parent repeats its children's keys.
+    /// `function` names the callee. The child's key is derived from this call's key, so a retried
+    /// parent generates the same child keys.
     #[must_use]
     pub fn child(&self, service: &Arc<str>, function: &str, ordinal: u32, now: Duration) -> Self {
         let margin = HOP_MARGIN.min(self.deadline.saturating_sub(now) / 10);
@@ -120,20 +123,21 @@ impl Envelope {
                 .map(|key| derive_key(key, function, ordinal)),
             caller: Arc::clone(service),
             hops_left: self.hops_left.saturating_sub(1),
-            // Whoever asked for it knows this call, and not what it causes.
+            // The caller allowed stale reads for this call only, not for nested calls.
             is_stale_ok: false,
             scope: self.scope.clone(),
         }
     }
 
-    /// What causes a call that is made now: a part of this one that its service tells apart, or all of it.
+    /// Returns the parent span ID for a call made now: the service's innermost open part, or else
+    /// this call.
     fn cause(&self) -> u64 {
         let parts = self.notes.as_ref().map(|notes| &notes.parts);
         let part = parts.and_then(Parts::innermost);
         part.map_or(self.span_id, |place| part_id(self.span_id, place))
     }
 
-    /// The name of this call for what it causes outside, as the header [`trace::HEADER`].
+    /// Returns the [`trace::HEADER`] value for outgoing requests made by this call.
     #[must_use]
     pub fn trace_parent(&self) -> TraceParent {
         TraceParent {
@@ -143,7 +147,8 @@ impl Envelope {
         }
     }
 
-    /// Goes on with the trace of a client, if its request names one. It is recorded if the client records it too, as far as there is room.
+    /// Continues the client's trace, if the request has one. The trace is recorded if the client
+    /// sampled it and capacity allows.
     pub fn follow(&mut self, headers: &HeaderMap) {
         let Some(parent) = TraceParent::of(headers) else {
             return;
@@ -156,21 +161,22 @@ impl Envelope {
         self.trace_state = trace::state(headers);
     }
 
-    /// It is sent to the host at this place of the configuration.
+    /// Records that the call was sent to the host at this configuration index.
     pub fn sent(&self, host: usize) {
         if let Some(notes) = &self.notes {
             notes.sent(host);
         }
     }
 
-    /// It has its turn, on the version with this ordinal.
+    /// Records that the call was admitted and runs on the version with this number.
     pub fn runs(&self, version: impl FnOnce() -> u32, clock: &dyn Clock) {
         if let Some(notes) = &self.notes {
             notes.runs(version(), clock.monotonic());
         }
     }
 
-    /// `TRACE-SPAN` in hexadecimal: unique for each call, the first part shared by all calls of one request.
+    /// Returns the call's unique ID, `TRACE-SPAN` in hexadecimal. All calls of one request share
+    /// the first part.
     #[must_use]
     pub fn call_id(&self) -> CallId {
         CallId {
@@ -193,13 +199,15 @@ impl fmt::Display for CallId {
     }
 }
 
-/// The identity of a part of a call in its trace. Calls that it makes are numbered from the other end.
+/// Returns the span ID of a part of a call. Parts count down from `u32::MAX`, while nested calls
+/// count up from 0.
 #[must_use]
 pub fn part_id(span_id: u64, place: u32) -> u64 {
     mix(span_id, u32::MAX - place)
 }
 
-/// Output number `ordinal` of SplitMix64 from `seed`: a bijection of the seed, and for one seed different numbers give different outputs.
+/// Returns output number `ordinal` of SplitMix64 for `seed`. It is a bijection of the seed, and for
+/// a fixed seed distinct ordinals give distinct outputs.
 #[must_use]
 pub fn mix(seed: u64, ordinal: u32) -> u64 {
     let mut mixed = seed.wrapping_add(
@@ -214,7 +222,7 @@ pub fn mix(seed: u64, ordinal: u32) -> u64 {
 
 fn derive_key(parent: &str, function: &str, ordinal: u32) -> Arc<str> {
     let mut hash = Sha256::new();
-    // Lengths first: no two different triples hash the same bytes.
+    // Length prefixes ensure that different triples never hash the same bytes.
     hash.update((parent.len() as u64).to_le_bytes());
     hash.update(parent);
     hash.update((function.len() as u64).to_le_bytes());

@@ -1,6 +1,7 @@
-//! One call: what it is, what travels with it, how it fails, and who carries it out.
+//! A single call: its definition, envelope, errors and dispatch.
 //!
-//! Everything that causes a call makes an [`Invocation`](dispatch::Invocation) and hands it to a [`Dispatch`](dispatch::Dispatch), which is the router.
+//! Every source of calls creates an [`Invocation`](dispatch::Invocation) and passes it to a
+//! [`Dispatch`](dispatch::Dispatch), which the router implements.
 
 pub mod call_error;
 pub mod dispatch;

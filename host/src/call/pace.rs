@@ -1,34 +1,36 @@
-//! The time of one call of an HTTP handler, of which the part that its client takes is not the handler's.
+//! Deadlines for one HTTP handler call. Time spent waiting for the client does not count against
+//! the handler.
 //!
-//! A handler has `limits.time` until its answer begins, and as long again for what it does after the end of its answer. While it waits for
-//! the rest of a request, or its answer is on its way, `limits.stall` holds: how long a body may stand still. The bodies of request and
-//! answer say here how they move; the router waits here for the end of the time; what the handler calls gets its deadlines here.
+//! A handler has `limits.time` to start its response, and the same again for work after the
+//! response ends. While it waits for the request body or streams the response, `limits.stall`
+//! limits how long a body may be idle. The request and response bodies report their progress here,
+//! the router waits here for a timeout, and nested calls get their deadlines from here.
 
 use crate::os::Clock;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// How long the rest of a request may be missing while its handler has a place that other calls wait for. More than a gap in a slow
-/// network, and little enough that clients who send nothing do not hold up those who do.
+/// Maximum request body stall while other calls wait for the handler's slot. Longer than a gap on a
+/// slow network, but short enough that idle clients do not delay active ones.
 const STALL_IN_DEMAND_MAX: Duration = Duration::from_secs(1);
-/// How often such a handler looks whether others wait.
+/// Interval at which a stalled handler checks whether other calls are waiting.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
-/// What a handler's time ended with.
+/// The reason why a handler timed out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Over {
-    /// Its answer did not begin in time.
+    /// The response did not start in time.
     Late,
-    /// The rest of the request did not come.
+    /// The request body stalled.
     RequestStalled,
-    /// Its answer had begun, and did not go on.
+    /// The response body stalled.
     AnswerStalled,
-    /// Its answer was complete, and it did not finish what it did after that.
+    /// The response was complete, but the work after it did not finish in time.
     Unfinished,
 }
 
-/// The time of one call; shared by all that take part in it.
+/// Deadline state of one call, shared by all its participants.
 pub struct Pace {
     clock: Arc<dyn Clock>,
     started: Duration,
@@ -41,34 +43,36 @@ pub struct Pace {
 struct State {
     stage: Stage,
     request: Request,
-    /// How long the client waited for the beginning of the answer, once it has begun.
+    /// Time until the response started. `None` before that.
     latency: Option<Duration>,
     is_written: bool,
 }
 
 #[derive(Clone, Copy)]
 enum Stage {
-    /// The handler has until this moment to begin its answer.
+    /// The handler must start its response by this time.
     Answering(Duration),
-    /// The answer is on its way. Since when its next piece is missing; `None` while the client takes one.
+    /// The response is streaming. Holds the time since which the next chunk is awaited, or `None`
+    /// while the client consumes one.
     Sending(Option<Duration>),
-    /// The answer has ended; the handler has until this moment for the rest.
+    /// The response has ended. The handler must finish by this time.
     Finishing(Duration),
 }
 
-/// The request's body.
+/// State of the request body.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Request {
-    /// Nobody waits for it.
+    /// The handler is not waiting for data.
     Here,
-    /// The handler waits for its next piece since this moment.
+    /// The handler has been waiting for the next chunk since this time.
     Missing(Duration),
-    /// The client broke off.
+    /// The client aborted the request.
     Broken,
 }
 
 impl Pace {
-    /// The time of a call that began at `started` and has to begin its answer until `deadline`; later it gets `time` and `stall`.
+    /// Creates the state for a call that began at `started` and must start its response by
+    /// `deadline`. `time` and `stall` apply to the later stages.
     #[must_use]
     pub fn new(
         clock: Arc<dyn Clock>,
@@ -92,7 +96,7 @@ impl Pace {
         })
     }
 
-    /// The pace of a request that the router took in.
+    /// Returns the state that the router attached to a request.
     #[must_use]
     pub fn of<B>(request: &http::Request<B>) -> Option<Arc<Self>> {
         request.extensions().get::<Arc<Self>>().cloned()
@@ -107,7 +111,7 @@ impl Pace {
         self.changed.notify_one();
     }
 
-    /// The handler waits for the next piece of the request.
+    /// Records that the handler is waiting for the next chunk of the request.
     pub fn request_waits(&self) {
         let is_new = self.lock().request == Request::Here;
         if is_new {
@@ -115,7 +119,8 @@ impl Pace {
         }
     }
 
-    /// A piece of the request came, its end, or the handler does not want the rest. From now on the time is the handler's again.
+    /// Records that a chunk arrived, the body ended, or the handler discarded the rest. The
+    /// handler's time limit applies again.
     pub fn request_moves(&self) {
         let is_missing = matches!(self.lock().request, Request::Missing(_));
         if is_missing {
@@ -130,18 +135,18 @@ impl Pace {
         }
     }
 
-    /// The client broke off its request. Whatever the handler makes of that is not its fault.
+    /// Records that the client aborted its request. Resulting failures are not the handler's fault.
     pub fn request_breaks(&self) {
         self.change(|state, _| state.request = Request::Broken);
     }
 
-    /// Whether the client broke off its request.
+    /// Returns whether the client aborted its request.
     #[must_use]
     pub fn is_request_broken(&self) -> bool {
         self.lock().request == Request::Broken
     }
 
-    /// The answer begins.
+    /// Records the start of the response.
     pub fn answer_begins(&self) {
         self.change(|state, now| {
             state.stage = Stage::Sending(None);
@@ -149,18 +154,18 @@ impl Pace {
         });
     }
 
-    /// The handler has written all of its answer, which may still be on its way.
+    /// Records that the handler has written its whole response, which may still be in transit.
     pub fn answer_is_written(&self) {
         self.lock().is_written = true;
     }
 
-    /// Whether it has.
+    /// Returns whether the handler has written its whole response.
     #[must_use]
     pub fn is_answer_written(&self) -> bool {
         self.lock().is_written
     }
 
-    /// The client could take more of the answer than there is.
+    /// Records that the client is waiting for the next chunk of the response.
     pub fn answer_waits(&self) {
         let is_new = matches!(self.lock().stage, Stage::Sending(None));
         if is_new {
@@ -168,7 +173,8 @@ impl Pace {
         }
     }
 
-    /// A piece of the answer leaves. Until the next one is asked for it is the client who takes the time.
+    /// Records that a response chunk was sent. The time until the next chunk is requested counts
+    /// against the client.
     pub fn answer_moves(&self) {
         let is_missing = matches!(self.lock().stage, Stage::Sending(Some(_)));
         if is_missing {
@@ -176,18 +182,18 @@ impl Pace {
         }
     }
 
-    /// The whole answer has left.
+    /// Records that the whole response has been sent.
     pub fn answer_ends(&self) {
         self.change(|state, now| state.stage = Stage::Finishing(now.saturating_add(self.time)));
     }
 
-    /// How long the client waited for the beginning of the answer; `None` before that.
+    /// Returns the time until the response started, or `None` before that.
     #[must_use]
     pub fn latency(&self) -> Option<Duration> {
         self.lock().latency
     }
 
-    /// The deadline of a call that the handler makes now.
+    /// Returns the deadline for a call that the handler makes now.
     #[must_use]
     pub fn deadline(&self) -> Duration {
         let anew = self.clock.monotonic().saturating_add(self.time);
@@ -201,7 +207,8 @@ impl Pace {
         }
     }
 
-    /// Waits for the end of the handler's time. `is_in_demand` says whether other calls wait for its place.
+    /// Waits until the handler times out. `is_in_demand` returns whether other calls are waiting
+    /// for its slot.
     pub async fn over(&self, is_in_demand: impl Fn() -> bool) -> Over {
         loop {
             let (over, mut until) = self.end(&is_in_demand);
@@ -219,7 +226,7 @@ impl Pace {
         }
     }
 
-    /// What ends the time if nothing moves, and when.
+    /// Returns the next timeout and its time, assuming no further progress.
     fn end(&self, is_in_demand: &impl Fn() -> bool) -> (Over, Duration) {
         let state = self.lock();
         if let Request::Missing(since) = state.request {
@@ -232,7 +239,7 @@ impl Pace {
         match state.stage {
             Stage::Answering(until) => (Over::Late, until),
             Stage::Sending(Some(since)) => (Over::AnswerStalled, since.saturating_add(self.stall)),
-            // Whoever sends it watches the client.
+            // The code that sends the response detects a stalled client.
             Stage::Sending(None) => (Over::AnswerStalled, Duration::MAX),
             Stage::Finishing(until) => (Over::Unfinished, until),
         }
@@ -245,13 +252,13 @@ mod tests {
     use crate::os::clock::ManualClock;
     use crate::os::task::yield_now;
 
-    /// What happens after so many half seconds.
+    /// An action, preceded by a delay in half seconds.
     type Step = (u64, fn(&Pace));
 
     const TIME: Duration = Duration::from_secs(5);
     const STALL: Duration = Duration::from_secs(60);
 
-    /// A pace, and how long after its last change it ends, in steps of half a second.
+    /// Runs the steps, then checks the timeout and the seconds from the last step until it fires.
     async fn check(steps: &[Step], is_in_demand: bool, expected: (Over, u64)) {
         let clock = Arc::new(ManualClock::default());
         let pace = Pace::new(
@@ -268,7 +275,7 @@ mod tests {
                 tokio::select! {
                     biased;
                     over = &mut over => return Some((over, passed)),
-                    // As often as it takes a sleep to notice, and the wait to go on.
+                    // Yield often enough for the sleep to wake and the wait to continue.
                     () = async { for _ in 0..8 { yield_now().await } } => {}
                 }
                 clock.advance(Duration::from_millis(500));

@@ -1,27 +1,30 @@
-//! What is kept for one request: only its own calls see it, and it ends with the last of them.
+//! Request-scoped storage: visible only to the calls of one request, and dropped with the last of
+//! them.
 
 use std::any::Any;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Things that one request keeps, at most; the next one is dropped.
+/// Maximum number of values per request. Further values are dropped.
 const THINGS_MAX: usize = 64;
 
 type Things = Mutex<Vec<Box<dyn Any + Send>>>;
 
-/// The scope of one request, shared by all calls that it causes on this host. It is made here and never by a name that a client gave: a trace may be chosen by
-/// anybody, and whoever knows one must not reach what another request left.
+/// The scope of one request, shared by all its calls on this host. A scope is never looked up by a
+/// client-supplied ID: any client can choose a trace ID, and knowing one must not expose another
+/// request's values.
 #[derive(Clone, Default)]
 pub struct Scope(Option<Arc<Things>>);
 
 impl Scope {
-    /// The scope of a request that begins.
+    /// Creates the scope for a new request.
     #[must_use]
     pub fn begin() -> Self {
         Self(Some(Arc::default()))
     }
 
-    /// Keeps something for later calls of this request. Without a scope, or with too much in it, that is dropped.
+    /// Stores a value for later calls of this request. Drops the value if there is no scope or the
+    /// scope is full.
     pub fn keep<T: Any + Send>(&self, thing: T) {
         let Some(things) = &self.0 else { return };
         let mut things = things.lock().unwrap_or_else(PoisonError::into_inner);
@@ -30,7 +33,7 @@ impl Scope {
         }
     }
 
-    /// Takes back the newest thing of a kind for which `fits` holds.
+    /// Removes and returns the newest value of type `T` that satisfies `fits`.
     pub fn take<T: Any>(&self, fits: impl Fn(&T) -> bool) -> Option<T> {
         let mut things = self
             .0

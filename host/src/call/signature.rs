@@ -1,27 +1,28 @@
-//! Functions as those know them who call them and those who have them, which need not be the same.
+//! Function signatures as seen by the caller and the callee, which may differ.
 
 use crate::values::codec::FunctionTypes;
 use crate::values::interface::FunctionName;
 use http::{HeaderValue, Uri};
 use std::sync::Arc;
 
-/// Where the calls of other hosts begin: `/call/SERVICE/INTERFACE.FUNCTION`.
+/// Path prefix for calls between hosts: `/call/SERVICE/INTERFACE.FUNCTION`.
 pub const CALL_PATH: &str = "/call/";
 
-/// A function of a service as one side of its calls knows it.
+/// A service function's signature as seen by one side of a call.
 pub struct Signature {
-    /// Shared with every invocation of it.
+    /// The function name, shared with every invocation.
     pub name: Arc<FunctionName>,
-    /// What goes in and what comes out.
+    /// Parameter and result types.
     pub types: FunctionTypes,
-    /// Hashes of both, as hosts tell one another.
+    /// Hashes of the parameter and result types, as exchanged between hosts.
     pub hash: HeaderValue,
-    /// Where it is called on any other host.
+    /// URI for calling the function on a peer.
     pub uri: Uri,
 }
 
 impl Signature {
-    /// The function of this name of `service`; none if it cannot be named in a request.
+    /// Creates the signature for a function of `service`. Returns `None` if the name is not valid
+    /// in a request.
     #[must_use]
     pub fn new(service: &str, name: FunctionName, types: FunctionTypes) -> Option<Self> {
         let (arguments, results) = types.hashes();

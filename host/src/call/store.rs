@@ -1,7 +1,9 @@
-//! The keys of a store in Rust: typed calls of `bookshop:store/keys`, made as any other call, and so answered by whichever host leads.
+//! Typed Rust client for `bookshop:store/keys`. Its calls are dispatched like any other, so they
+//! reach the store's leader on any host.
 //!
-//! Used for components that import `wasi:keyvalue`, and for operators. `wit/store/keys.wit` says what each call means. What is more than one call may
-//! carry becomes several, each atomic by itself.
+//! Used for components that import `wasi:keyvalue`, and for operators. `wit/store/keys.wit` defines
+//! each call. An operation too large for one call is split into several, each of which is atomic on
+//! its own.
 
 use super::call_error::CallError;
 use super::dispatch::{Answer, Dispatch, Invocation, Reach, ServiceId};
@@ -13,59 +15,61 @@ use data_encoding::BASE64;
 use std::sync::Arc;
 use wasmtime::component::Val;
 
-/// What a call writes at most, keys counted three times, unless a single pair is more: half of what the store takes, so that many writers get their turn.
+/// Maximum bytes written per call, with keys counted three times, unless a single pair is larger.
+/// This is half of the store's limit, so that concurrent writers share it fairly.
 const WRITE_BYTES_MAX: usize = 500_000;
-/// Keys in one call.
+/// Maximum number of keys per call.
 const KEYS_MAX: usize = 1_000;
 
 /// A key with its value.
 pub type Pair = (String, Vec<u8>);
 
-/// Why an operation has no result. It may have had effects if it is a [`CallError`] that says so, or one of several calls.
+/// A failed store operation. It may have had effects if its [`CallError`] indicates that, or if it
+/// was split into several calls.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// The store did not answer.
+    /// The call to the store failed.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// It cannot do that; nothing has changed.
+    /// The store refused the operation and changed nothing.
     #[error("{0}")]
     Refused(String),
-    /// It is of another version than this host.
+    /// The store's version does not match this host's.
     #[error("the store answers {0} with something else than this version of the host expects")]
     Foreign(&'static str),
 }
 
-/// In whose course a store is called.
+/// The context in which a store is called.
 pub trait Caller: Send {
-    /// The envelope of the next call, of `function`.
+    /// Returns the envelope for the next call, which is to `function`.
     fn envelope(&mut self, function: &str) -> Envelope;
 
-    /// An idempotency key that no other call has.
+    /// Returns a unique idempotency key.
     fn new_key(&self) -> Arc<str>;
 
-    /// Carries calls out.
+    /// Returns the dispatcher.
     fn dispatch(&self) -> Arc<dyn Dispatch>;
 }
 
-/// Some keys, in the order of their bytes.
+/// One page of keys, in byte order.
 #[derive(Debug)]
 pub struct Page {
     /// The keys.
     pub keys: Vec<String>,
-    /// What to go on after; none if nothing follows.
+    /// The key to continue after. `None` on the last page.
     pub next: Option<String>,
 }
 
-/// A store, called by somebody.
+/// A handle to a store on behalf of a caller.
 pub struct Store<'a, C> {
-    /// In whose course.
+    /// The calling context.
     pub caller: &'a mut C,
-    /// Which store.
+    /// The store's service ID.
     pub id: ServiceId,
 }
 
 impl<C: Caller> Store<'_, C> {
-    /// The value of each key.
+    /// Returns the value of each key.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -77,7 +81,8 @@ impl<C: Caller> Store<'_, C> {
         Ok(values)
     }
 
-    /// The values of the first of these keys: as many as one call may carry, about a megabyte, and at least one.
+    /// Returns the values for a prefix of `keys`: as many as fit in one call (about a megabyte),
+    /// and at least one.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -92,7 +97,7 @@ impl<C: Caller> Store<'_, C> {
         read.ok_or(StoreError::Foreign("get"))
     }
 
-    /// The bytes that the value of a key has.
+    /// Returns the size of a key's value in bytes.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -105,7 +110,7 @@ impl<C: Caller> Store<'_, C> {
         option(size, number).ok_or(StoreError::Foreign("size"))
     }
 
-    /// Keys that begin with `prefix` and come after `after`, at most `limit`.
+    /// Returns up to `limit` keys that start with `prefix` and sort after `after`.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -121,7 +126,7 @@ impl<C: Caller> Store<'_, C> {
         page(answer).ok_or(StoreError::Foreign("scan"))
     }
 
-    /// Gives keys their values.
+    /// Sets the values of keys.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -134,7 +139,7 @@ impl<C: Caller> Store<'_, C> {
         Ok(())
     }
 
-    /// Deletes keys; how many had a value.
+    /// Deletes keys and returns how many existed.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -150,7 +155,7 @@ impl<C: Caller> Store<'_, C> {
         Ok(deleted)
     }
 
-    /// Adds to a number; the sum.
+    /// Increments an unsigned counter and returns its new value.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -162,7 +167,7 @@ impl<C: Caller> Store<'_, C> {
         }
     }
 
-    /// The same for numbers that may be negative.
+    /// Adds to a signed counter and returns its new value.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -174,7 +179,7 @@ impl<C: Caller> Store<'_, C> {
         }
     }
 
-    /// Gives a key a value if it has the value `old`; whether it did.
+    /// Sets a key to `new` if its current value is `old`. Returns whether the value was swapped.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -192,7 +197,7 @@ impl<C: Caller> Store<'_, C> {
         }
     }
 
-    /// Calls a function that may refuse.
+    /// Calls a function that can refuse the operation.
     async fn change(
         &mut self,
         function: &'static str,
@@ -218,7 +223,8 @@ impl<C: Caller> Store<'_, C> {
             function: function.into(),
         });
         let mut envelope = self.caller.envelope(&name.to_string());
-        // With a key it is tried on other hosts also if one of them may have executed it, and has one effect all the same.
+        // With a key, the call can be retried on other hosts even if it may have been executed, and
+        // still takes effect once.
         let given = envelope.idempotency_key.is_some();
         if !given {
             envelope.idempotency_key = Some(self.caller.new_key());
@@ -226,7 +232,8 @@ impl<C: Caller> Store<'_, C> {
         let again = given.then(|| (envelope.clone(), arguments.clone()));
         let answer = self.dispatch(&name, envelope, arguments).await;
         let answer = match (answer, again) {
-            // The repeated request does something else this time. An expired key stays an error: the operation may be the same one.
+            // The retried request performs a different operation this time. An expired key remains
+            // an error, because the operation may be the same.
             (Err(CallError::KeyReused { .. }), Some((mut envelope, arguments))) => {
                 envelope.idempotency_key = Some(self.caller.new_key());
                 self.dispatch(&name, envelope, arguments).await
@@ -239,7 +246,8 @@ impl<C: Caller> Store<'_, C> {
         }
     }
 
-    /// Begins a call. Its answer borrows nothing, since whoever waits for it may be moved to another thread, and the caller cannot be shared by two.
+    /// Starts a call. The future borrows nothing, because it may move to another thread and the
+    /// caller is not `Sync`.
     fn dispatch(
         &self,
         function: &Arc<FunctionName>,
@@ -249,7 +257,7 @@ impl<C: Caller> Store<'_, C> {
         let invocation = Invocation {
             service: self.id,
             function: Arc::clone(function),
-            // Its component comes with this host.
+            // The store's component ships with this host.
             types: None,
             arguments: Payload::Values(arguments),
             envelope,
@@ -259,7 +267,7 @@ impl<C: Caller> Store<'_, C> {
     }
 }
 
-/// Cuts items into parts that one call may carry.
+/// Splits items into batches that each fit in one call.
 fn parts<T>(items: Vec<T>, bytes: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let (mut parts, mut taken) = (Vec::<Vec<T>>::new(), 0);
     for item in items {
@@ -275,7 +283,7 @@ fn parts<T>(items: Vec<T>, bytes: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     parts
 }
 
-/// A value on its way.
+/// Encodes a value for a call.
 fn carried(bytes: &[u8]) -> Val {
     let (case, text) = match std::str::from_utf8(bytes) {
         Ok(text) => ("text", text.to_owned()),
@@ -284,7 +292,7 @@ fn carried(bytes: &[u8]) -> Val {
     Val::Variant(case.into(), Some(Box::new(Val::String(text))))
 }
 
-/// A value that arrived.
+/// Decodes a value from a result.
 fn bytes(value: Val) -> Option<Vec<u8>> {
     let Val::Variant(case, Some(text)) = value else {
         return None;
@@ -296,7 +304,7 @@ fn bytes(value: Val) -> Option<Vec<u8>> {
     }
 }
 
-/// The outer one is none if it is no option, or has something else in it.
+/// Decodes an option. The outer `Option` is `None` if the value has the wrong type.
 fn option<T>(value: Val, read: impl FnOnce(Val) -> Option<T>) -> Option<Option<T>> {
     match value {
         Val::Option(None) => Some(None),
@@ -342,7 +350,7 @@ mod tests {
         assert_eq!(bytes(Val::String("text".into())), None);
     }
 
-    /// A store that has forgotten the result of every key, and counts its calls.
+    /// A store that reports every idempotency key as expired and counts its calls.
     #[derive(Default)]
     struct Forgetful(AtomicU32);
 

@@ -1,4 +1,4 @@
-//! Talks to the admin interface of a host on behalf of a command.
+//! The CLI's client for a host's admin interface.
 
 use crate::admin::client::{self, Place};
 use crate::cli::check;
@@ -15,25 +15,28 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Which host to talk to.
+/// Selects the host to connect to.
 #[derive(Debug, Clone, Args)]
 pub struct Admin {
-    /// Admin address of the host to ask, or HOST@FILE for one of a cluster file, also on another machine [env: BOOKSHOP_ADMIN] [default: 127.0.0.1:9101]
+    /// Admin address of the host, or HOST@FILE for a host in a cluster file, which may be on
+    /// another machine [env: BOOKSHOP_ADMIN] [default: 127.0.0.1:9101]
     #[arg(long = "admin", value_name = "ADDR", value_parser = target)]
     target: Option<Target>,
-    /// Client whose certificate to show on another machine: one of cluster.operators or cluster.readers
+    /// Client certificate to present to a remote host: a name from cluster.operators or
+    /// cluster.readers
     #[arg(long = "admin-as", value_name = "NAME", value_parser = str::parse::<HostName>)]
     client: Option<HostName>,
-    /// File with the token of that host, which all but root and the user who runs it need [env: BOOKSHOP_ADMIN_TOKEN_FILE]
+    /// File with the host's token, required for everyone except root and the user who runs the host
+    /// [env: BOOKSHOP_ADMIN_TOKEN_FILE]
     #[arg(long = "admin-token", value_name = "FILE")]
     token_file: Option<PathBuf>,
 }
 
-/// A host, as it is named on the command line or known from a cluster file.
+/// A host specified on the command line or taken from a cluster file.
 #[derive(Debug, Clone)]
 enum Target {
     Address(SocketAddr),
-    /// One of a file that is still to be read.
+    /// A host in a cluster file that has not been read yet.
     Host {
         name: HostName,
         file: PathBuf,
@@ -72,14 +75,15 @@ fn target(text: &str) -> Result<Target, String> {
     Ok(Target::Host { name, file })
 }
 
-/// The host to ask where nothing else is said.
+/// The default admin address.
 const DEFAULT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9101);
-/// Names another one, where [`Admin`] does not.
+/// Environment variable used when `--admin` is not given.
 const VARIABLE: &str = "BOOKSHOP_ADMIN";
-/// Names the file where [`Admin`] does not.
+/// Environment variable used when `--admin-token` is not given.
 const TOKEN_VARIABLE: &str = "BOOKSHOP_ADMIN_TOKEN_FILE";
 
-/// An address as people type it: `127.0.0.1:9101`, `localhost:9101`, `:9101`, `9101`, or as a URL.
+/// Parses an address in any of these forms: `127.0.0.1:9101`, `localhost:9101`, `:9101`, `9101`, or
+/// a URL.
 pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
     let plain = text
         .strip_prefix("http://")
@@ -97,7 +101,8 @@ pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
 }
 
 impl Admin {
-    /// That of a host of a cluster file. Where other machines reach it, this asks with the certificate of the host itself.
+    /// Targets a host of a cluster file. If its address is not loopback, authenticates with that
+    /// host's own certificate.
     #[must_use]
     pub fn of(config: &Config, host: &Host) -> Self {
         Self::to(Target::Known(Box::new(Known::of(config, host))))
@@ -111,7 +116,7 @@ impl Admin {
         }
     }
 
-    /// The host that is meant.
+    /// Returns the selected host.
     fn target(&self) -> Result<Target, Failure> {
         if let Some(target) = &self.target {
             return Ok(target.clone());
@@ -124,10 +129,10 @@ impl Admin {
         }
     }
 
-    /// The same of another host, which this one knows to be there.
+    /// Targets another host, whose name and address this host reported.
     ///
     /// # Errors
-    /// The cluster file is wrong, or does not have that host.
+    /// The cluster file is invalid or does not contain that host.
     pub fn another(&self, name: &str, address: SocketAddr, os: &Os) -> Result<Self, Failure> {
         let target = match self.target()? {
             Target::Host { file, .. } => Target::Host {
@@ -145,7 +150,7 @@ impl Admin {
         other.place(os).map(|_| other)
     }
 
-    /// Where the host is, and how to speak to it.
+    /// Resolves the host's address and TLS settings.
     fn place(&self, os: &Os) -> Result<(SocketAddr, Place), Failure> {
         let known = match self.target()? {
             Target::Address(address) if address.ip().is_loopback() => {
@@ -184,10 +189,10 @@ impl Admin {
         Ok((address, Place::secured(address, config, own.server_name())))
     }
 
-    /// Reads something.
+    /// Sends a GET request.
     ///
     /// # Errors
-    /// No host answers, or it answers with an error.
+    /// The host does not respond, or returns an error.
     pub async fn get<T: DeserializeOwned>(
         &self,
         os: &Os,
@@ -197,10 +202,10 @@ impl Admin {
         self.exchange(os, path, None, within).await
     }
 
-    /// Has something done.
+    /// Sends a POST request.
     ///
     /// # Errors
-    /// No host answers, or it answers with an error.
+    /// The host does not respond, or returns an error.
     pub async fn post<T: DeserializeOwned>(
         &self,
         os: &Os,
@@ -225,10 +230,10 @@ impl Admin {
         read(address, path, answered)
     }
 
-    /// Asks whether the host can serve.
+    /// Checks whether the host is ready.
     ///
     /// # Errors
-    /// It cannot, or does not answer.
+    /// The host is not ready, or does not respond.
     pub async fn ready(&self, os: &Os, within: Duration) -> Result<(), Failure> {
         let token = self.token(os)?;
         let (_, place) = self.place(os)?;
@@ -247,10 +252,10 @@ impl Admin {
         }
     }
 
-    /// Hands a component over.
+    /// Uploads a component.
     ///
     /// # Errors
-    /// No host answers, or it answers with an error.
+    /// The host does not respond, or returns an error.
     pub async fn hand_over<T: DeserializeOwned>(
         &self,
         os: &Os,
@@ -263,7 +268,7 @@ impl Admin {
         read(address, client::COMPONENTS_PATH, answered)
     }
 
-    /// The token that was named; none if none was.
+    /// Reads the token, if a token file was specified.
     fn token(&self, os: &Os) -> Result<Option<String>, Failure> {
         let named = process::variable(TOKEN_VARIABLE).map(PathBuf::from);
         let Some(file) = self.token_file.clone().or(named) else {
@@ -286,7 +291,8 @@ fn read<T: DeserializeOwned>(
     if !status.is_success() {
         return Err(refusal(status, &answer));
     }
-    // A path by which the mistake can be found is worth more than the whole answer, which may be long.
+    // Report the request path and the decoding error instead of the whole response, which may be
+    // long.
     serde_json::from_value(answer).map_err(|error| {
         Failure::failed(format!(
             "{address} answered {path} with something else ({error}); are host and command of the same version?"

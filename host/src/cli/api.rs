@@ -1,4 +1,4 @@
-//! Talks to the api endpoint of a host on behalf of a command.
+//! The CLI's client for a host's API endpoint.
 
 use crate::cli::admin::address;
 use crate::cli::check;
@@ -11,28 +11,28 @@ use clap::Args;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-/// Which host to call through.
+/// Selects the host to call through.
 #[derive(Debug, Clone, Args)]
 pub struct Api {
-    /// Api address of the host to call through, on this machine
+    /// API address of a host on this machine
     #[arg(long = "api", value_name = "ADDR", default_value = "127.0.0.1:7201", value_parser = address)]
     address: SocketAddr,
-    /// Cluster file, to call through a host of it on another machine
+    /// Cluster file, for calling through a host on another machine
     #[arg(long, value_name = "FILE", requires_all = ["host", "client"], conflicts_with = "address")]
     cluster: Option<PathBuf>,
-    /// That host
+    /// Host in the cluster file to call through
     #[arg(long, value_name = "NAME", requires = "cluster", value_parser = str::parse::<HostName>)]
     host: Option<HostName>,
-    /// Whose certificate to show: a client's, made with `certs issue FILE NAME --client`
+    /// Client certificate to present, created with `certs issue FILE NAME --client`
     #[arg(long = "as", id = "client", value_name = "NAME", requires = "cluster", value_parser = str::parse::<HostName>)]
     client: Option<HostName>,
 }
 
 impl Api {
-    /// A connection to it.
+    /// Connects to the host.
     ///
     /// # Errors
-    /// No host answers, or it is not to be trusted, or does not trust us.
+    /// The host does not respond, or either side rejects the other's certificate.
     pub async fn connect(&self, os: &Os) -> Result<Client, Failure> {
         match (&self.cluster, &self.host, &self.client) {
             (Some(file), Some(host), Some(client)) => certified(file, host, client, os).await,
@@ -41,7 +41,8 @@ impl Api {
     }
 }
 
-/// Where the api of a host is from here: one that listens on all addresses of its machine is where the other hosts find it.
+/// Returns a host's API address. A wildcard address is replaced by the address at which peers reach
+/// the host.
 async fn located(host: &config::Host, os: &Os) -> Result<SocketAddr, Failure> {
     let mut address = host.api;
     match &host.machine {

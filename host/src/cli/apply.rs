@@ -1,4 +1,4 @@
-//! `bookshop-host apply`: a cluster file takes the place of the active one, after a look at what that changes.
+//! `bookshop-host apply`: shows what a cluster file changes, then makes it the active one.
 
 use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
@@ -28,16 +28,16 @@ pub struct Arguments {
     /// The cluster file
     #[arg(value_name = "FILE", required_unless_present = "revision")]
     file: Option<PathBuf>,
-    /// Go back to this revision, with the components of then
+    /// Roll back to this revision, including its components
     #[arg(long, value_name = "N", conflicts_with = "file")]
     revision: Option<u64>,
     /// Only show what would change
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
-    /// Lose what removed services keep
+    /// Allow deleting the data of removed services
     #[arg(long)]
     accept_data_loss: bool,
     #[command(flatten)]
@@ -49,20 +49,21 @@ pub struct Arguments {
     admin: Admin,
 }
 
-/// What was found, and done.
+/// The command's JSON output.
 #[derive(Debug, Serialize)]
 struct Applied<'a> {
-    /// The revision that was compared with; 0 if there was none.
+    /// The revision compared against, or 0 if there was none.
     base: u64,
     changes: &'a [Change],
-    /// The revision that is active now; none if nothing was applied.
+    /// The new active revision. `None` if nothing was applied.
     revision: Option<u64>,
 }
 
-/// Compares, asks, applies, and waits until the hosts run it.
+/// Shows the changes, asks for confirmation, applies the file, and waits for the rollout.
 ///
 /// # Errors
-/// The file is wrong or changes what cannot be changed, a component is missing, no host answers, it refuses, or a host cannot run it.
+/// The file is invalid or makes an unsupported change, a component is missing, the host does not
+/// respond or refuses, or a host cannot run the revision.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let admin = &arguments.admin;
     let proposal = match (&arguments.file, arguments.revision) {
@@ -122,7 +123,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     settle(current, &config, revision, &arguments.waiting, admin, os).await
 }
 
-/// The file that the host runs while there is no revision, as revision 0.
+/// Returns the file that the host runs while there is no revision, as revision 0.
 fn started_with(state: &ControlPart) -> Option<Value> {
     Some(Value {
         revision: 0,
@@ -133,10 +134,11 @@ fn started_with(state: &ControlPart) -> Option<Value> {
     })
 }
 
-/// Waits until the hosts run `revision`, which has this file, and have the copies of state that it has more than the one `before`; or not at all, if nobody is to wait.
+/// Waits until the hosts run `revision`, whose file is `config`, and have created the replicas that
+/// it adds relative to `before`. Returns immediately if waiting is disabled.
 ///
 /// # Errors
-/// A host cannot run it, or not all is done in time.
+/// A host cannot run the revision, or the wait times out.
 pub async fn settle(
     before: Option<&Value>,
     config: &Config,
@@ -158,7 +160,7 @@ pub async fn settle(
     copies::wait(grown, until, config, admin, os).await
 }
 
-/// The changes as they are shown.
+/// Formats the changes for display.
 pub fn lines(
     changes: &[Change],
     config: &Config,
@@ -190,12 +192,12 @@ pub fn lines(
     changes.iter().map(line).collect()
 }
 
-/// The user agrees.
+/// Asks the user for confirmation.
 fn agree(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.yes {
         return Ok(());
     }
-    // Two answers on one standard output could not be told apart.
+    // A prompt would be mixed into the JSON on standard output.
     if arguments.json || !console::is_answered() {
         return Err(Failure::usage(
             "no terminal to confirm on: pass --yes to apply this, or --dry-run to look only",

@@ -1,4 +1,5 @@
-//! `bookshop-host backup`: the state of replicated services into one file, or to standard output, while they serve.
+//! `bookshop-host backup`: writes the state of replicated services to a file or standard output,
+//! without downtime.
 
 use crate::admin::data::Data;
 use crate::admin::groups::GroupPart;
@@ -22,23 +23,24 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// A host asks another one for a state, which waits for a majority.
+/// Request timeout. The host requests the state from a peer, which waits for a quorum.
 const WITHIN: Duration = Duration::from_secs(15);
-/// How often a service is begun again that has no leader, or whose leader goes away at that moment: an election takes less.
+/// Retry limit for a service that has no leader or loses it at the start. The retries outlast an
+/// election.
 const TRIES_MAX: u32 = 5;
 const TRY_PAUSE: Duration = Duration::from_millis(500);
-/// How often it is said how far a large service is, in bytes.
+/// Bytes between progress messages for a large service.
 const SAY_EVERY: u64 = 64 << 20;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The file to write, of which there must be none; `-` for standard output
+    /// Output file, which must not exist; `-` for standard output
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Only these services; otherwise all that are replicated
+    /// Services to back up; defaults to all replicated services
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     services: Vec<ServiceName>,
-    /// Print what was written as JSON
+    /// Print a summary as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -48,14 +50,14 @@ pub struct Arguments {
 #[derive(Debug, Deserialize)]
 struct Status {
     cluster: String,
-    /// Whether the cluster keeps its own state, in a service.
+    /// Whether the cluster stores its own state in the `control` service.
     #[serde(default)]
     control: bool,
     #[serde(default)]
     groups: Vec<GroupPart>,
 }
 
-/// What was written of a service.
+/// Summary of one service's backup.
 #[derive(Debug, Serialize)]
 pub(super) struct Written {
     #[serde(flatten)]
@@ -70,10 +72,11 @@ impl From<BackupError> for Failure {
     }
 }
 
-/// Writes it.
+/// Writes the backup.
 ///
 /// # Errors
-/// No host answers, a service has no leader, or the file cannot be written, or nobody reads standard output to its end.
+/// The host does not respond, a service has no leader, the file cannot be written, or standard
+/// output is closed early.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let is_stream = arguments.file == Path::new(stream::STANDARD);
     if is_stream && stream::is_output_read() {
@@ -83,7 +86,8 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     }
     let (status, unfounded) = settled(arguments, os).await?;
     let owners = owners(arguments, &status);
-    // The cluster's own state is the file that its hosts are started with, with the secrets of its services: only who asks for it gets it.
+    // The control state is the cluster file, which contains the services' secrets. Include it only
+    // on explicit request.
     let is_own = |name: &String| status.control && name == CONTROL;
     let known = status.groups.into_iter().map(|group| group.service);
     let known: Vec<String> = known.collect();
@@ -121,9 +125,9 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         console::line(&summary(arguments, &header, bytes, &written));
         return Ok(());
     }
-    // Under another name until it is whole.
+    // Write under a temporary name until the backup is complete.
     let part = part_of(&arguments.file);
-    // What is left of one that was broken off.
+    // Remove the leftover of an interrupted backup.
     let _ = os.blocks.remove(&part);
     let writer = Writer::create(os.blocks.as_ref(), &part, &header)?;
     let written = write_all(writer, &header, &owners, arguments, os).await;
@@ -140,10 +144,11 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(output::line(&summary(arguments, &header, bytes, &written))?)
 }
 
-/// How many slices each partition serves, by service.
+/// Number of slices that each partition serves, by service.
 type Owners = BTreeMap<String, BTreeMap<String, usize>>;
 
-/// The owners of the services in the backup. Slices only move to later partitions, so equal counts mean that none has moved.
+/// Returns the slice counts of the services in the backup. Slices only move to later partitions, so
+/// equal counts mean that none has moved.
 fn owners(arguments: &Arguments, status: &Status) -> Owners {
     let mut owners = Owners::new();
     for group in &status.groups {
@@ -157,8 +162,8 @@ fn owners(arguments: &Arguments, status: &Status) -> Owners {
     owners
 }
 
-/// The status once no slice is moving, and the groups that were never founded. Partitions are read one after another, so a moving slice could be in two of
-/// them, or in none.
+/// Waits until no slice is moving, then returns the status and the groups that were never founded.
+/// Partitions are read sequentially, so a moving slice could appear in two of them or in none.
 async fn settled(arguments: &Arguments, os: &Os) -> Result<(Status, Vec<String>), Failure> {
     let mut tries = 0;
     loop {
@@ -196,7 +201,7 @@ async fn settled(arguments: &Arguments, os: &Os) -> Result<(Status, Vec<String>)
     }
 }
 
-/// The groups that exist on no host. Earlier versions of the host do not report them.
+/// Returns the groups that exist on no host. Older versions of the host do not report them.
 async fn unfounded(arguments: &Arguments, status: &Status, os: &Os) -> Vec<String> {
     let leaderless = status.groups.iter().filter(|group| group.leader.is_none());
     let mut groups: Vec<String> = leaderless.map(|group| group.service.clone()).collect();
@@ -225,7 +230,8 @@ async fn check_whole(before: &Owners, arguments: &Arguments, os: &Os) -> Result<
     }
 }
 
-/// The groups of a service among those that are `known`. One that nobody knows is asked for all the same: the host says what is wrong.
+/// Returns a service's groups among the `known` ones. An unknown service is requested anyway, so
+/// that the host reports the error.
 pub(super) fn groups_of(service: &ServiceName, known: &[String]) -> Vec<String> {
     let is_its = |group: &&String| {
         let name = group.parse::<GroupName>();
@@ -238,7 +244,7 @@ pub(super) fn groups_of(service: &ServiceName, known: &[String]) -> Vec<String> 
     }
 }
 
-/// What was written, as the command says it.
+/// Formats the command's summary.
 fn summary(arguments: &Arguments, header: &Header, bytes: u64, written: &[Written]) -> String {
     if arguments.json {
         let summary = json!({
@@ -283,7 +289,7 @@ async fn write_all(
     Ok((writer.finish()?, written))
 }
 
-/// Writes one service, all of it as of one entry.
+/// Writes one service's state as of a single log entry.
 async fn write(
     writer: &mut Writer,
     service: &str,
@@ -292,7 +298,7 @@ async fn write(
     os: &Os,
 ) -> Result<Written, Failure> {
     let mut tries = 0;
-    // Until the first part is there another state does as well.
+    // Until the first chunk arrives, it is safe to retry with a newer state.
     let (kept, mut part) = loop {
         match begin(service, arguments, os).await {
             Ok(begun) => break begun,

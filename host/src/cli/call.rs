@@ -1,4 +1,4 @@
-//! `bookshop-host call`: one call of a function of a running service.
+//! `bookshop-host call`: calls one function of a running service.
 
 use crate::cli::api::Api;
 use crate::cli::failure::Failure;
@@ -11,23 +11,23 @@ use std::time::Duration;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// What to call: an interface or a service, a dot, and the function
+    /// The function to call: an interface or service, a dot, and the function name
     #[arg(value_name = "TARGET.FUNCTION", value_parser = function)]
     function: String,
-    /// One WAVE text for each parameter
-    // A negative number is no option.
+    /// One WAVE value per parameter
+    // A negative number must not be parsed as an option.
     #[arg(value_name = "ARGS", allow_negative_numbers = true)]
     arguments: Vec<String>,
     /// Print the result as JSON instead of WAVE
     #[arg(long)]
     json: bool,
-    /// How long the answer may take, for example 500ms or 5s; the service's own limit by default
+    /// Timeout for the call, for example 500ms or 5s; defaults to the service's own limit
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     timeout: Option<Duration>,
-    /// Calls with equal keys have one effect
+    /// Idempotency key: calls with the same key take effect once
     #[arg(long, value_name = "KEY")]
     idempotency_key: Option<String>,
-    /// Let any replica answer a query at once, from a state that may be a little older than the call
+    /// Let any replica answer a query immediately, from possibly slightly stale state
     #[arg(long)]
     stale_ok: bool,
     #[command(flatten)]
@@ -37,7 +37,7 @@ pub struct Arguments {
 const FUNCTION_FORM: &str =
     "write an interface or a service, a dot and a function, for example suggestions.suggest";
 
-/// The host finds out whether there is such a function; whether it is one at all is clear here.
+/// Checks only the syntax. The host checks whether the function exists.
 fn function(text: &str) -> Result<String, String> {
     match text.rsplit_once('.') {
         Some((target, function)) if !target.is_empty() && !function.is_empty() => {
@@ -50,7 +50,7 @@ fn function(text: &str) -> Result<String, String> {
 /// Calls the function and prints its result.
 ///
 /// # Errors
-/// No host answers, the name or an argument makes no sense, or the call failed.
+/// The host does not respond, the name or an argument is invalid, or the call failed.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let Arguments {
         function,

@@ -1,6 +1,8 @@
-//! `bookshop-host certs`: the cluster's certificate authority, and the certificates of its hosts and clients.
+//! `bookshop-host certs`: manages the cluster's certificate authority (CA) and the certificates of
+//! its hosts and clients.
 //!
-//! Works on the folder alone: the cluster file is read for names and for where the folder is, and no host is asked.
+//! These commands work only on the certificate directory and contact no host. The cluster file
+//! provides the names and the directory's location.
 
 use crate::cli::check;
 use crate::cli::failure::Failure;
@@ -17,27 +19,27 @@ use clap::{Args, Subcommand};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Running hosts look at their files every second. After this long all of them have followed.
+/// Running hosts check their files every second, so all of them have reloaded after this time.
 const HOSTS_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Make the cluster's authority, and a certificate for each host of the file
+    /// Create the cluster's certificate authority (CA) and a certificate for each host
     #[command(
         after_help = "The key of the authority stays in the folder. Copy to each other machine: authority.pem, revoked.pem if\nthere is one, HOST.pem and HOST-key.pem of its host.\n\nExample:\n  bookshop-host certs init config/cluster.toml"
     )]
     Init(Init),
-    /// Issue the certificate of one host or client
+    /// Issue a certificate for one host or client
     #[command(
         after_help = "Examples:\n  bookshop-host certs issue config/cluster.toml delta\n  bookshop-host certs issue config/cluster.toml reports --client --days 90"
     )]
     Issue(Issue),
-    /// Replace certificates and keys; running hosts follow within two seconds
+    /// Replace certificates and keys; running hosts reload them within two seconds
     #[command(
         after_help = "An old certificate stays valid until it ends. If its key may be known to others, revoke it first.\nWith --authority, copy authority.pem to every other machine before the certificates it signed.\n\nExamples:\n  bookshop-host certs rotate config/cluster.toml\n  bookshop-host certs rotate config/cluster.toml alpha beta --days 90\n  bookshop-host certs rotate config/cluster.toml --authority && bookshop-host certs retire config/cluster.toml"
     )]
     Rotate(Rotate),
-    /// Trust only the newest authority from now on
+    /// Stop trusting all but the newest CA
     #[command(after_help = "Example:\n  bookshop-host certs retire config/cluster.toml")]
     Retire(Retire),
     /// Revoke the current certificate of a host or client
@@ -45,28 +47,28 @@ pub enum Command {
         after_help = "Examples:\n  bookshop-host certs revoke config/cluster.toml beta\n  bookshop-host certs revoke config/cluster.toml reports --client"
     )]
     Revoke(Revoke),
-    /// Show the certificates: of whom, until when, signed by whom
+    /// List certificates with their subject, expiry date and issuer
     #[command(
         after_help = "Examples:\n  bookshop-host certs show config/cluster.toml\n  bookshop-host certs show config/cluster.toml --json"
     )]
     Show(Show),
 }
 
-/// Which folder.
+/// Selects the certificate directory.
 #[derive(Debug, Args)]
 struct Place {
     /// The cluster file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Keep everything here instead of where the cluster file says, as in `run`
+    /// Use this data directory instead of the one in the cluster file, as with `run`
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 }
 
-/// How long.
+/// Certificate lifetime.
 #[derive(Debug, Args)]
 struct Life {
-    /// Days until the certificates end, at most as long as the authority lives
+    /// Days until the certificates expire, limited by the CA's lifetime
     #[arg(long, value_name = "DAYS", default_value_t = DAYS_DEFAULT, value_parser = clap::value_parser!(u32).range(1..=i64::from(DAYS_MAX)))]
     days: u32,
 }
@@ -75,7 +77,7 @@ struct Life {
 pub struct Init {
     #[command(flatten)]
     place: Place,
-    /// Make only what is missing, and nothing if all is there: for scripts
+    /// Create only what is missing; safe to run repeatedly from scripts
     #[arg(long)]
     missing: bool,
     #[command(flatten)]
@@ -86,10 +88,10 @@ pub struct Init {
 pub struct Issue {
     #[command(flatten)]
     place: Place,
-    /// The host of the file, or with --client any name
+    /// A host in the cluster file, or any name with --client
     #[arg(value_name = "NAME", value_parser = str::parse::<HostName>)]
     name: HostName,
-    /// For a program outside the cluster, which may use the api addresses
+    /// Issue a client certificate, for an external program that uses the API addresses
     #[arg(long)]
     client: bool,
     #[command(flatten)]
@@ -100,13 +102,13 @@ pub struct Issue {
 pub struct Rotate {
     #[command(flatten)]
     place: Place,
-    /// Only these; otherwise all hosts of the file, or with --client all clients
+    /// Names to rotate; defaults to all hosts in the file, or all clients with --client
     #[arg(value_name = "NAME", value_parser = str::parse::<HostName>)]
     names: Vec<HostName>,
-    /// Clients instead of hosts
+    /// Rotate client certificates instead of host certificates
     #[arg(long)]
     client: bool,
-    /// Make a new authority first; the old ones stay trusted until `certs retire`
+    /// Create a new CA first; the old ones stay trusted until `certs retire`
     #[arg(long)]
     authority: bool,
     #[command(flatten)]
@@ -126,7 +128,7 @@ pub struct Revoke {
     /// The host or client
     #[arg(value_name = "NAME", value_parser = str::parse::<HostName>)]
     name: HostName,
-    /// A client instead of a host
+    /// Revoke a client certificate instead of a host certificate
     #[arg(long)]
     client: bool,
 }
@@ -140,10 +142,11 @@ pub struct Show {
     json: bool,
 }
 
-/// Does what one of the commands says.
+/// Runs a `certs` subcommand.
 ///
 /// # Errors
-/// The cluster file is wrong, a name is not in it, or the folder does not allow it.
+/// The cluster file is invalid, a name is not in it, or the certificate directory's contents do not
+/// allow the operation.
 pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Init(arguments) => init(&arguments, os),
@@ -179,7 +182,7 @@ fn registrar(config: &Config, os: &Os) -> Result<Registrar, Failure> {
     Ok(Registrar::open(&folder, &config.cluster.name, os)?.with_addresses(config))
 }
 
-/// A host of the file or a client; a host that is not in the file is a mistake.
+/// Returns the identity of a host or client. A host must be in the cluster file.
 fn holder(config: &Config, name: &HostName, is_client: bool) -> Result<Identity, Failure> {
     let cluster = &config.cluster.name;
     if is_client {
@@ -237,7 +240,7 @@ async fn rotate(arguments: &Rotate, os: &Os) -> Result<(), Failure> {
             config.path.display()
         ))?;
         console::line("waiting until running hosts trust it");
-        // A host that already shows a certificate of the new authority must not meet one that does not trust it yet.
+        // All hosts must trust the new CA before any host presents a certificate signed by it.
         sleep(os.clock.as_ref(), HOSTS_WAIT).await;
     }
     let registrar = registrar(&config, os)?;
@@ -247,7 +250,7 @@ async fn rotate(arguments: &Rotate, os: &Os) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Known before anything is changed, so that a wrong name changes nothing.
+/// Resolves all names before any change, so that an invalid name changes nothing.
 fn holders_to_rotate(
     arguments: &Rotate,
     config: &Config,
@@ -282,7 +285,7 @@ async fn retire(arguments: &Retire, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     registrar(&config, os)?.retirable()?;
     console::line("waiting until running hosts show their newest certificates");
-    // A host that still shows one of an old authority must not meet one that gave that authority up.
+    // All hosts must stop presenting certificates of an old CA before any host stops trusting it.
     sleep(os.clock.as_ref(), HOSTS_WAIT).await;
     let retired = registrar(&config, os)?.retire()?;
     Ok(output::line(&format!(
@@ -293,7 +296,7 @@ async fn retire(arguments: &Retire, os: &Os) -> Result<(), Failure> {
 
 fn revoke(arguments: &Revoke, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
-    // A host may have been taken out of the file before it is revoked, so any name will do.
+    // Accept any name, because a host may be removed from the file before it is revoked.
     let cluster = &config.cluster.name;
     let who = if arguments.client {
         Identity::client(cluster, &arguments.name)

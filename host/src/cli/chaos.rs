@@ -1,7 +1,7 @@
-//! `bookshop-host chaos …`: faults on the links of a running cluster.
+//! `bookshop-host chaos …`: injects faults into the links of a running cluster.
 //!
-//! What is typed becomes one request; the host that is asked knows the names and passes it on. What can be judged without
-//! them is judged here.
+//! Each command becomes one request. The receiving host resolves the host names and forwards it.
+//! Checks that do not need the names run here.
 
 use crate::admin::chaos::{Healing, Injection, Link, Place};
 use crate::cli::admin::Admin;
@@ -23,27 +23,27 @@ mod sides;
 #[cfg(test)]
 mod tests;
 
-/// The host that is asked gives the others two seconds.
+/// Request timeout. The receiving host allows its peers two seconds.
 const WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Cut hosts off from others: no message passes between the two groups, in either direction
+    /// Partition the network: block all messages between two groups of hosts, in both directions
     #[command(
         after_help = "Examples:\n  bookshop-host chaos partition alpha beta,gamma\n  bookshop-host chaos partition alpha beta,gamma --for 10s"
     )]
     Partition(Partition),
-    /// Let a share of the messages between hosts vanish
+    /// Drop a percentage of the messages between hosts
     #[command(
         after_help = "A share of 0% ends it.\n\nExamples:\n  bookshop-host chaos drop alpha beta 20%\n  bookshop-host chaos drop alpha beta,gamma 0.5% --one-way --for 10s"
     )]
     Drop(Loss),
-    /// Let messages between hosts wait before they leave
+    /// Delay the messages between hosts
     #[command(
         after_help = "A delay of 0ms ends it.\n\nExamples:\n  bookshop-host chaos delay alpha beta 50ms --jitter 20ms\n  bookshop-host chaos delay alpha beta 2s --one-way --for 1min"
     )]
     Delay(Wait),
-    /// Stop a service on one host and leave it alone on the others
+    /// Stop a service on one host only
     #[command(
         after_help = "`chaos heal` does not start it again, `chaos start-service` does.\n\nExample:\n  bookshop-host chaos stop-service fraud-detection beta"
     )]
@@ -51,7 +51,7 @@ pub enum Command {
     /// Start a service on one host
     #[command(after_help = "Example:\n  bookshop-host chaos start-service fraud-detection beta")]
     StartService(Service),
-    /// End all drops, delays and partitions, or those between the hosts that are named
+    /// Remove all drops, delays and partitions, or only those between the given hosts
     #[command(
         after_help = "Examples:\n  bookshop-host chaos heal\n  bookshop-host chaos heal alpha beta,gamma"
     )]
@@ -77,10 +77,10 @@ pub struct Partition {
 pub struct Loss {
     #[command(flatten)]
     between: Between,
-    /// The share of messages, for example 20% or 0.5%
+    /// Percentage of messages to drop, for example 20% or 0.5%
     #[arg(value_name = "SHARE", value_parser = str::parse::<Percent>)]
     share: Percent,
-    /// Only messages from the first to the second
+    /// Affect only messages from the first group of hosts to the second
     #[arg(long)]
     one_way: bool,
     #[command(flatten)]
@@ -93,13 +93,13 @@ pub struct Loss {
 pub struct Wait {
     #[command(flatten)]
     between: Between,
-    /// How long, at most 60s with the jitter
+    /// The delay, at most 60s including jitter
     #[arg(value_name = "TIME", value_parser = milliseconds)]
     time: u64,
-    /// How much longer or shorter a message may wait, at random
+    /// Maximum random deviation from the delay, in either direction
     #[arg(long, value_name = "TIME", value_parser = milliseconds, default_value = "0ms")]
     jitter: u64,
-    /// Only messages from the first to the second
+    /// Affect only messages from the first group of hosts to the second
     #[arg(long)]
     one_way: bool,
     #[command(flatten)]
@@ -122,10 +122,10 @@ pub struct Service {
 
 #[derive(Debug, Args)]
 pub struct Heal {
-    /// A host, or several with commas between them; everywhere if left out
+    /// Comma-separated hosts on one side; omit to heal all links
     #[arg(value_name = "HOSTS", value_parser = str::parse::<Side>, requires = "other")]
     one: Option<Side>,
-    /// The hosts at the other ends
+    /// Comma-separated hosts on the other side
     #[arg(value_name = "HOSTS", value_parser = str::parse::<Side>)]
     other: Option<Side>,
     #[command(flatten)]
@@ -135,17 +135,17 @@ pub struct Heal {
 /// The links between two groups of hosts.
 #[derive(Debug, Args)]
 pub struct Between {
-    /// A host, or several with commas between them
+    /// Comma-separated hosts on one side
     #[arg(value_name = "HOSTS", value_parser = str::parse::<Side>)]
     one: Side,
-    /// The hosts at the other ends
+    /// Comma-separated hosts on the other side
     #[arg(value_name = "HOSTS", value_parser = str::parse::<Side>)]
     other: Side,
 }
 
 #[derive(Debug, Args)]
 pub struct Lasting {
-    /// End it after this time; without it, it lasts until `chaos heal`
+    /// Remove the fault after this time; by default it lasts until `chaos heal`
     #[arg(long = "for", value_name = "TIME", value_parser = milliseconds)]
     for_ms: Option<u64>,
 }
@@ -155,10 +155,10 @@ struct Done {
     message: String,
 }
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// No host answers, or it refuses; what was typed makes no sense.
+/// The host does not respond or refuses, or the arguments are invalid.
 pub async fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Partition(partition) => {
@@ -205,7 +205,7 @@ impl Heal {
     fn request(&self) -> Result<Healing, Failure> {
         let links = match (&self.one, &self.other) {
             (Some(one), Some(other)) => Some(sides::links(one, other, false)?),
-            // The parser lets nobody name one side only.
+            // The parser rejects a single side.
             (None | Some(_), _) => None,
         };
         Ok(Healing { links })
@@ -242,7 +242,7 @@ fn injection(links: Vec<Link>, lasting: &Lasting) -> Injection {
     }
 }
 
-/// A length of time as the admin interface takes it.
+/// Parses a duration into milliseconds, the unit of the admin interface.
 fn milliseconds(text: &str) -> Result<u64, String> {
     let time = duration::parse(text).map_err(|error| error.to_string())?;
     if time.subsec_nanos() % 1_000_000 > 0 {
@@ -253,7 +253,7 @@ fn milliseconds(text: &str) -> Result<u64, String> {
             "{text:?} is finer than a millisecond, and timers are not; write whole ones, for example {example:?}"
         ));
     }
-    // What is too long for the number is refused as too long anyway.
+    // Saturate, since a duration that overflows is refused as too long anyway.
     Ok(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
 }
 

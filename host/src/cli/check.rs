@@ -1,4 +1,5 @@
-//! `bookshop-host check`: the cluster file and its components, loaded and linked as a host would, without starting anything.
+//! `bookshop-host check`: loads and links a cluster file's components as a host would, without
+//! starting anything.
 
 use crate::call::dispatch::ServiceId;
 use crate::cli::build;
@@ -34,7 +35,7 @@ pub struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
-    /// Build what is stale first
+    /// Build stale components first
     #[arg(long)]
     build: bool,
     /// Print the findings as JSON
@@ -42,7 +43,7 @@ pub struct Arguments {
     json: bool,
 }
 
-/// All that was found out.
+/// The complete result of the check.
 #[derive(Debug, Serialize)]
 struct Findings<'a> {
     ok: bool,
@@ -50,25 +51,25 @@ struct Findings<'a> {
     services: &'a [Finding],
 }
 
-/// What was found out about one service.
+/// The result for one service.
 #[derive(Debug, Serialize)]
 struct Finding {
     name: String,
     ok: bool,
-    /// Why the component is not what its sources say: it can run, but is an older one.
+    /// The reason why the component is stale. It can run, but is older than its sources.
     stale: Option<String>,
     digest: Option<String>,
     bytes: Option<usize>,
     exports: Vec<String>,
     error: Option<String>,
-    /// What cannot be seen from here.
+    /// A requirement that cannot be checked from this machine.
     note: Option<String>,
 }
 
-/// Reads the cluster file, or that of a packed application.
+/// Reads a cluster file, either standalone or from a packed application.
 ///
 /// # Errors
-/// It cannot be read, or something in it is wrong.
+/// The file is unreadable or invalid.
 pub fn read(path: &Path, os: &Os) -> Result<Config, ConfigError> {
     match given::read(path, os)? {
         given::Given::File(text) => parse(path, &text, os),
@@ -76,13 +77,14 @@ pub fn read(path: &Path, os: &Os) -> Result<Config, ConfigError> {
     }
 }
 
-/// Reads `text` as the cluster file at `path`.
+/// Parses `text` as the cluster file at `path`.
 ///
 /// # Errors
-/// Something in it is wrong.
+/// The file is invalid.
 pub fn parse(path: &Path, text: &str, os: &Os) -> Result<Config, ConfigError> {
     let mut config = Config::read(path, |_| Ok(text.to_owned()))?;
-    // Versions that took `~` for a name kept everything in a folder called so; who has one goes on with it.
+    // Older versions did not expand `~` and stored data in a directory with that name. Keep using
+    // it if it exists.
     let called_home = config.cluster.data_called_home.take();
     if let Some(folder) = called_home.filter(|folder| os.disk.list(folder).is_ok()) {
         config.keep_in(&folder);
@@ -90,10 +92,10 @@ pub fn parse(path: &Path, text: &str, os: &Os) -> Result<Config, ConfigError> {
     Ok(config)
 }
 
-/// Checks everything and prints what it found.
+/// Runs all checks and prints the findings.
 ///
 /// # Errors
-/// The configuration is wrong, or a service cannot run.
+/// The configuration is invalid, or a service cannot run.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let opened = match Opened::read(&arguments.config, os) {
         Ok(opened) => opened,
@@ -108,10 +110,10 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         Err(error) => return Err(error.into()),
     };
     let mut config = opened.config.clone();
-    // What people have, and not where it was unpacked for this.
+    // Report the user's file, not the temporary unpacked copy.
     config.path.clone_from(&arguments.config);
     if arguments.build {
-        // What fails here is found again below, with its service.
+        // The check below reports build failures for each service.
         build::build(
             &config,
             &build::target(&config),
@@ -190,7 +192,7 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
     Ok(findings.collect())
 }
 
-/// Whether a service's files can be read here.
+/// Checks that a service's files are readable on this machine.
 fn files(config: &Config, service: &ServiceConfig, os: &Os) -> Result<(), String> {
     let limit = service.limits.files_bytes;
     let read = Given::read(
@@ -202,7 +204,7 @@ fn files(config: &Config, service: &ServiceConfig, os: &Os) -> Result<(), String
     read.map(drop).map_err(|error| chain(&error))
 }
 
-/// What has to be the same on several machines, of which this is one at most.
+/// Returns a note if a service reads files that must be identical on several machines.
 fn spread_files(config: &Config, service: &ServiceConfig) -> Option<String> {
     let around = &service.surroundings;
     let paths = around.files.iter().chain(&around.stdin);
@@ -297,7 +299,7 @@ fn text(config: &Config, findings: &[Finding], style: Style) -> String {
     lines.join("\n")
 }
 
-/// Exported interfaces without what every reader knows.
+/// Formats exported interface names without their versions.
 fn exports(names: &[String]) -> String {
     if names.is_empty() {
         "-".to_owned()

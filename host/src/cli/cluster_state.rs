@@ -1,4 +1,5 @@
-//! The cluster's own state, as commands need it: with a revision that is active. Right after a start that takes an election and a write, for which they wait.
+//! Fetches the cluster's control state for commands that need an active revision. Right after
+//! startup, they wait for an election and the first write.
 
 use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
@@ -8,19 +9,21 @@ use crate::os::clock::sleep;
 use crate::os::{Os, console};
 use std::time::Duration;
 
-/// How long the host that is asked may take: it asks the leader, who may have to be elected, several things.
+/// Request timeout. The host sends several requests to the leader, which may need electing first.
 pub const WITHIN: Duration = Duration::from_secs(30);
-/// How long to wait for the first revision: an election, and handing the components to a majority of the hosts.
+/// Time to wait for the first revision, which needs an election and the replication of the
+/// components to a majority.
 const FIRST_WITHIN: Duration = Duration::from_secs(30);
-/// How often the cluster is asked for it.
+/// Polling interval.
 const POLL: Duration = Duration::from_millis(200);
-/// Whoever waits for longer is told what for.
+/// Delay before a waiting message is printed.
 const SILENT: Duration = Duration::from_secs(1);
 
-/// The cluster's state, once a revision is active; without one if the host says why there is none, or after 30 s.
+/// Returns the control state once a revision is active. Returns it without one if the host reports
+/// an obstacle, or after 30 s.
 ///
 /// # Errors
-/// No host answers, or the cluster keeps no state of its own.
+/// The host does not respond, or the cluster has no control state.
 pub async fn state(admin: &Admin, os: &Os) -> Result<ControlPart, Failure> {
     let clock = os.clock.as_ref();
     let until = clock.monotonic().saturating_add(FIRST_WITHIN);
@@ -45,10 +48,10 @@ pub async fn state(admin: &Admin, os: &Os) -> Result<ControlPart, Failure> {
     asked.await
 }
 
-/// The cluster's state, and the revision that is active.
+/// Returns the control state and the active revision.
 ///
 /// # Errors
-/// As for [`state`]; or there is none.
+/// See [`state`]. Also fails if no revision is active.
 pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlPart, Value), Failure> {
     let mut state = state(admin, os).await?;
     match state.current.take() {
@@ -62,12 +65,12 @@ pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlPart, Value), Fail
     }
 }
 
-/// Why the host cannot write the first revision.
+/// Returns the reason why the host cannot write the first revision.
 fn obstacle(state: &ControlPart) -> Option<&str> {
     state.started_with.as_ref()?.obstacle.as_deref()
 }
 
-/// What to say of a service that the active cluster file does not have.
+/// Returns the error for a service that is not in the active cluster file.
 pub fn no_service<'a>(service: &str, known: impl Iterator<Item = &'a str>) -> Failure {
     let known: Vec<&str> = known.collect();
     Failure::usage(format!(

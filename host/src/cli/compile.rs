@@ -1,4 +1,5 @@
-//! `bookshop-host compile-component`: what a host runs as a child process, so that a runaway compiler takes down nobody.
+//! `bookshop-host compile-component`: runs as a child process of a host, so that a runaway compiler
+//! cannot crash the host.
 
 use crate::cli::failure::Failure;
 use crate::component::compile::{self, CompileError};
@@ -12,9 +13,9 @@ pub struct Arguments {
     pub wasm: PathBuf,
     /// Its SHA-256 in hexadecimal
     pub digest: String,
-    /// Where the compiled code goes
+    /// Output file for the compiled code
     pub output: PathBuf,
-    /// Let all other processes go first
+    /// Run at a low priority
     #[arg(long = "yield")]
     pub yields: bool,
 }
@@ -22,7 +23,7 @@ pub struct Arguments {
 /// Compiles one component in this process.
 ///
 /// # Errors
-/// The component is not valid, or the output cannot be written.
+/// The component is invalid, or the output cannot be written.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if arguments.yields {
         process::yield_to_others();

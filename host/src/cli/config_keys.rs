@@ -1,4 +1,4 @@
-//! `bookshop-host config-keys`: every key of a cluster file.
+//! `bookshop-host config-keys`: lists every key of a cluster file.
 
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
@@ -8,7 +8,7 @@ use clap::Args;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Only keys whose path contains this text
+    /// Show only keys whose path contains this text
     #[arg(value_name = "TEXT")]
     filter: Option<String>,
     /// Print the keys as JSON
@@ -39,7 +39,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(output::line(&text(&keys, Style::of_stdout()))?)
 }
 
-/// A line for each key, and below it what it means.
+/// Formats each key as one line, followed by its description.
 fn text(keys: &[&KeyDoc], style: Style) -> String {
     let mut table = Table::new(&["KEY", "DEFAULT", "RANGE", "TYPE"]);
     for key in keys {

@@ -1,7 +1,8 @@
-//! `bookshop-host dev`: runs a cluster, and swaps what is edited.
+//! `bookshop-host dev`: runs a cluster and hot swaps components when their sources change.
 //!
-//! Watches the files that components are made from; what is stale is built, and what came out
-//! otherwise than before takes its place while the hosts serve. What does not build, or does not fit, is said, and everything runs on as it was.
+//! Watches the sources, rebuilds stale components, and swaps in those whose output changed without
+//! downtime. If a component fails to build or is incompatible, the error is printed and the cluster
+//! keeps running unchanged.
 
 use crate::cli::admin::Admin;
 use crate::cli::apply::{Proposal, Waiting, lines};
@@ -23,29 +24,29 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How often files are looked at: sooner than anybody who saves one looks at the page.
+/// File polling interval, shorter than it takes to save a file and switch to the browser.
 const LOOK: Duration = Duration::from_millis(200);
 
-/// How long a host may take to say that it is up before it is asked again.
+/// Timeout for one check that a host is up.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-/// What follows `dev` on the command line.
+/// Arguments of `dev`.
 #[derive(Debug, Args)]
 pub struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
-    /// Keep everything here instead of where the cluster file says
+    /// Use this data directory instead of the one in the cluster file
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 }
 
-/// Runs until it is told to stop.
+/// Runs the cluster until it is stopped.
 ///
 /// # Errors
-/// As of `run`; or the cluster keeps no state of its own, by which components are swapped.
+/// The errors of `run`, or the cluster has no control state, which hot swaps require.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
-    // Whatever can be read only once `run` refuses, and says why.
+    // `run` rejects input that can be read only once, with its own explanation.
     let is_file = !stream::is_stream(&arguments.config);
     if is_file && !check::read(&arguments.config, os)?.cluster.control {
         return Err(Failure::usage(format!(
@@ -62,24 +63,24 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// Sees what was edited.
+/// Watches for edits.
 struct Watcher<'a> {
     path: &'a Path,
     os: &'a Os,
-    /// When the file, and what each component is made from, was changed, as far as it was acted on.
+    /// Fingerprints of the cluster file and the sources as of the last handled change.
     seen: Seen,
 }
 
-/// Fingerprints of the cluster file, and by service.
+/// Fingerprints of the cluster file and of each service's sources.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Seen {
     file: Option<Stamp>,
     services: BTreeMap<String, u64>,
-    /// What each of them reads by `files` and `stdin`.
+    /// Fingerprints of the files that each service reads through `files` and `stdin`.
     given: BTreeMap<String, u64>,
 }
 
-/// What nobody waits for.
+/// The result of a future that never completes.
 enum Never {}
 
 impl<'a> Watcher<'a> {
@@ -92,14 +93,14 @@ impl<'a> Watcher<'a> {
     }
 
     async fn watch(&mut self) -> Never {
-        // What is stale when the hosts start is built before they do, which takes as long as its compilers do.
+        // Stale components are built before the hosts start, which can take arbitrarily long.
         while !self.is_up().await {
             sleep(self.os.clock.as_ref(), LOOK).await;
         }
         let (config, mut now) = self.look();
         let services = config.iter().flat_map(Config::own_services);
         for service in services {
-            // Edited while others were built: not yet seen.
+            // The service was edited while others were being built, so mark it as unseen.
             let is_stale = |config| build::staleness(config, service, self.os).is_some();
             if config.as_ref().is_some_and(is_stale) {
                 now.services.remove(service.name.as_str());
@@ -115,7 +116,7 @@ impl<'a> Watcher<'a> {
             let is_file_edited = now.file != self.seen.file;
             let is_edited = |service: &&ServiceConfig| {
                 let name = service.name.as_str();
-                // An edited file may build something otherwise.
+                // An edited cluster file may change how a component is built.
                 let is_stale =
                     |config: &Config| build::staleness(config, service, self.os).is_some();
                 now.services.get(name) != self.seen.services.get(name)
@@ -129,7 +130,8 @@ impl<'a> Watcher<'a> {
             let name = |service: &ServiceConfig| service.name.to_string();
             let edited: Vec<String> = services().filter(is_edited).map(name).collect();
             let given: Vec<&ServiceConfig> = services().filter(is_given_more).collect();
-            // Noted before cargo runs: what is edited meanwhile is seen with the next look.
+            // Record the fingerprints before building, so that the next poll detects edits made
+            // during the build.
             self.seen = now;
             let acted = match is_file_edited || !edited.is_empty() {
                 true => self.act(&edited).await,
@@ -149,7 +151,7 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// Whether a host answers.
+    /// Returns whether the first host responds.
     async fn is_up(&self) -> bool {
         let config = check::read(self.path, self.os).ok();
         let first = |config: &Config| Some(Admin::of(config, config.hosts.first()?));
@@ -160,7 +162,7 @@ impl<'a> Watcher<'a> {
         status.await.is_ok()
     }
 
-    /// The file, if it makes sense, and when everything was changed.
+    /// Returns the cluster file, if valid, and the current fingerprints.
     fn look(&self) -> (Option<Config>, Seen) {
         let file = stamp(self.path);
         let config = check::read(self.path, self.os).ok();
@@ -180,7 +182,7 @@ impl<'a> Watcher<'a> {
         (config, seen)
     }
 
-    /// Builds what was edited, and puts in force what came out.
+    /// Builds the edited services and applies the result.
     async fn act(&self, edited: &[String]) -> Result<(), Failure> {
         let config = check::read(self.path, self.os)?;
         let started = self.os.clock.monotonic();
@@ -200,7 +202,7 @@ impl<'a> Watcher<'a> {
         self.put_in_force(Admin::of(&config, host), started).await
     }
 
-    /// Has hosts read the files of `services` again.
+    /// Makes the hosts reload the files of `services`.
     async fn read_again(
         &self,
         config: &Config,
@@ -209,7 +211,7 @@ impl<'a> Watcher<'a> {
         let admin = config.hosts.first().map(|host| Admin::of(config, host));
         let admin = admin.ok_or_else(|| Failure::usage("the cluster file has no host"))?;
         for service in services {
-            // Any host has all of them do it.
+            // The receiving host forwards the request to all others.
             let path = format!("/v1/services/{}/start", service.name);
             let _: IgnoredAny = admin.post(self.os, &path, &json!({}), DRAIN_WAIT).await?;
             console::line(&format!("{} has the files that were edited", service.name));

@@ -1,4 +1,5 @@
-//! `bookshop-host exec`: runs a program once, without a cluster, and ends as it does.
+//! `bookshop-host exec`: runs a WebAssembly program once, without a cluster, and exits with its
+//! exit code.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Answer, Dispatch, Invocation, ServiceId};
@@ -35,31 +36,31 @@ use toml::{Table, Value};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// What it may reach: "http:HOST:PORT", "tcp:HOST:PORT" or "listen:IP:PORT"; can be given several times
+    /// Network access to allow: "http:HOST:PORT", "tcp:HOST:PORT" or "listen:IP:PORT"; repeatable
     #[arg(long, value_name = "GRANT")]
     grant: Vec<Grant>,
-    /// A variable of its environment: NAME=VALUE, or NAME for that of this one; can be given several times
+    /// Environment variable to set: NAME=VALUE, or NAME to inherit it; repeatable
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = variable)]
     env: Vec<(String, String)>,
-    /// A folder that it sees as /, to read and not to write
+    /// Directory to mount read-only as /
     #[arg(long, value_name = "FOLDER")]
     files: Option<PathBuf>,
-    /// How much that folder may hold; it is read into memory
+    /// Size limit for that directory, which is read into memory
     #[arg(long, value_name = "SIZE", default_value = "64MiB", value_parser = size::parse)]
     files_limit: u64,
-    /// A text that it reads by wasi:config; can be given several times
+    /// Value to provide through wasi:config; repeatable
     #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
     config: Vec<(String, String)>,
-    /// Memory that it may take
+    /// Memory limit
     #[arg(long, value_name = "SIZE", default_value = "64MiB", value_parser = size::parse)]
     memory: u64,
-    /// Processor time that it may take; any unless set
+    /// CPU time limit; unlimited by default
     #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
     cpu: Option<Duration>,
-    /// Time after which it is ended; never unless set
+    /// Wall-clock time limit; unlimited by default
     #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
     time: Option<Duration>,
-    /// The program, and what it is given as arguments
+    /// The component to run, followed by its arguments
     #[arg(value_name = "FILE.wasm", required = true, trailing_var_arg = true, allow_hyphen_values = true, num_args = 1..)]
     program: Vec<String>,
 }
@@ -79,10 +80,10 @@ fn variable(text: &str) -> Result<(String, String), String> {
     Ok((text.to_owned(), value))
 }
 
-/// Runs the program to its end.
+/// Runs the component to completion.
 ///
 /// # Errors
-/// It cannot be run, was ended, or ended with another code than 0.
+/// It cannot be run, was terminated, or exited with a non-zero code.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let file = PathBuf::from(&arguments.program[0]);
     let config = arguments.service(&file)?;
@@ -136,7 +137,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     match ended {
         Ok(Ended::Returned(Ok(())) | Ended::Exited(0)) => Ok(()),
         Ok(Ended::Returned(Err(()))) => Err(Failure::exited(1)),
-        // As the system does with that of any program.
+        // Keep only the low byte, as the OS does with any exit code.
         Ok(Ended::Exited(code)) => Err(Failure::exited(code.to_le_bytes()[0])),
         Ok(Ended::Failed(error)) => Err(Failure::failed(error.to_string())),
         Err(_elapsed) => Err(Failure::failed(format!(
@@ -147,7 +148,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
 }
 
 impl Arguments {
-    /// The section that a cluster file would have for the program, so that it gets what a service gets.
+    /// Builds an equivalent cluster file section, so that the component runs like a service.
     fn service(&self, file: &Path) -> Result<ServiceConfig, Failure> {
         let texts = |pairs: &[(String, String)]| {
             let pairs = pairs.iter().cloned();
@@ -191,10 +192,10 @@ impl Arguments {
     }
 }
 
-/// The program in the log.
+/// The service name shown in the log.
 const NAME: &str = "program";
 
-/// What a file has to have besides services. Nobody listens there.
+/// The required part of a cluster file apart from its services. Nothing listens on these addresses.
 const CLUSTER: &str = r#"[cluster]
 name = "exec"
 [[host]]
@@ -205,7 +206,7 @@ api = "127.0.0.1:0"
 admin = "127.0.0.1:0"
 "#;
 
-/// The folder for compiled code, that of this user alone.
+/// Returns this user's cache directory for compiled code.
 fn cache() -> Result<PathBuf, Failure> {
     let set = |name| process::variable(name).filter(|folder| !folder.is_empty());
     let folder = match (set("XDG_CACHE_HOME"), set("HOME")) {
@@ -219,7 +220,7 @@ fn cache() -> Result<PathBuf, Failure> {
     Ok(folder.join("bookshop-host").join(COMPILED_FOLDER))
 }
 
-/// Names options of this command, where a host names keys of the cluster file.
+/// Converts a file error so that it names this command's options instead of cluster file keys.
 fn unread(error: FilesError) -> Failure {
     Failure::failed(match error {
         FilesError::TooLarge { limit } => format!(
@@ -273,7 +274,7 @@ fn service(config: ServiceConfig, os: &Os) -> Service {
     }
 }
 
-/// There are no other services.
+/// A dispatcher with no services.
 struct Nobody;
 
 impl Dispatch for Nobody {

@@ -1,4 +1,4 @@
-//! Why a command ends without having done what it was asked: messages for a person, a code for a script.
+//! Command failures: messages for the user and an exit code for scripts.
 
 use crate::admin;
 use crate::call::call_error::CallError;
@@ -9,30 +9,30 @@ use shop_load::LoadError;
 use std::error::Error;
 use std::io;
 
-/// The end of a command that did not succeed.
+/// The outcome of a failed command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     code: u8,
     messages: Vec<String>,
 }
 
-/// It was tried and did not work.
+/// The operation failed.
 const OPERATION: u8 = 1;
-/// The command line or the configuration has to be changed first.
+/// The command line or the configuration is invalid.
 const USAGE: u8 = 2;
-/// No host answers: start one, or name another address.
+/// No host responds: start one, or use another address.
 const UNREACHABLE: u8 = 3;
-/// It was done, and something that follows from it takes longer than the command waits.
+/// The operation succeeded, but its follow-up work outlasted the command's wait.
 const UNDER_WAY: u8 = 4;
 
 impl Failure {
-    /// It was tried and did not work, because of `error` and its causes.
+    /// Creates an operation failure from `error` and its causes.
     #[must_use]
     pub fn operation(error: &dyn Error) -> Self {
         Self::failed(chain(error))
     }
 
-    /// It was tried and did not work.
+    /// Creates an operation failure.
     #[must_use]
     pub fn failed(message: impl Into<String>) -> Self {
         Self {
@@ -41,7 +41,7 @@ impl Failure {
         }
     }
 
-    /// It was done, and what follows from it is still under way.
+    /// Reports that the operation succeeded but its follow-up work is still in progress.
     #[must_use]
     pub fn under_way(message: impl Into<String>) -> Self {
         Self {
@@ -50,7 +50,7 @@ impl Failure {
         }
     }
 
-    /// What was typed or configured is wrong.
+    /// Creates a failure for an invalid command line or configuration.
     #[must_use]
     pub fn usage(message: impl Into<String>) -> Self {
         Self {
@@ -59,7 +59,7 @@ impl Failure {
         }
     }
 
-    /// It did not work, and why is part of the result that was printed.
+    /// Creates a failure whose cause is already part of the printed result.
     #[must_use]
     pub fn reported(is_usage: bool) -> Self {
         Self {
@@ -68,7 +68,7 @@ impl Failure {
         }
     }
 
-    /// A program that was run ended with this code, and has said itself what there is to say.
+    /// Passes on the exit code of a guest program, which printed its own messages.
     #[must_use]
     pub fn exited(code: u8) -> Self {
         Self {
@@ -77,13 +77,13 @@ impl Failure {
         }
     }
 
-    /// What to print, one line each.
+    /// Returns the messages to print, one per line.
     #[must_use]
     pub fn messages(&self) -> &[String] {
         &self.messages
     }
 
-    /// The exit code.
+    /// Returns the exit code.
     #[must_use]
     pub fn code(&self) -> u8 {
         self.code
@@ -142,11 +142,11 @@ impl From<LoadError> for Failure {
     }
 }
 
-/// Of writing to standard output.
+/// Converts an error from writing to standard output.
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            // Whoever read the output has seen enough, as `head` has after its lines.
+            // The reader closed the pipe early, as `head` does. That is not a failure.
             io::ErrorKind::BrokenPipe => Self {
                 code: 0,
                 messages: Vec::new(),

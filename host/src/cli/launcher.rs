@@ -1,4 +1,5 @@
-//! `bookshop-host run`: every host of the file as a child process, or one of them in this process.
+//! `bookshop-host run`: runs every host of the cluster file as a child process, or one host in this
+//! process.
 
 use crate::admin::parent::Parent;
 use crate::cli::pack::given;
@@ -24,66 +25,68 @@ mod cluster;
 mod keeper;
 mod readiness;
 
-/// How often a host whose disk has no room for a start looks whether it has some.
+/// Retry interval for a host that cannot start because its disk is full.
 const ROOM_PAUSE: Duration = Duration::from_secs(1);
 
-/// What `run` was asked for.
+/// Options of `run`.
 pub struct Options {
     /// The cluster file.
     pub config: PathBuf,
-    /// Only this host, in this process.
+    /// Run only this host, in this process.
     pub host: Option<String>,
     /// Overrides `cluster.data`.
     pub data: Option<PathBuf>,
-    /// Whether a host that dies is started again.
+    /// Whether to restart a host that dies.
     pub restart: bool,
-    /// Whether another `run` started this process and holds the other ends of its standard input and output.
+    /// Whether another `run` started this process and holds the other ends of its standard input
+    /// and output.
     pub supervised: bool,
-    /// What is said once all hosts are up.
+    /// Message to print once all hosts are up.
     pub greeting: Option<String>,
-    /// The outside.
+    /// Operating system access.
     pub os: Os,
 }
 
-/// Why `run` ended without having been asked to.
+/// The reason why `run` ended unexpectedly.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// The configuration is wrong.
+    /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// A component cannot be built.
     #[error(transparent)]
     Build(#[from] build::BuildError),
-    /// Hosts cannot know each other.
+    /// The hosts' certificates cannot be prepared.
     #[error(transparent)]
     Certificates(#[from] CertificateError),
-    /// The host does not start.
+    /// The host failed to start.
     #[error(transparent)]
     Start(#[from] StartError),
-    /// What the host has taken up of the cluster's state cannot be changed.
+    /// The host's record of its revision cannot be updated.
     #[error(transparent)]
     Taken(#[from] RevisionError),
-    /// The host stopped by itself, because what it keeps was not safe any more. What it had promised is kept.
+    /// The host stopped itself because its state was no longer safe. Acknowledged writes are
+    /// preserved.
     #[error("the host stopped: {0}")]
     Failed(String),
-    /// No host has started, and none will: why, a line for each.
+    /// No host has started or will start. Holds one reason per line.
     #[error("no host starts:\n{0}")]
     NoneStarts(String),
-    /// The cluster file is gone once it was read.
+    /// The cluster file can be read only once.
     #[error("cannot run what is in {}: each host reads the cluster file when it starts, and this can be read only once; write it into a file, and run that", .path.display())]
     ReadOnce {
-        /// What was given instead of a file.
+        /// The path that is not a regular file.
         path: PathBuf,
     },
-    /// The operating system refuses signals, pipes or this program's own path.
+    /// Setting up signals or pipes, or finding the binary's own path, failed.
     #[error("cannot prepare to run")]
     System(#[from] io::Error),
-    /// The host has drained, but its process cannot become a new one.
+    /// The host drained, but its process image could not be replaced.
     #[error("cannot restart in place")]
     Replace(#[source] io::Error),
 }
 
-/// Runs until Ctrl-C or SIGTERM, then drains. A second Ctrl-C ends everything at once.
+/// Runs until Ctrl-C or SIGTERM, then drains. A second Ctrl-C stops everything immediately.
 ///
 /// # Errors
 /// See [`RunError`].
@@ -115,7 +118,7 @@ pub async fn run(mut options: Options) -> Result<(), RunError> {
     }
 }
 
-/// Says so to a service manager that takes silence for a process that hangs, until this is dropped.
+/// Sends keepalives to the service manager's watchdog until the task is dropped.
 fn say_alive(os: &Os) -> Option<Task<()>> {
     // As sd_watchdog_enabled(3) advises.
     let period = service_manager::watchdog()? / 2;
@@ -141,7 +144,7 @@ async fn one(options: &Options, config: Arc<Config>, name: &str) -> Result<(), R
     let launcher = parent.clone();
     let gone = async {
         match parent_gone {
-            // However the reading task ended, there is no parent any more.
+            // The parent is gone, regardless of how the reader task ended.
             Some(gone) => drop(gone.await),
             None => pending().await,
         }
@@ -209,7 +212,7 @@ async fn one(options: &Options, config: Arc<Config>, name: &str) -> Result<(), R
     }
 }
 
-/// A host that does not start because of what it tries begins anew with what it ran before.
+/// If the host failed to start because of a new revision, restarts it with the previous one.
 fn give_up_trial(config: &Config, name: &str, error: StartError, os: &Os) -> Result<(), RunError> {
     let is_ours = !matches!(
         error,
@@ -231,7 +234,7 @@ fn give_up_trial(config: &Config, name: &str, error: StartError, os: &Os) -> Res
         .map_err(RunError::Replace)
 }
 
-/// Drains the host and makes this process a new image of its program, unless it is told to stop before that.
+/// Drains the host and replaces the process image, unless a stop is requested first.
 async fn restart_in_place(
     host: Host,
     signals: &mut StopSignals,

@@ -10,7 +10,8 @@ use serde::Deserialize;
 use serde_json::json;
 use std::time::Duration;
 
-/// A drain may take as long as `cluster.drain-timeout` allows, which is at most an hour, and then some for the answer.
+/// Request timeout: the maximum `cluster.drain-timeout` of one hour, plus a margin for the
+/// response.
 pub const DRAIN_WAIT: Duration = Duration::from_secs(3660);
 
 #[derive(Debug, Args)]
@@ -37,10 +38,10 @@ struct Done {
 }
 
 impl Service {
-    /// Lets the service take no more calls.
+    /// Drains and stops the service.
     ///
     /// # Errors
-    /// No host answers, or it refuses.
+    /// The host does not respond, or refuses.
     pub async fn stop(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/services/{}/stop", self.name), os).await
     }
@@ -48,7 +49,7 @@ impl Service {
     /// Loads the service again.
     ///
     /// # Errors
-    /// No host answers, or it refuses.
+    /// The host does not respond, or refuses.
     pub async fn start(self, os: &Os) -> Result<(), Failure> {
         post(
             &self.admin,
@@ -60,10 +61,10 @@ impl Service {
 }
 
 impl Host {
-    /// Lets the host drain and end.
+    /// Drains and stops the host.
     ///
     /// # Errors
-    /// No host answers, or it refuses.
+    /// The contacted host does not respond, or refuses.
     pub async fn stop(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/hosts/{}/stop", self.name), os).await
     }
@@ -71,15 +72,15 @@ impl Host {
     /// Starts the host.
     ///
     /// # Errors
-    /// No host answers, or it refuses.
+    /// The contacted host does not respond, or refuses.
     pub async fn start(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/hosts/{}/start", self.name), os).await
     }
 
-    /// Lets the host drain and begin anew in the same process.
+    /// Drains the host and restarts it in place.
     ///
     /// # Errors
-    /// No host answers, or it refuses.
+    /// The contacted host does not respond, or refuses.
     pub async fn restart(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/hosts/{}/restart", self.name), os).await
     }

@@ -1,15 +1,15 @@
-//! `bookshop-host load`: orders for a cluster that runs the shop.
+//! `bookshop-host load`: generates orders for a cluster that runs the shop.
 //!
-//! What an order is and when the books balance is known to the crate `shop-load` alone: no code of the host names a service.
+//! Only the `shop-load` crate knows about orders and balances, so no host code names a service.
 
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use shop_load::Arguments;
 
-/// Sends the orders and prints what came of them.
+/// Sends the orders and prints the report.
 ///
 /// # Errors
-/// No host answers, or the books do not balance.
+/// No host responds, or the books do not balance.
 pub async fn run(arguments: &Arguments) -> Result<(), Failure> {
     let report = shop_load::run(arguments).await?;
     if arguments.json {

@@ -1,4 +1,4 @@
-//! `bookshop-host logs`: the last lines of the logs of hosts, and then each new one.
+//! `bookshop-host logs`: prints the latest log lines of hosts and optionally follows new ones.
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
@@ -22,18 +22,18 @@ use wanted::Wanted;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Only the lines of these services; `host` for those of the host itself
+    /// Show only these services; `host` selects the host's own lines
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     services: Vec<ServiceName>,
-    /// Go on with new lines until Ctrl-C
+    /// Keep printing new lines until Ctrl-C
     #[arg(long, short)]
     follow: bool,
-    /// How many lines to begin with [default: 100; all with --since]
+    /// Number of recent lines to show [default: 100; all with --since]
     #[arg(long, short = 'n', value_name = "N")]
     lines: Option<usize>,
     #[command(flatten)]
     wanted: Wanted,
-    /// Lines of all hosts of the cluster, in the order of time
+    /// Merge the logs of all hosts in chronological order
     #[arg(long)]
     all_hosts: bool,
     /// Print each line as a JSON object
@@ -43,28 +43,28 @@ pub struct Arguments {
     admin: Admin,
 }
 
-/// Lines to begin with unless something else is asked for.
+/// Default number of recent lines.
 const LINES: usize = 100;
-/// How long a host may hold a request until there is a new line.
+/// Long-poll duration: how long a host may wait for a new line.
 const WAIT_MS: u64 = 20_000;
-/// How long an answer may take beyond that.
+/// Request timeout, including the long poll.
 const WITHIN: Duration = Duration::from_secs(30);
-/// How long to wait before a host is asked again that did not answer, if there are others.
+/// Delay before retrying an unresponsive host when following several hosts.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Answers that wait to be printed.
+/// Capacity of the queue of responses waiting to be printed.
 const PAGES_MAX: usize = 4;
 
 #[derive(Debug, Deserialize)]
 struct Page {
     lines: Vec<LogRecord>,
-    /// Where to go on.
+    /// The `after` value for the next request.
     next: u64,
 }
 
-/// Prints lines until there are no more, or for ever.
+/// Prints the recent lines, then new ones indefinitely with `--follow`.
 ///
 /// # Errors
-/// No host answers, or there is no such service.
+/// The host does not respond, or a service is unknown.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let query = arguments.wanted.query(&arguments.services, os)?;
     let limit = match (arguments.lines, arguments.wanted.has_begin()) {
@@ -85,14 +85,14 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
                 lines.extend(page.lines);
                 followed.push((host, page.next));
             }
-            // The others have lines too, and `status` says what became of this one.
+            // Continue with the other hosts. `status` reports what happened to this one.
             Err(_) if arguments.all_hosts => followed.push((host, 0)),
             Err(failure) => return Err(failure),
         }
     }
-    // Stable: lines of one host stay in their order.
+    // The sort is stable, so each host's lines keep their order.
     lines.sort_by_key(|line| line.wall_ms);
-    // Zero lines is a way to follow from now on; whatever the hosts make of it, not more are printed than asked for.
+    // Enforce the limit regardless of what the hosts return. A limit of zero follows from now on.
     let skipped = lines.len().saturating_sub(limit);
     arguments.print(&lines[skipped..])?;
     if !arguments.follow {
@@ -121,7 +121,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The admin interfaces of all hosts, as one of them knows them.
+/// Returns the admin interfaces of all hosts, as reported by one of them.
 async fn hosts(admin: &Admin, os: &Os) -> Result<Vec<Admin>, Failure> {
     let status: Value = admin.get(os, "/v1/status", WITHIN).await?;
     let hosts = status["hosts"].as_array().into_iter().flatten();
@@ -135,12 +135,12 @@ async fn hosts(admin: &Admin, os: &Os) -> Result<Vec<Admin>, Failure> {
         .collect()
 }
 
-/// Hands on each new line of a host.
+/// Forwards each new log line of a host.
 struct Follower {
     host: Admin,
     next: u64,
     query: String,
-    /// Whether its end is the end.
+    /// Whether this is the only host, so that its failure ends the command.
     is_alone: bool,
     pages: mpsc::Sender<Result<Vec<LogRecord>, Failure>>,
     os: Os,
@@ -166,7 +166,7 @@ impl Follower {
                 Err(failure) => Err(failure),
             };
             let is_over = lines.is_err();
-            // Nobody prints any more only when the command is over.
+            // The receiver is dropped only when the command ends.
             if self.pages.send(lines).await.is_err() || is_over {
                 return;
             }
@@ -187,7 +187,8 @@ impl Arguments {
     }
 }
 
-/// Fields are for people who look: programs that read text read what they know, and others take JSON.
+/// Formats a line. Fields appear only on a terminal, so that scripts see a stable format. Scripts
+/// that need the fields use JSON.
 fn text(line: &LogRecord, has_host: bool, style: Style) -> String {
     let paint = match line.level {
         Level::Trace | Level::Debug => Paint::Dim,

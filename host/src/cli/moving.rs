@@ -1,4 +1,4 @@
-//! `bookshop-host move`: other hosts for a service, while it serves.
+//! `bookshop-host move`: moves a service to other hosts without downtime.
 
 use crate::cli::admin::Admin;
 use crate::cli::apply::{self, Proposal, Waiting};
@@ -20,30 +20,31 @@ pub struct Arguments {
     /// The service or store
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
-    /// The hosts that run it from then on
+    /// Comma-separated destination hosts
     #[arg(long, value_name = "HOSTS", value_delimiter = ',', required = true, value_parser = str::parse::<HostName>)]
     to: Vec<HostName>,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
     admin: Admin,
 }
 
-/// What was done.
+/// The command's JSON output.
 #[derive(Debug, Serialize)]
 struct Moved<'a> {
     service: &'a str,
     before: &'a [HostName],
     after: &'a [HostName],
-    /// The revision of the cluster's state; none if it was there already.
+    /// The new revision. `None` if the service was already on these hosts.
     revision: Option<u64>,
 }
 
-/// Puts the hosts in force, and waits until the service has moved.
+/// Applies the new placement and waits until the service has moved.
 ///
 /// # Errors
-/// There is no such service, it cannot be there, no host answers, or a host cannot run it; then it is where it was, or on both sides.
+/// The service is unknown, the placement is invalid, the host does not respond, or a host cannot
+/// run the service. The service then remains on its old hosts, or on both old and new.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let (name, admin) = (arguments.service.as_str(), &arguments.admin);
     let (mut state, mut current) = active(admin, os).await?;
@@ -75,8 +76,9 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     })?)
 }
 
-/// The hosts that the service has one after the other: while it moves it is in both places, so that no call misses it. The state of a replicated one is brought
-/// to its new hosts before the old ones let go of it.
+/// Returns the successive placements of a move. The service runs on both old and new hosts in
+/// between, so that it is always reachable. A replicated service needs one step, because its state
+/// reaches the new hosts before the old ones release it.
 fn steps(service: &ServiceConfig, to: &[HostName]) -> Vec<Vec<HostName>> {
     let is_there = |host: &HostName| service.hosts.contains(host);
     if to.iter().all(is_there) && to.len() == service.hosts.len() {
@@ -93,7 +95,8 @@ fn steps(service: &ServiceConfig, to: &[HostName]) -> Vec<Vec<HostName>> {
     }
 }
 
-/// Gives the service these hosts in what is `current`; returns the revision once all hosts of the cluster run it. `kept_in` is where they keep their data.
+/// Places the service on `hosts` in a revision based on `current`, and returns that revision once
+/// all hosts run it. `kept_in` is the hosts' data directory.
 async fn place(
     service: &ServiceConfig,
     hosts: &[HostName],
@@ -115,7 +118,7 @@ async fn place(
     Ok(revision)
 }
 
-/// The file with other `hosts` in the section of a service. Everything else stays as its author wrote it.
+/// Returns the file with the service's `hosts` replaced, preserving all other formatting.
 fn placed(config: &str, service: &ServiceConfig, hosts: &[HostName]) -> Result<String, Failure> {
     let mut document: DocumentMut = config.parse().map_err(|error| {
         Failure::failed(format!("cannot read the active cluster file: {error}"))
@@ -133,7 +136,7 @@ fn placed(config: &str, service: &ServiceConfig, hosts: &[HostName]) -> Result<S
     Ok(document.to_string())
 }
 
-/// The hosts in their order, also where one is named twice.
+/// Removes duplicate hosts, preserving order.
 fn each_once(hosts: &[HostName]) -> Vec<HostName> {
     let mut once: Vec<HostName> = Vec::new();
     for host in hosts {

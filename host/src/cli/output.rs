@@ -4,10 +4,12 @@ use crate::os::{console, process};
 use serde::Serialize;
 use std::io::{self, IsTerminal, Write};
 
-/// Writes lines to standard output. What a terminal would obey instead of showing it is written out, wherever they go.
+/// Writes lines to standard output. Terminal control characters are escaped, even if the output is
+/// not a terminal.
 ///
 /// # Errors
-/// As the operating system says; `BrokenPipe` if nobody reads any more, which is no failure of the command.
+/// Any I/O error. `BrokenPipe` means that the reader has gone, which is not a failure of the
+/// command.
 pub fn line(text: &str) -> io::Result<()> {
     match Style::of_stdout().is_coloured {
         true => write(&console::visible_with_looks(text)),
@@ -15,7 +17,8 @@ pub fn line(text: &str) -> io::Result<()> {
     }
 }
 
-/// Writes the text of a file to standard output: as it is where that is a file or a program, and as [`line`] does on a terminal.
+/// Writes a file's text to standard output: unchanged if redirected, and escaped as in [`line`] on
+/// a terminal.
 ///
 /// # Errors
 /// See [`line`].
@@ -32,7 +35,7 @@ fn write(text: &str) -> io::Result<()> {
     stdout.flush()
 }
 
-/// Writes a value as JSON for people and scripts: indented, then a newline.
+/// Writes a value as indented JSON, followed by a newline.
 ///
 /// # Errors
 /// See [`line`].
@@ -42,7 +45,7 @@ pub fn json(value: &impl Serialize) -> io::Result<()> {
     )?))
 }
 
-/// The same on one line, for one of many.
+/// Writes a value as one line of JSON, for streams of values.
 ///
 /// # Errors
 /// See [`line`].
@@ -50,48 +53,49 @@ pub fn json_line(value: &impl Serialize) -> io::Result<()> {
     write(&console::visible_json(&serde_json::to_string(value)?))
 }
 
-/// Whether, and how, to emphasise.
+/// Colour settings for an output stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Style {
     is_coloured: bool,
 }
 
-/// The look of a piece of text.
+/// The style of a piece of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Paint {
-    /// As it is.
+    /// Unstyled.
     Plain,
     /// A heading.
     Bold,
     /// Less important.
     Dim,
-    /// As it should be.
+    /// Healthy.
     Good,
-    /// On its way, or not wanted to run.
+    /// In transition, or deliberately stopped.
     Warn,
-    /// Wrong.
+    /// Failed.
     Bad,
 }
 
 impl Style {
-    /// No colour at all, whatever the terminal.
+    /// No colour, regardless of the terminal.
     #[cfg(test)]
     pub const PLAIN: Self = Self { is_coloured: false };
 
-    /// As on a terminal.
+    /// Returns the style of a colour terminal.
     #[cfg(test)]
     #[must_use]
     pub fn of_terminal() -> Self {
         Self { is_coloured: true }
     }
 
-    /// Whether a person looks at it, and has not asked for plain text.
+    /// Returns whether the output is a terminal and the user has not requested plain text.
     #[must_use]
     pub fn is_seen(self) -> bool {
         self.is_coloured
     }
 
-    /// Colour if a person looks at standard output and did not set NO_COLOR (<https://no-color.org>).
+    /// Uses colour if standard output is a terminal and NO_COLOR is not set
+    /// (<https://no-color.org>).
     #[must_use]
     pub fn of_stdout() -> Self {
         Self {
@@ -99,7 +103,7 @@ impl Style {
         }
     }
 
-    /// The same for standard error.
+    /// Like [`Self::of_stdout`], for standard error.
     #[must_use]
     pub fn of_stderr() -> Self {
         Self {
@@ -107,7 +111,7 @@ impl Style {
         }
     }
 
-    /// `text` with a look, and no other.
+    /// Styles `text`, escaping any control sequences in it.
     #[must_use]
     pub fn paint(self, paint: Paint, text: &str) -> String {
         let [end, bold, dim, bad, good, warn] = console::LOOKS;
@@ -127,13 +131,13 @@ impl Style {
         }
     }
 
-    /// A heading.
+    /// Styles a heading.
     #[must_use]
     pub fn bold(self, text: &str) -> String {
         self.paint(Paint::Bold, text)
     }
 
-    /// Something wrong.
+    /// Styles an error.
     #[must_use]
     pub fn bad(self, text: &str) -> String {
         self.paint(Paint::Bad, text)
@@ -144,7 +148,7 @@ fn is_wanted() -> bool {
     process::variable("NO_COLOR").is_none_or(|value| value.is_empty())
 }
 
-/// A size for people: `61.2 KiB`.
+/// Formats a size: `61.2 KiB`.
 #[must_use]
 pub fn size(bytes: u64) -> String {
     #[allow(
@@ -159,7 +163,7 @@ pub fn size(bytes: u64) -> String {
     }
 }
 
-/// A length of time for people: `850 us`, `1.25 ms`, `3.20 s`.
+/// Formats a duration: `850 us`, `1.25 ms`, `3.20 s`.
 #[must_use]
 pub fn microseconds(value: u64) -> String {
     #[allow(
@@ -174,7 +178,7 @@ pub fn microseconds(value: u64) -> String {
     }
 }
 
-/// How long something has been there: `42 s`, `7 min 3 s`, `3 h 20 min`, `5 d 2 h`.
+/// Formats an uptime: `42 s`, `7 min 3 s`, `3 h 20 min`, `5 d 2 h`.
 #[must_use]
 pub fn uptime(seconds: u64) -> String {
     let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86_400);
@@ -186,7 +190,7 @@ pub fn uptime(seconds: u64) -> String {
     }
 }
 
-/// A number of things: `1 host`, `3 hosts`.
+/// Formats a count with a singular or plural noun: `1 host`, `3 hosts`.
 #[must_use]
 pub fn count(number: usize, thing: &str) -> String {
     let ending = if number == 1 { "" } else { "s" };

@@ -1,29 +1,29 @@
-//! How far a command is: a bar where a person watches, plain lines everywhere else.
+//! Progress output: a bar on a terminal, plain lines otherwise.
 
 use crate::os::console;
 use indicatif::{ProgressBar, ProgressStyle};
 use std::sync::Mutex;
 use std::time::Duration;
 
-/// Hears how far a piece of work is.
+/// Receives progress updates.
 pub trait Progress: Send + Sync {
-    /// Something worth a line.
+    /// Reports a one-line message.
     fn say(&self, line: &str);
 
-    /// `steps` steps begin.
+    /// Starts a task with `steps` steps.
     fn begin(&self, steps: usize);
 
-    /// The next step begins.
+    /// Starts the next step.
     fn step(&self, name: &str);
 
-    /// The step that began last took this long.
+    /// Reports the duration of the current step.
     fn done(&self, name: &str, took: Duration);
 
-    /// All steps are over.
+    /// Reports that all steps have finished.
     fn end(&self);
 }
 
-/// Standard error: a bar on a terminal, else a line for each step.
+/// Reports to standard error: a bar on a terminal, otherwise one line per step.
 #[derive(Default)]
 pub struct Console {
     bar: Mutex<Option<ProgressBar>>,
@@ -41,7 +41,7 @@ impl Console {
 
 impl Progress for Console {
     fn say(&self, line: &str) {
-        // A line in the middle of a bar goes above it.
+        // Print the line above an active bar.
         if !self.with_bar(|bar| bar.suspend(|| console::line(line))) {
             console::line(line);
         }

@@ -1,7 +1,8 @@
-//! `bookshop-host restore`: hosts that keep nothing begin with what a backup has.
+//! `bookshop-host restore`: restores a backup into empty hosts.
 //!
-//! The cluster may be another one than that of the backup: of another name, with other hosts at other addresses. What it runs is what the cluster
-//! file says, so the own state of the old cluster (`control`) stays behind, and so does what the hosts have taken up of it.
+//! The target cluster may differ from the original in name, hosts and addresses. The cluster file
+//! determines what runs, so the old cluster's control state (`control`) is not restored and the
+//! hosts' recorded revisions are discarded.
 
 use crate::cli::backup::Written;
 use crate::cli::failure::Failure;
@@ -24,18 +25,18 @@ mod received;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The backup; `-` for standard input
+    /// The backup file; `-` for standard input
     #[arg(value_name = "BACKUP")]
     backup: PathBuf,
     #[command(flatten)]
     place: Place,
-    /// Only this host, which begins alone; the others join it
+    /// Restore only this host, which starts alone; the others join it
     #[arg(long, value_name = "NAME", value_parser = str::parse::<HostName>)]
     host: Option<HostName>,
-    /// Only this service, and others that are named so; otherwise all of the backup
+    /// Restore only this service; repeatable. Defaults to all services in the backup
     #[arg(long = "service", value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     services: Vec<ServiceName>,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -46,10 +47,10 @@ impl From<OfflineError> for Failure {
     }
 }
 
-/// Does it.
+/// Restores the backup.
 ///
 /// # Errors
-/// The backup is none, or damaged; a host runs or keeps something; its disk fails.
+/// The backup is invalid or corrupt, a host is running or has data, or a disk operation fails.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let console = Console::default();
@@ -84,7 +85,8 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             Failure::failed(format!("cannot make {folder}: {error}"))
         })?;
         locks.push(lock(&beginner.folder, &beginner.host, os)?);
-        // Before anything is written: a host must never begin with the backup and a cluster file of before.
+        // Do this before writing anything: a host must never start with restored data and an
+        // earlier cluster file.
         host_revision::forget(&beginner.folder, os).map_err(|error| Failure::operation(&error))?;
     }
     let mut written = Vec::new();
@@ -112,7 +114,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     ))?)
 }
 
-/// The services that are restored: those that were named, or all but the own state of the old cluster.
+/// Returns the services to restore: the named ones, or all except the old cluster's control state.
 fn chosen<'a>(
     arguments: &Arguments,
     config: &Config,
@@ -129,7 +131,7 @@ fn chosen<'a>(
             )));
         }
     }
-    // A service of the file may have that name where the cluster keeps no state of its own.
+    // Without a control state, the file may define an ordinary service with that name.
     let is_own = |name: &str| {
         let service = config.service(name);
         name == CONTROL && service.is_none_or(|service| config.is_builtin(service))
@@ -153,7 +155,7 @@ fn chosen<'a>(
     Ok(chosen)
 }
 
-/// The hosts that begin, each with the services that it is to have.
+/// Returns the hosts to restore, each with its services.
 fn beginners(
     arguments: &Arguments,
     config: &Config,
@@ -189,7 +191,8 @@ fn beginners(
         };
         let services = services.iter().filter(is_placed);
         let services: Vec<String> = services.map(|name| (*name).to_owned()).collect();
-        // Where the cluster keeps its own state, a host with that of before would bring the old cluster file back.
+        // Include every host if there is a control state. A host with the old one would bring back
+        // the old cluster file.
         if !services.is_empty() || config.cluster.control {
             beginners.push(Beginner {
                 host: host.clone(),
@@ -209,7 +212,8 @@ fn beginners(
     Ok(beginners)
 }
 
-/// No other host may have replicas of what is restored: they would give up what they have for what the backup has, or the other way round.
+/// Fails if another host has replicas of a restored service. Either their data or the backup's
+/// would be lost.
 async fn refuse_others(
     config: &Config,
     services: &[&str],

@@ -1,4 +1,5 @@
-//! `bookshop-host revisions`: the active cluster file, how far the hosts are with it, and those before.
+//! `bookshop-host revisions`: shows the active cluster file, its rollout progress, and earlier
+//! revisions.
 
 use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
@@ -10,25 +11,25 @@ use crate::os::Os;
 use clap::Args;
 use std::time::Duration;
 
-/// The host asks the leader, who may have to be elected, several things.
+/// Request timeout. The host sends several requests to the leader, which may need electing first.
 const WITHIN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Print everything as JSON, the text of the file too
+    /// Print everything as JSON, including the file's text
     #[arg(long)]
     json: bool,
-    /// Print only the text of the file of this revision
+    /// Print only the cluster file of this revision
     #[arg(long, value_name = "REVISION", conflicts_with = "json")]
     file: Option<u64>,
     #[command(flatten)]
     admin: Admin,
 }
 
-/// Shows it.
+/// Prints the revisions.
 ///
 /// # Errors
-/// No host answers, or the cluster keeps no state of its own.
+/// The host does not respond, or the cluster has no control state.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if let Some(revision) = arguments.file {
         let path = format!("/v1/control/revisions/{revision}");

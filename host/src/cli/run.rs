@@ -1,4 +1,4 @@
-//! `bookshop-host run`: the command line of the launcher.
+//! `bookshop-host run`: the launcher's command-line options.
 
 use crate::cli::failure::Failure;
 use crate::cli::launcher::{self, RunError};
@@ -14,43 +14,43 @@ use std::time::Duration;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The cluster file, a packed application, or oci://REFERENCE of one in a registry
+    /// A cluster file, a packed application, or an application's oci://REFERENCE in a registry
     #[arg(default_value = "config/cluster.toml")]
     pub config: PathBuf,
     /// Run only this host, in this process
     #[arg(long, value_name = "NAME")]
     pub host: Option<String>,
-    /// Keep everything here instead of where the cluster file says
+    /// Use this data directory instead of the one in the cluster file
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// For drills: set this host's wall clock ahead by so much, for example 2h
+    /// For testing: set this host's wall clock ahead by this amount, for example 2h
     #[arg(long, value_name = "TIME", requires = "host", value_parser = duration::parse)]
     pub clock_ahead: Option<Duration>,
-    /// For drills: set this host's wall clock behind by so much
+    /// For testing: set this host's wall clock back by this amount
     #[arg(long, value_name = "TIME", requires = "host", value_parser = duration::parse)]
     pub clock_behind: Option<Duration>,
-    /// Leave a host that dies stopped
+    /// Do not restart a host that dies
     #[arg(long)]
     pub no_restart: bool,
-    /// How lines are written to standard error: for people, or each as a JSON object
+    /// Log format on standard error: plain text, or one JSON object per line
     #[arg(long, value_name = "FORM", default_value = "text")]
     pub log: LogForm,
-    /// Another `run` started this process and holds the other ends of its pipes
+    /// Internal: another `run` started this process and holds the other ends of its pipes
     #[arg(long, hide = true, requires = "host")]
     pub supervised: bool,
 }
 
-/// What lines of the log look like on standard error.
+/// The log format on standard error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum LogForm {
-    /// Sentences.
+    /// Plain text.
     Text,
-    /// Objects, with what is known besides the sentence.
+    /// JSON objects with the message and its fields.
     Json,
 }
 
 impl Arguments {
-    /// All hosts of a file.
+    /// Returns the arguments for running all hosts of a file.
     pub fn all_hosts(config: PathBuf, data: Option<PathBuf>) -> Self {
         Self {
             config,
@@ -65,10 +65,10 @@ impl Arguments {
     }
 }
 
-/// Runs until it is told to stop.
+/// Runs the hosts until they are stopped.
 ///
 /// # Errors
-/// The configuration is wrong, a component cannot be built, or the host does not start.
+/// The configuration is invalid, a component cannot be built, or the host fails to start.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let Arguments {
         config,
@@ -104,7 +104,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     launcher::run(options).await.map_err(failure)
 }
 
-/// Why it ended, with its exit code.
+/// Converts a launcher error into a failure with the matching exit code.
 pub fn failure(error: RunError) -> Failure {
     match error {
         RunError::Config(error) => error.into(),

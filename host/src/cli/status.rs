@@ -22,17 +22,17 @@ pub struct Arguments {
     /// Print everything as JSON
     #[arg(long)]
     json: bool,
-    /// Print only this value of the JSON, for example hosts.beta.pid
+    /// Print only this value from the JSON, for example hosts.beta.pid
     #[arg(long, value_name = "PATH", conflicts_with = "json")]
     field: Option<String>,
-    /// Say only whether the host that is asked can serve: exit code 0 if so, for probes of orchestrators
+    /// Check only whether the host is ready, with exit code 0 if it is; for orchestrator probes
     #[arg(long, conflicts_with_all = ["json", "field"])]
     ready: bool,
     #[command(flatten)]
     admin: Admin,
 }
 
-/// The host asks all others, and does not wait long for them.
+/// Request timeout. The host queries all peers with a short timeout.
 const WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Deserialize)]
@@ -46,7 +46,7 @@ struct Status {
     groups: Vec<GroupPart>,
 }
 
-/// A host, and what was written to the log of its replicas since it started.
+/// A host's status and its write-ahead log counters since startup.
 #[derive(Debug, Deserialize)]
 struct Host {
     #[serde(flatten)]
@@ -72,7 +72,7 @@ struct Service {
     counters: CountersSnapshot,
 }
 
-/// What came of calls lately.
+/// Recent call latencies.
 #[derive(Debug, Default, Deserialize)]
 struct Recent {
     p50_us: Option<u64>,
@@ -98,7 +98,7 @@ struct Version {
 /// Prints the status.
 ///
 /// # Errors
-/// No host answers.
+/// The host does not respond.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if arguments.ready {
         arguments.admin.ready(os, WITHIN).await?;
@@ -154,7 +154,7 @@ fn text(status: &Status, style: Style) -> String {
     lines.join("\n")
 }
 
-/// What is not known, or does not apply.
+/// Placeholder for an unknown or inapplicable value.
 const NOTHING: &str = "-";
 
 fn or_nothing<T>(value: Option<T>, show: impl FnOnce(T) -> String) -> Cell {
@@ -214,7 +214,7 @@ fn services(services: &[Service]) -> Table {
             },
             service.errors.to_string(),
         );
-        // Of one instance: before the first call nobody knows.
+        // Memory of one instance, which is unknown before the first call.
         let memory = Some(service.counters.instance_bytes).filter(|bytes| *bytes > 0);
         table.row([
             service.name.as_str().into(),
@@ -232,7 +232,7 @@ fn services(services: &[Service]) -> Table {
     table
 }
 
-/// What gets a share of the calls of services, beside what is active.
+/// Builds the table that compares each canary with its stable version.
 fn canaries(services: &[Service]) -> Table {
     let mut table = Table::new(&[
         "CANARY OF",
@@ -297,7 +297,8 @@ fn daemons(services: &[Service]) -> Table {
     table
 }
 
-/// What is kept of services, and where. A position is how many changes there were; a replica that lacks some is shown with how many.
+/// Builds the table of replicated state. The position is the number of changes so far, and a
+/// lagging replica is shown with its lag.
 fn groups(groups: &[GroupPart]) -> Table {
     let mut table = Table::new(&[
         "STATE OF",
@@ -317,7 +318,7 @@ fn groups(groups: &[GroupPart]) -> Table {
         };
         let newest = group.newest();
         let replicas: Vec<String> = group.replicas.iter().map(|it| place(it, newest)).collect();
-        // Of the leader, or of who knows most where there is none.
+        // Use the leader's values, or the most up-to-date replica's if there is no leader.
         let shown = group
             .leader
             .as_deref()
@@ -339,12 +340,12 @@ fn groups(groups: &[GroupPart]) -> Table {
     table
 }
 
-/// What was written to the log of a host, if anything was.
+/// Returns a host's write-ahead log counters, if it has written any entries.
 fn written(host: &Host) -> Option<LogSnapshot> {
     host.log.filter(|log| log.entries > 0)
 }
 
-/// What all replicas of a host write together. Entries that share a sync wait for the disk once.
+/// Builds the table of each host's shared write-ahead log. One sync can persist many entries.
 fn logs(hosts: &[Host]) -> Table {
     let mut table = Table::new(&["LOG OF", ">ENTRIES", ">SYNCS", ">PER SYNC", ">WRITTEN"]);
     for host in hosts {
@@ -363,7 +364,7 @@ fn logs(hosts: &[Host]) -> Table {
     table
 }
 
-/// A replica with what it lacks.
+/// Formats a replica with its lag or condition.
 fn place(replica: &Replica, newest: u64) -> String {
     let host = &replica.host;
     if replica.diverged.is_some() {

@@ -1,4 +1,4 @@
-//! `bookshop-host storage`: what a host keeps on its disk, looked at while the host does not run. Changes nothing.
+//! `bookshop-host storage`: read-only inspection of a stopped host's on-disk data.
 
 use crate::cli::check;
 use crate::cli::failure::Failure;
@@ -15,34 +15,34 @@ mod readable;
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Read everything that hosts keep, compare every checksum, and say what is there and what is wrong
+    /// Read all data of the hosts, verify every checksum, and report the contents and any problems
     #[command(
         after_help = "The hosts must not run: stop them first (`bookshop-host stop-host NAME`). Nothing is changed.\nThe exit code is 0 if all is well, 1 if something is damaged or missing.\n\nExamples:\n  bookshop-host storage check config/cluster.toml\n  bookshop-host storage check config/cluster.toml --host beta --json"
     )]
     Check(audit::Arguments),
-    /// Print what the services of a host keep: keys and values, timers, messages, sessions
+    /// Print the service data on a host: keys and values, timers, messages, sessions
     #[command(
         after_help = "The host must not run: stop it first (`bookshop-host stop-host NAME`). Nothing is changed.\nBytes that are text are printed as text, others as 0x and hexadecimal digits.\n\nExamples:\n  bookshop-host storage dump config/cluster.toml --host beta --service order-queue\n  bookshop-host storage dump config/cluster.toml --host beta --entries --limit 20 --json"
     )]
     Dump(dump::Arguments),
 }
 
-/// Which folder.
+/// Selects the data directory.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Place {
     /// The cluster file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Where everything is kept, if not where the cluster file says; as in `run`
+    /// Use this data directory instead of the one in the cluster file, as with `run`
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 }
 
 impl Place {
-    /// The cluster file, read.
+    /// Reads the cluster file.
     ///
     /// # Errors
-    /// It is wrong.
+    /// The file is invalid.
     pub fn config(&self, os: &Os) -> Result<Config, Failure> {
         let mut config = check::read(&self.file, os)?;
         if let Some(data) = &self.data {
@@ -52,10 +52,10 @@ impl Place {
     }
 }
 
-/// Does what one of the commands says.
+/// Runs a `storage` subcommand.
 ///
 /// # Errors
-/// The cluster file is wrong, a host runs, its disk cannot be read, or something that it keeps is not what was written.
+/// The cluster file is invalid, a host is running, or its data is unreadable or corrupt.
 pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Check(arguments) => audit::run(arguments, os),
@@ -63,7 +63,7 @@ pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// The folder of a host, locked; none if the host keeps nothing.
+/// Locks a host's data directory. Returns `None` if the host has no data.
 pub(in crate::cli) fn folder(
     config: &Config,
     host: &HostName,
@@ -72,7 +72,7 @@ pub(in crate::cli) fn folder(
     Folder::lock(&config.cluster.data.join(host.as_str()), host, os)
 }
 
-/// The host with that name.
+/// Looks up a host by name.
 pub(in crate::cli) fn host<'a>(
     config: &'a Config,
     name: &HostName,

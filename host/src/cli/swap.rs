@@ -1,4 +1,5 @@
-//! `bookshop-host swap`, `rollback` and `versions`: one service's component, replaced while the cluster serves.
+//! `bookshop-host swap`, `rollback` and `versions`: replace one service's component without
+//! downtime.
 
 use crate::cli::admin::Admin;
 use crate::cli::apply::Waiting;
@@ -26,19 +27,21 @@ pub struct Swap {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
-    /// Its new component
+    /// The new component
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Give it these shares of the calls, one after the other, and take it back if it is worse than the active one; 100% ends the trial
+    /// Roll out as a canary with these successive shares of the calls, and roll back if it performs
+    /// worse than the active component; 100% promotes it
     #[arg(long, value_name = "SHARES", value_delimiter = ',', value_parser = percent)]
     canary: Vec<u32>,
-    /// How long each share holds
+    /// Duration of each canary step
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration::parse, requires = "canary")]
     every: Duration,
-    /// Add this line to the service's section, since the component needs more than the active one; may be repeated
+    /// Add this line to the service's section, for a component that needs more grants than the
+    /// active one; repeatable
     #[arg(long, value_name = "LINE", conflicts_with = "canary")]
     grant: Vec<String>,
-    /// Only say whether it could be swapped
+    /// Only check whether the swap is possible
     #[arg(long, conflicts_with = "grant")]
     dry_run: bool,
     #[command(flatten)]
@@ -59,7 +62,7 @@ pub struct Versions {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
-    /// Print them as JSON
+    /// Print the versions as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -70,7 +73,7 @@ pub struct Versions {
 struct How {
     #[command(flatten)]
     waiting: Waiting,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -78,10 +81,11 @@ struct How {
 }
 
 impl Swap {
-    /// Puts the component in force for the service, and waits until all hosts run it.
+    /// Activates the component for the service and waits until all hosts run it.
     ///
     /// # Errors
-    /// It is none, no host answers, it is refused, or a host cannot run it or sees that it is worse; then all keep what they run.
+    /// The file is not a component, the host does not respond or refuses, or a host cannot run the
+    /// component or detects a regression. All hosts then keep the current component.
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
         let bytes = os.disk.read(&self.file);
         let bytes = bytes.map_err(|error| {
@@ -143,22 +147,22 @@ fn check_shares(shares: &[u32]) -> Result<(), Failure> {
 }
 
 impl Rollback {
-    /// Puts the component that the service had before in force again.
+    /// Reactivates the service's previous component.
     ///
     /// # Errors
-    /// There was none, or as for [`Swap::run`].
+    /// There is no previous component. See also [`Swap::run`].
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
         let (state, current) = active(&self.how.admin, os).await?;
         let in_force = of(&current, self.service.as_str())?.clone();
         let component = if in_force.canary.is_some() {
-            // The active one is the one before.
+            // With a canary, the stable component is the previous one.
             Component {
                 canary: None,
                 ..in_force
             }
         } else {
             let versions = versions(&state, self.service.as_str(), &self.how.admin, os).await?;
-            // What hosts could not run, or took back, is not what anybody wants again.
+            // Skip versions that hosts could not run or rolled back.
             let is_good = |it: &&Version| it.was_in_force && it.failures.is_empty();
             let mut others = versions.iter().filter(|it| it.digest != in_force.digest);
             let Some(before) = others.find(is_good) else {
@@ -179,10 +183,10 @@ impl Rollback {
 }
 
 impl Versions {
-    /// Lists the components that the service has and had.
+    /// Lists the service's current and previous components.
     ///
     /// # Errors
-    /// There is no such service, or no host answers.
+    /// The service is unknown, or the host does not respond.
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
         let (state, current) = active(&self.admin, os).await?;
         of(&current, self.service.as_str())?;
@@ -195,7 +199,7 @@ impl Versions {
     }
 }
 
-/// The component of a service.
+/// Returns a service's component.
 fn of<'a>(value: &'a Value, service: &str) -> Result<&'a Component, Failure> {
     let found = value.components.iter().find(|it| it.service == service);
     let known = value.components.iter().map(|it| it.service.as_str());

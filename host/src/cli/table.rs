@@ -1,9 +1,9 @@
-//! Aligned tables for people.
+//! Aligned text tables.
 
 use crate::cli::output::{Paint, Style};
 use crate::os::console;
 
-/// One field of a table.
+/// One cell of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cell {
     text: String,
@@ -11,10 +11,10 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// A field with a look.
+    /// Creates a styled cell.
     pub fn new(paint: Paint, text: impl Into<String>) -> Self {
         Self {
-            // One field must not look like several lines, and is as wide as it is shown.
+            // Escape control characters so that a cell stays on one line and its width is known.
             text: console::visible(&text.into(), &[]).into_owned(),
             paint,
         }
@@ -27,14 +27,14 @@ impl<T: Into<String>> From<T> for Cell {
     }
 }
 
-/// Where the fields of a column stand.
+/// A column's alignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Side {
     Left,
     Right,
 }
 
-/// Rows below a line of headings. Columns are as wide as their widest field and two spaces apart.
+/// Rows under a line of headings. Columns are as wide as their widest cell and two spaces apart.
 #[derive(Debug)]
 pub struct Table {
     headings: Vec<(&'static str, Side)>,
@@ -42,7 +42,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// An empty table. A heading that begins with `>` is that of a column of numbers, which stand on the right.
+    /// Creates an empty table. A heading that starts with `>` marks a right-aligned numeric column.
     pub fn new(headings: &[&'static str]) -> Self {
         let column = |heading: &&'static str| {
             heading
@@ -55,7 +55,7 @@ impl Table {
         }
     }
 
-    /// Adds a row with a field for each heading.
+    /// Adds a row with one cell per heading.
     pub fn row(&mut self, cells: impl IntoIterator<Item = Cell>) {
         let row: Vec<Cell> = cells.into_iter().collect();
         assert_eq!(
@@ -66,7 +66,7 @@ impl Table {
         self.rows.push(row);
     }
 
-    /// The lines, headings first, without spaces at their ends.
+    /// Renders the lines, headings first, without trailing spaces.
     pub fn lines(&self, style: Style) -> Vec<String> {
         let headings: Vec<Cell> = self
             .headings

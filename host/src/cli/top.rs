@@ -1,4 +1,4 @@
-//! `bookshop-host top`: what the cluster does, on a terminal, until somebody has seen enough.
+//! `bookshop-host top`: a live terminal view of the cluster.
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
@@ -22,15 +22,15 @@ pub struct Arguments {
     admin: Admin,
 }
 
-/// How often the cluster is looked at.
+/// Polling interval.
 const EVERY: Duration = Duration::from_secs(1);
-/// How long a host may take to say how all are.
+/// Timeout for a status request.
 const WITHIN: Duration = Duration::from_secs(10);
 
 /// Shows the cluster until `q`, Escape or Ctrl-C.
 ///
 /// # Errors
-/// There is no terminal, or no host answers the first time.
+/// There is no terminal, or the first request fails.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if !stream::is_output_read() {
         return Err(Failure::usage(
@@ -61,7 +61,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
                 match answer {
                     Ok(Ok(answer)) => figures.add(answer, os.clock.monotonic()),
                     Ok(Err(failure)) => figures.fail(failure.messages().join(" ")),
-                    // One that panicked has said why; the next may not.
+                    // The panic message was already printed, and the next poll may succeed.
                     Err(_) => {}
                 }
                 looking = later(&arguments.admin, os);
@@ -70,7 +70,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// What a key does. Whether to go on.
+/// Handles a key press. Returns `false` to quit.
 fn press(key: Key, view: &mut View) -> bool {
     match key {
         Key::Interrupt | Key::Escape | Key::Letter('q') => return false,
@@ -85,7 +85,7 @@ fn press(key: Key, view: &mut View) -> bool {
     true
 }
 
-/// The next look.
+/// Schedules the next poll.
 fn later(admin: &Admin, os: &Os) -> Task<Result<Answer, Failure>> {
     let (admin, os) = (admin.clone(), os.clone());
     task::spawn(async move {

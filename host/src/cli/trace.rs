@@ -1,4 +1,5 @@
-//! `bookshop-host trace`: which way a request took through services and hosts, and what was slow or failed.
+//! `bookshop-host trace`: shows a request's path through services and hosts, and what was slow or
+//! failed.
 
 use crate::admin::traces::{Listed, way::Way};
 use crate::cli::admin::Admin;
@@ -15,10 +16,11 @@ mod waterfall;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The identity of a trace, or of what its calls are about, such as an order; without it, the latest, slowest and failed traces
+    /// A trace ID, or an ID that its calls mention, such as an order ID; omit to list the latest,
+    /// slowest and failed traces
     #[arg(value_name = "ORDER|TRACE")]
     id: Option<String>,
-    /// How many traces of each kind to list
+    /// Number of traces to list per category
     #[arg(
         long,
         short = 'n',
@@ -27,17 +29,17 @@ pub struct Arguments {
         conflicts_with = "id"
     )]
     lines: u64,
-    /// Print it as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
     admin: Admin,
 }
 
-/// The host that is asked asks the others, and does not wait long for those that are gone.
+/// Request timeout. The host queries its peers with a short timeout.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// What the hosts list.
+/// The trace lists of all hosts.
 #[derive(Debug, Serialize, Deserialize)]
 struct Lists {
     latest: Vec<Listed>,
@@ -46,10 +48,10 @@ struct Lists {
     silent: Vec<String>,
 }
 
-/// Shows one way, or lists traces.
+/// Shows one call tree, or lists traces.
 ///
 /// # Errors
-/// No host answers, or none remembers such a trace.
+/// The host does not respond, or no host has the trace.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let style = Style::of_stdout();
     let Some(id) = &arguments.id else {
@@ -60,7 +62,8 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             false => show(&lists, style),
         };
     };
-    // What is no part of a path is no identity either, and the host would not say so as well.
+    // Validate here, because an ID that is invalid in a URL path would get a less helpful error
+    // from the host.
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_.:".contains(it);
     if id.is_empty() || !id.chars().all(is_plain) {
         return Err(Failure::usage(format!(

@@ -1,6 +1,7 @@
-//! `bookshop-host vectors`: values that cover the types of functions, and whether a service returns them as they went.
+//! `bookshop-host vectors`: generates test values for function types, and checks that a service
+//! returns them unchanged.
 //!
-//! The running service says what its types are; which values they have is decided in [`vectors`].
+//! The running service reports its types, and [`vectors`] chooses the values.
 
 use crate::cli::api::Api;
 use crate::cli::failure::Failure;
@@ -16,27 +17,27 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use wasmtime::component::Val;
 
-/// Values that came back otherwise, and are shown of one function.
+/// Maximum number of mismatches shown per function.
 const SHOWN_MAX: usize = 5;
-/// Characters that are shown of each.
+/// Maximum number of characters shown per value.
 const SHOWN_CHARACTERS: usize = 200;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// An interface or a service that runs; or one function of it, after a dot
+    /// A running service or one of its interfaces, optionally followed by a dot and a function
     #[arg(value_name = "INTERFACE")]
     target: String,
-    /// Call the functions that return what they are given, and compare
+    /// Call the functions that echo their input, and compare the results
     #[arg(long)]
     check: bool,
-    /// Print JSON, one value for all functions
+    /// Print a single JSON value for all functions
     #[arg(long)]
     json: bool,
     #[command(flatten)]
     api: Api,
 }
 
-/// What became of the values of one function.
+/// The check result for one function.
 #[derive(Debug, Serialize)]
 struct Checked {
     service: String,
@@ -51,10 +52,11 @@ struct Different {
     returned: Value,
 }
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// Nothing of this name runs; with `--check`, a value came back otherwise, or no function returns what it is given.
+/// Nothing with this name is running. With `--check`, also fails if a value came back changed or no
+/// function echoes its input.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let client = arguments.api.connect(os).await?;
     let mut functions = Vec::new();
@@ -70,7 +72,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// The functions that `target` means.
+/// Returns the functions that `target` selects.
 fn chosen(all: &[Callable], target: &str) -> Result<Vec<Callable>, Failure> {
     let is_named = |it: &Callable, name: &str| {
         it.service == name
@@ -82,7 +84,7 @@ fn chosen(all: &[Callable], target: &str) -> Result<Vec<Callable>, Failure> {
             |it: &&Callable| is_named(it, name) && function.is_none_or(|name| it.function == name);
         all.iter().filter(is_meant).cloned().collect()
     };
-    // A version has dots too, so what may be a function is looked for first.
+    // Versions also contain dots, so try the last part as a function name first.
     let (name, function) = target.rsplit_once('.').unwrap_or_default();
     let mut chosen = of(name, Some(function));
     if chosen.is_empty() {
@@ -134,7 +136,7 @@ fn show(functions: &[(Callable, RemoteFunction)], is_json: bool) -> Result<(), F
     }
 }
 
-/// A text as a shell takes it for one word, so that a line can follow `bookshop-host call`.
+/// Quotes a string as one shell word, so that an output line can be passed to `bookshop-host call`.
 fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
@@ -178,7 +180,7 @@ async fn check(
     }
 }
 
-/// Calls a function with each value of its type.
+/// Calls a function with each test value of its type.
 async fn returns(
     callable: Callable,
     function: &RemoteFunction,
@@ -189,7 +191,7 @@ async fn returns(
     for value in &values {
         let sent = std::slice::from_ref(value);
         let returned = match function.call(sent, &CallOptions::default()).await {
-            // Equal means the same here: NaN is NaN, and 0 is not -0.
+            // This equality is identity: NaN equals NaN, and 0 differs from -0.
             Ok(returned) if returned == sent => continue,
             Ok(returned) => returned.first().map(|value| as_json(value, shape)),
             Err(error) => Some(json!({ "error": error.to_string() })),

@@ -1,4 +1,5 @@
-//! `bookshop-host wit`: work on WIT packages. What the sync view is, is decided in [`wit_sync`](super::wit_sync); here are the files.
+//! `bookshop-host wit`: tools for WIT packages. [`wit_sync`](super::wit_sync) defines the sync
+//! view, and this module does the file I/O.
 
 use crate::cli::failure::Failure;
 use crate::cli::output;
@@ -15,40 +16,41 @@ mod show;
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Show the packages that services may use, WASI's and the platform's, or write them into a folder
+    /// Show the WASI and platform packages available to services, or write them to a directory
     #[command(
         after_help = "Examples:\n  bookshop-host wit packages\n  bookshop-host wit packages platform\n  bookshop-host wit packages http platform --sync --out wit/deps\n  bookshop-host wit packages ../greeter/wit --out wit/deps"
     )]
     Packages(show::Arguments),
-    /// Make a component of the module that a compiler wrote
+    /// Convert a core WebAssembly module into a component
     #[command(
         after_help = "The module imports and exports functions by the names and in the form that the component model gives them, as compilers of C, Go and others make it.\n\nExample:\n  bookshop-host wit component core.wasm --out greeter.wasm"
     )]
     Component(component::Arguments),
-    /// Write the code by which a service in Go or C exchanges values of any type
+    /// Generate bindings for a service written in Go or C
     #[command(
         after_help = "In Go, import the package wit_exports for its side effects, and fill in the functions in export_*/service.go: they are written once and stay as you edit them.\n\nExamples:\n  bookshop-host wit bindings go\n  bookshop-host wit bindings c --out ."
     )]
     Bindings(bindings::Arguments),
-    /// Write the packages without `async` to wit/sync, for toolchains that do not know it
+    /// Write the packages without `async` to wit/sync, for toolchains that do not support it
     #[command(after_help = "Examples:\n  bookshop-host wit sync\n  bookshop-host wit sync --check")]
     Sync {
-        /// The folder with the packages
+        /// The directory with the packages
         #[arg(long, value_name = "DIR", default_value = "wit")]
         root: PathBuf,
-        /// Change nothing; fail if something would have to be changed
+        /// Change nothing; fail if the files are out of date
         #[arg(long)]
         check: bool,
     },
 }
 
-/// Packages are folders in the WIT folder, with their dependencies in one folder below; more depth is no WIT folder.
+/// Depth limit. A real WIT directory has only package directories, with their dependencies one
+/// level below.
 const DEPTH_MAX: usize = 8;
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// A file cannot be read or written, or with `--check` the view is not up to date.
+/// A file cannot be read or written, or `--check` finds that the view is out of date.
 pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Packages(arguments) => show::run(arguments, os),
@@ -97,7 +99,7 @@ fn sync(root: &Path, check: bool, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// All WIT files below `root`: paths relative to it with `/`, and texts.
+/// Returns all WIT files under `root`, as `/`-separated relative paths with their contents.
 fn read(disk: &dyn Disk, root: &Path) -> io::Result<Vec<(String, String)>> {
     let mut files = Vec::new();
     let mut entries: Vec<(PathBuf, usize)> =
@@ -122,7 +124,7 @@ fn read(disk: &dyn Disk, root: &Path) -> io::Result<Vec<(String, String)>> {
                 entries.extend(below.into_iter().map(|path| (path, depth + 1)))
             }
             Ok(_) => {}
-            // Notes and licences lie among the packages.
+            // Skip other files, such as notes and licences.
             Err(error) if error.kind() == io::ErrorKind::NotADirectory => {}
             Err(error) => return Err(error),
         }

@@ -1,60 +1,63 @@
-//! Why a call from outside has no result.
+//! Errors of calls made from outside the cluster.
 
 use crate::call::call_error::CallError;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// One case per thing a caller would do differently.
+/// A failed call. Each variant needs different handling by the caller.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// No host there: start it, or ask another. Nothing was called.
+    /// No host is reachable at the address. Start it or try another host. No call was made.
     #[error("no host answers at {address}; is it running, and is this its `api` address?")]
     Connect {
-        /// The address.
+        /// The host's address.
         address: SocketAddr,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// The connection ended before the answer came: connect again. Only a call that was not executed, or has a key, is safe to repeat.
+    /// The connection closed before the response arrived, so the caller must reconnect. A retry is
+    /// safe only if the call was not executed or has an idempotency key.
     #[error("the connection to {address} was lost: {reason}{}", if *.maybe_executed { "; the call may have been executed" } else { "; the call was not executed" })]
     Lost {
-        /// The address.
+        /// The host's address.
         address: SocketAddr,
-        /// How it ended.
+        /// Why the connection closed.
         reason: String,
         /// Whether the call may have had effects.
         maybe_executed: bool,
     },
-    /// The host did not answer in time, not even that the call is late: it is stuck, or the network is. The call may have been executed.
+    /// The host sent no response in time, not even a deadline error, so the host or the network is
+    /// stuck. The call may have been executed.
     #[error("the host at {address} did not answer within {} ms", .after.as_millis())]
     Timeout {
-        /// The address.
+        /// The host's address.
         address: SocketAddr,
-        /// The time waited.
+        /// How long the client waited.
         after: Duration,
     },
-    /// The call failed: what to do depends on the case.
+    /// The call failed. Handling depends on the [`CallError`] variant.
     #[error(transparent)]
     Refused(#[from] CallError),
-    /// The host did not accept the request: change it. Nothing was called.
+    /// The host rejected the request as invalid. No call was made.
     #[error("{message}")]
     Rejected {
-        /// What is wrong, in a word.
+        /// Short error code.
         code: String,
-        /// What is wrong.
+        /// Description of the error.
         message: String,
     },
-    /// The arguments do not have the types of the function: a mistake of this program. Nothing was sent.
+    /// The arguments do not match the function's parameter types, which is a bug in the caller.
+    /// Nothing was sent.
     #[error("the arguments cannot be sent: {0}")]
     Arguments(String),
-    /// What listens there is no host, or one of another version.
+    /// The server is not a host, or is a host of a different version.
     #[error("the answer of {address} cannot be read: {reason}; is it the api address of a host?")]
     Protocol {
-        /// The address.
+        /// The server's address.
         address: SocketAddr,
-        /// The reason.
+        /// Why the response is invalid.
         reason: String,
     },
 }

@@ -1,4 +1,4 @@
-//! One request and its answer over the connection of a client.
+//! One request and response over a client's connection.
 
 use super::{
     CallOptions, Client, ClientError, IDEMPOTENCY_KEY_HEADER, TIMEOUT_HEADER, TYPE_HEADER,
@@ -15,17 +15,18 @@ use serde_json::Value;
 use std::error::Error;
 use std::time::Duration;
 
-/// The largest answer that is read: the largest result that a service can be configured to give, as text of up to four
-/// characters for each byte.
+/// Maximum response size: the largest configurable result, encoded as text with up to four
+/// characters per byte.
 const ANSWER_BYTES_MAX: usize = 1 << 30;
-/// What a host may take beyond the time of the call, to say that the call is late. It says more than the lack of an answer does.
+/// Extra time after the call's deadline for the host to report that the deadline has passed. That
+/// error is more informative than a client-side timeout.
 const ANSWER_MARGIN: Duration = Duration::from_secs(1);
-/// Longest for an answer that takes no call.
+/// Timeout for requests that do not call a function.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
-/// The longest limit that a service can have; no call takes longer.
+/// The highest time limit that a service can have, and therefore the longest possible call.
 const TIME_MAX: Duration = Duration::from_secs(3600);
 
-/// What a request carries.
+/// A request body with its media type.
 pub struct Content {
     media: &'static str,
     type_hash: Option<TypeHash>,
@@ -33,7 +34,7 @@ pub struct Content {
 }
 
 impl Content {
-    /// JSON of some kind.
+    /// Creates a JSON body with the given media type.
     pub fn json(media: &'static str, value: &Value) -> Self {
         Self {
             media,
@@ -42,7 +43,7 @@ impl Content {
         }
     }
 
-    /// Values, written with the types of this hash.
+    /// Creates a body of binary values, encoded with the types that `type_hash` identifies.
     pub fn values(type_hash: TypeHash, bytes: Vec<u8>) -> Self {
         Self {
             media: super::VALUES,
@@ -52,15 +53,16 @@ impl Content {
     }
 }
 
-/// A successful answer.
+/// A successful response.
 pub struct Answered {
-    /// Its headers.
+    /// The response headers.
     pub headers: HeaderMap,
-    /// Its body.
+    /// The response body.
     pub body: Bytes,
 }
 
-/// `/{verb}/{target}/{function}`. Names of interfaces stand there as they are, anything else percent-encoded.
+/// Builds `/{verb}/{target}/{function}`. Interface names appear verbatim, and other characters are
+/// percent-encoded.
 pub fn path(verb: &str, target: &str, function: &str) -> String {
     let mut path = format!("/{verb}/");
     encode(&mut path, target, b"-._~:@/");
@@ -100,7 +102,7 @@ impl Client {
             builder = builder.header(TYPE_HEADER, hash.to_string());
         }
         if let Some(timeout) = options.timeout {
-            // A time of zero would be no time; the host wants at least a millisecond.
+            // The host requires a timeout of at least one millisecond.
             let milliseconds = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
             builder = builder.header(TIMEOUT_HEADER, milliseconds.max(1));
         }
@@ -137,10 +139,10 @@ impl Client {
     }
 
     async fn send(&self, request: Request<Full<Bytes>>) -> Result<Answered, ClientError> {
-        // A handle of this call's own: the connection is shared by all of them.
+        // Each call gets a separate handle to the shared connection.
         let mut sender = self.0.sender.clone();
         let response = sender.try_send_request(request).await.map_err(|failed| {
-            // A request that comes back never left.
+            // hyper hands the request back only if it was never sent.
             let was_sent = failed.message().is_none();
             self.lost(failed.error(), was_sent && !was_refused(failed.error()))
         })?;
@@ -156,7 +158,7 @@ impl Client {
         Err(self.refusal(parts.status, &body))
     }
 
-    /// The error that the host answered with.
+    /// Parses an error response.
     fn refusal(&self, status: StatusCode, body: &[u8]) -> ClientError {
         let answer: Value = serde_json::from_slice(body).unwrap_or_default();
         let error = &answer["error"];
@@ -175,7 +177,7 @@ impl Client {
     fn lost(&self, error: &(dyn Error + 'static), maybe_executed: bool) -> ClientError {
         ClientError::Lost {
             address: self.0.address,
-            // The outer errors only say that there is an inner one.
+            // The outer errors only wrap the root cause.
             reason: root(error).to_string(),
             maybe_executed,
         }
@@ -193,7 +195,7 @@ impl Client {
     }
 }
 
-/// A name or a key with characters that no request can carry.
+/// Builds the error for a name or key with characters that are invalid in a request.
 fn malformed(error: &http::Error) -> ClientError {
     ClientError::Rejected {
         code: "malformed".into(),
@@ -201,8 +203,8 @@ fn malformed(error: &http::Error) -> ClientError {
     }
 }
 
-/// Whether the host said that it has not looked at the request (RFC 9113, section 8.7): it refused it, or it is leaving and did not
-/// count it among those that it still answers.
+/// Returns whether the host reported that it did not process the request (RFC 9113, section 8.7).
+/// The host either refused the stream or sent a GOAWAY that excludes it.
 fn was_refused(error: &(dyn Error + 'static)) -> bool {
     root(error)
         .downcast_ref::<h2::Error>()

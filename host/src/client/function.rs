@@ -1,4 +1,4 @@
-//! A function that is called with values: its types are asked for once, and each call carries bytes only.
+//! Calls with binary values. A function's types are fetched once, and each call carries only bytes.
 
 use super::exchange::{self, Content};
 use super::{CallOptions, Client, ClientError, TYPE_HEADER};
@@ -7,13 +7,14 @@ use serde::Deserialize;
 use std::sync::Arc;
 use wasmtime::component::Val;
 
-/// The values of a result are bounded by the service's `limits.result`, which this end does not know: this is the largest that
-/// can be configured.
+/// The client does not know the service's `limits.result`, so it uses the largest configurable
+/// value.
 const RESULT_BYTES_MAX: usize = 256 << 20;
 
-/// A function of a service, as its types were when it was asked for.
+/// A function of a service, with the types that it had at lookup time.
 ///
-/// After a version with other types has taken over, calls are refused as incompatible; [`Client::function`] has the new ones.
+/// If a version with different types replaces the service, calls are rejected as incompatible. Call
+/// [`Client::function`] again to get the new types.
 #[derive(Clone)]
 pub struct RemoteFunction {
     client: Client,
@@ -26,7 +27,7 @@ struct Types {
     results: MessageType,
 }
 
-/// The part of the answer of `GET /types` that is of interest here.
+/// The relevant fields of the `GET /types` response.
 #[derive(Deserialize)]
 pub(super) struct Description {
     arguments: Message,
@@ -65,19 +66,19 @@ impl RemoteFunction {
         })
     }
 
-    /// What it is called with.
+    /// Returns the argument types.
     #[must_use]
     pub fn arguments(&self) -> &MessageType {
         &self.types.arguments
     }
 
-    /// What it answers.
+    /// Returns the result types.
     #[must_use]
     pub fn results(&self) -> &MessageType {
         &self.types.results
     }
 
-    /// Calls it. There are as many results as the function has, none or one.
+    /// Calls the function and returns its zero or one results.
     ///
     /// # Errors
     /// See [`ClientError`].

@@ -1,7 +1,8 @@
 //! Calls services from outside their cluster, through the `api` endpoint of a host.
 //!
-//! One connection carries many calls at once; a [`Client`] is a cheap handle to it. It belongs to the runtime on which it was connected
-//! and is used up when the connection is lost: whoever wants to go on connects again, to this host or another.
+//! One connection carries many concurrent calls, and a [`Client`] is a cheap handle to it. The
+//! client is tied to the runtime on which it connected. It does not reconnect: after the connection
+//! is lost, the caller must connect again, to this host or another.
 //!
 //! ```no_run
 //! # async fn example(os: &bookshop_host::os::Os) -> Result<(), bookshop_host::client::ClientError> {
@@ -43,31 +44,32 @@ pub use wasmtime::component::Val;
 
 use exchange::Content;
 
-/// The header with the time that the answer may take, in milliseconds.
+/// Header that carries the call's timeout, in milliseconds.
 pub const TIMEOUT_HEADER: &str = "bookshop-timeout-ms";
-/// The header with the key of calls that are to have one effect together.
+/// Header that carries the idempotency key. Calls with the same key take effect once.
 pub const IDEMPOTENCY_KEY_HEADER: &str = "idempotency-key";
-/// Arguments and results as people write them on the command line.
+/// Media type of arguments and results in WAVE, the syntax used on the command line.
 pub const WAVE: &str = "application/vnd.bookshop.wave+json";
-/// Arguments and results in the component model's binary value format.
+/// Media type of arguments and results in the component model's binary value format.
 pub const VALUES: &str = "application/vnd.bookshop.values";
-/// The hash of the types that [`VALUES`] were written with.
+/// Header that carries the hash of the types used to encode [`VALUES`].
 pub const TYPE_HEADER: &str = "bookshop-type";
 
-/// A host that takes longer than this to accept a connection is not there.
+/// A host that takes longer than this to accept a connection is considered unreachable.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a host with calls under way is asked whether it is still there, and how long it may take to say so.
+/// Interval and timeout of the keep-alive pings sent while calls are in flight.
 const PING_EVERY: Duration = Duration::from_secs(10);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How a call is made.
+/// Options for a call.
 #[derive(Debug, Clone, Default)]
 pub struct CallOptions {
-    /// How long the callee may take; its own limit, if that is shorter or this is none.
+    /// Time limit for the callee. The callee's own limit applies if it is shorter or this is
+    /// `None`.
     pub timeout: Option<Duration>,
-    /// Calls with equal keys have one effect; 1 to 256 ASCII characters.
+    /// Calls with the same key take effect once. 1 to 256 ASCII characters.
     pub idempotency_key: Option<Arc<str>>,
-    /// Whether a query may be answered from a state that is a little older than the call: at once, by any replica.
+    /// Whether any replica may serve a query immediately, from slightly stale state.
     pub is_stale_ok: bool,
 }
 
@@ -89,38 +91,40 @@ struct Connection {
 pub struct WaveResult {
     /// The value as WAVE text.
     pub wave: String,
-    /// The same as JSON.
+    /// The value as JSON.
     pub json: Value,
 }
 
 /// A function that can be called.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Callable {
-    /// The service that has it.
+    /// The service that exports the function.
     pub service: String,
-    /// Its interface, by its compatible name; empty if the service exports it by itself.
+    /// The compatible name of the function's interface, or empty if the service exports the
+    /// function directly.
     pub interface: String,
-    /// Its name.
+    /// The function's name.
     pub function: String,
-    /// It as WIT would declare it.
+    /// The function's signature in WIT syntax.
     pub signature: String,
 }
 
 impl Client {
-    /// Connects in the clear, which hosts serve on loopback addresses only.
+    /// Connects without TLS. Hosts serve plaintext only on loopback addresses.
     ///
     /// # Errors
-    /// [`ClientError::Connect`]; [`ClientError::Protocol`]: what listens there does not speak HTTP/2.
+    /// [`ClientError::Connect`], or [`ClientError::Protocol`] if the server does not support
+    /// HTTP/2.
     pub async fn connect(address: SocketAddr, os: &Os) -> Result<Self, ClientError> {
         let stream = open(address, os, os.network.connect(address)).await?;
         Self::over(stream, address, "http", os).await
     }
 
-    /// Connects with TLS to the host that `name` is the name of. `config` has the certificate of this program, and that of the
-    /// authority that the host's has to come from.
+    /// Connects over TLS to the host called `name`. `config` holds the client certificate and the
+    /// CA that must have issued the host's certificate.
     ///
     /// # Errors
-    /// As [`connect`](Self::connect); a certificate that is not accepted is a [`ClientError::Connect`].
+    /// Same as [`connect`](Self::connect). A rejected certificate is a [`ClientError::Connect`].
     pub async fn connect_tls(
         address: SocketAddr,
         config: Arc<ClientConfig>,
@@ -135,10 +139,10 @@ impl Client {
         Self::over(stream, address, "https", os).await
     }
 
-    /// A client over a stream that is connected to the host at `address`.
+    /// Creates a client from a stream that is connected to the host at `address`.
     ///
     /// # Errors
-    /// [`ClientError::Protocol`]: the other end does not speak HTTP/2.
+    /// [`ClientError::Protocol`] if the server does not support HTTP/2.
     async fn over<S>(
         stream: S,
         address: SocketAddr,
@@ -158,7 +162,7 @@ impl Client {
             address,
             reason: error.to_string(),
         })?;
-        // What ends the connection ends the calls on it, each with its own error.
+        // A connection error also fails each call on the connection, so it can be dropped here.
         let driver = task::spawn(async move { drop(connection.await) });
         Ok(Self(Arc::new(Connection {
             address,
@@ -170,14 +174,15 @@ impl Client {
         })))
     }
 
-    /// The host's address.
+    /// Returns the host's address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.0.address
     }
 
-    /// Calls `function` of `target`, an interface or a service, with an array of arguments in order or an object by parameter name.
-    /// The answer is null for a function without a result.
+    /// Calls `function` of `target`, which is an interface or a service. `arguments` is an array in
+    /// parameter order or an object keyed by parameter name. Returns null for a function without a
+    /// result.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -198,7 +203,8 @@ impl Client {
         }
     }
 
-    /// Calls `function` of `target` with a WAVE text for each parameter. There are as many results as the function has, none or one.
+    /// Calls `function` of `target` with one WAVE string per parameter, and returns its zero or one
+    /// results.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -220,7 +226,7 @@ impl Client {
             .map(|answer| answer.results)
     }
 
-    /// Everything that can be called.
+    /// Lists all callable functions.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -234,10 +240,10 @@ impl Client {
             .map(|answer| answer.functions)
     }
 
-    /// A function to be called with values, with its types as they are now.
+    /// Looks up a function's current types, so that it can be called with binary values.
     ///
     /// # Errors
-    /// See [`ClientError`]; [`ClientError::Refused`] if there is no such function.
+    /// See [`ClientError`]. Returns [`ClientError::Refused`] if the function does not exist.
     pub async fn function(
         &self,
         target: &str,
@@ -248,7 +254,7 @@ impl Client {
     }
 }
 
-/// Waits for a connection, but not forever.
+/// Waits for a connection for at most [`CONNECT_TIMEOUT`].
 async fn open<S>(
     address: SocketAddr,
     os: &Os,

@@ -1,14 +1,18 @@
 //! Decides whether values written with one type can be read with another, and how.
 //!
-//! Caller and callee may have been built against different versions of an interface, since either is replaced while the other serves. The component
-//! model has no such subtyping; these are the rules, and values are changed on their way by [`coercion`] where they say so:
+//! Caller and callee may have been built against different versions of an interface, because either
+//! can be replaced while the other keeps running. The component model has no such subtyping, so the
+//! host applies these rules and uses [`coercion`] to convert values in transit:
 //!
-//! - equal types fit;
-//! - a record may lack a field that its reader has, if that is an `option`, which is then none; a field that its reader does not have is dropped;
-//! - a variant, an enum or flags may have cases that its writer does not have, and none that its reader does not have;
-//! - numbers, names and the order of what both have may not change.
+//! - Equal types are compatible.
+//! - A record may lack a field that its reader has if the field is an `option`, which then reads as
+//!   `none`. A field that the reader lacks is dropped.
+//! - The reader of a variant, enum or flags type may have more cases than the writer, but must have
+//!   all of the writer's cases.
+//! - Numeric types, names and the order of shared members must not change.
 //!
-//! The writer of arguments is the caller, and that of results the callee. `async` is a calling convention and never part of the question.
+//! The caller writes the arguments and the callee writes the results. `async` is a calling
+//! convention and does not affect compatibility.
 
 use crate::values::codec::{FunctionTypes, MessageType, Shape};
 use std::fmt;
@@ -22,22 +26,22 @@ mod tests;
 use coercion::Coercion;
 pub use coercion::Fit;
 
-/// Why two signatures do not fit, in words.
+/// The reason why two signatures are incompatible.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {rule}")]
 pub struct Mismatch {
-    /// The place in the signature, for example `parameter order, field items, element`.
+    /// The location in the signature, for example `parameter order, field items, element`.
     pub place: String,
-    /// What is not allowed there.
+    /// The rule that is violated at that location.
     pub rule: Rule,
 }
 
 /// A side of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// The one with the import, or a program outside.
+    /// The importing component or an external client.
     Caller,
-    /// The one with the export.
+    /// The exporting component.
     Callee,
 }
 
@@ -50,57 +54,58 @@ impl fmt::Display for Side {
     }
 }
 
-/// What is not allowed.
+/// A violated compatibility rule.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Rule {
-    /// Other types.
+    /// The types differ.
     #[error("the caller uses {caller}, the callee {callee}")]
     Type {
-        /// The type at that place as the caller knows it.
+        /// The caller's type at that location.
         caller: String,
-        /// The type at that place as the callee knows it.
+        /// The callee's type at that location.
         callee: String,
     },
-    /// A field that must be there.
+    /// A required field is missing.
     #[error(
         "{reader} needs the field {field}, which {writer} does not give; only a field of type option may be missing"
     )]
     FieldMissing {
-        /// Who needs it.
+        /// The side that requires the field.
         reader: Side,
-        /// Who does not have it.
+        /// The side that lacks the field.
         writer: Side,
-        /// The field.
+        /// The field's name.
         field: String,
     },
-    /// A case that nobody could read.
+    /// The writer has a case that the reader cannot decode.
     #[error("{writer} may give the {kind} {name}, which {reader} does not know")]
     Unknown {
-        /// Who does not know it.
+        /// The side that lacks the case.
         reader: Side,
-        /// Who may give it.
+        /// The side that may send the case.
         writer: Side,
         /// `case` or `flag`.
         kind: &'static str,
-        /// The case.
+        /// The name of the case or flag.
         name: String,
     },
-    /// Fields or cases in another order.
+    /// Fields or cases have been reordered.
     #[error("the {kind}s {first} and {second} have changed places; their order may not change")]
     Order {
         /// `field`, `case` or `flag`.
         kind: &'static str,
-        /// One of them.
+        /// The first of the two swapped names.
         first: String,
-        /// The other.
+        /// The second of the two swapped names.
         second: String,
     },
 }
 
-/// How a function is called that its callee has with these types by a caller that knows it with those.
+/// Returns the conversions needed to call a function that has the `callee` types from code built
+/// with the `caller` types.
 ///
 /// # Errors
-/// The first place where they do not fit.
+/// The first incompatibility found.
 pub fn fit(caller: &FunctionTypes, callee: &FunctionTypes) -> Result<Fit, Mismatch> {
     let arguments = message(
         &caller.arguments,
@@ -112,7 +117,7 @@ pub fn fit(caller: &FunctionTypes, callee: &FunctionTypes) -> Result<Fit, Mismat
     Ok(Fit { arguments, results })
 }
 
-/// Which way values go.
+/// The direction in which values travel.
 #[derive(Debug, Clone, Copy)]
 struct Way {
     writer: Side,
@@ -283,7 +288,7 @@ fn variant(
     Ok(Coercion::variant(cases))
 }
 
-/// Values of enums and flags say their cases by name, so they stay as they are.
+/// Enum and flags values identify their cases by name, so they need no conversion.
 fn names(
     place: &str,
     writer: &[String],
@@ -299,7 +304,7 @@ fn names(
     Ok(Coercion::Same)
 }
 
-/// Where the reader has a case of the writer.
+/// Returns the reader's index for one of the writer's cases.
 fn known<'a>(
     place: &str,
     name: &str,
@@ -335,7 +340,7 @@ fn payload(
     }
 }
 
-/// Sees that what one side has comes in the order in which the other has it.
+/// Checks that shared fields or cases appear in the same order on both sides.
 struct Order {
     kind: &'static str,
     last: Option<(usize, String)>,
@@ -361,8 +366,10 @@ impl Order {
     }
 }
 
-/// The first part of a signature that is not a plain value, in words: such a function cannot be called from another service,
-/// since a resource, a stream or a future of one instance means nothing in another.
+/// Describes the first part of a signature that is not a plain value.
+///
+/// Such a function cannot be called from another service, because a resource, stream or future is
+/// valid only in its own instance.
 #[must_use]
 pub fn not_a_value(function: &ComponentFunc) -> Option<String> {
     let parameter = function

@@ -1,7 +1,7 @@
-//! Compiled code: one file per component and engine, made by a child process and kept.
+//! Cache of compiled code, with one file per component and wasmtime configuration.
 //!
-//! The child is this very program (`bookshop-host compile`), so that a component that makes the compiler run away or crash
-//! takes down nobody else.
+//! Compilation runs in a child process of this binary (`bookshop-host compile-component`), so a
+//! component that crashes the compiler or exhausts its resources affects nothing else.
 
 use crate::component;
 use crate::component::engine;
@@ -23,74 +23,78 @@ use functions::Functions;
 mod functions;
 mod sealed;
 
-/// Longest compilation that is waited for. A Python runtime of 20 MB takes some ten seconds of a core, and minutes on a busy machine: the compiler of a host yields
-/// to everybody else. What it computes is bounded by [`COMPILE_CPU_SECONDS`].
+/// Wall-clock limit for a compilation. A 20 MB Python runtime takes on the order of ten CPU
+/// seconds, but minutes on a busy machine because a host's compiler runs at low priority.
+/// [`COMPILE_CPU_SECONDS`] limits the CPU time.
 const COMPILE_TIMEOUT: Duration = Duration::from_secs(900);
-/// How often a compilation looks whether another process has done the same meanwhile.
+/// How often a compilation checks whether another process has already produced its output.
 const LOOK: Duration = Duration::from_millis(500);
-/// What one compilation may take of the machine.
+/// Resource limits for one compilation.
 const COMPILE_MEMORY_BYTES: u64 = 8 << 30;
 const COMPILE_CPU_SECONDS: u64 = 600;
-/// The subcommand of this program that compiles one component.
+/// The subcommand that compiles one component.
 pub const COMPILE_COMMAND: &str = "compile-component";
-/// What has it yield to all other processes.
+/// Flag that runs the compiler at low priority.
 const YIELDS: &str = "--yield";
-/// As every command it ends with this code if something was in its way; if the component is not valid, with that for wrong arguments.
+/// Exit code for a failure of the environment, as for every command. An invalid component exits
+/// with the code for bad arguments instead.
 const FAILED_CODE: i32 = 1;
-/// The folder of compiled functions, beside the compiled code.
+/// Directory of cached functions, next to the compiled code.
 const FUNCTIONS_FOLDER: &str = "functions";
-/// Components from this size on are made of functions that earlier ones had: they bring the runtime of a language. In smaller ones, looking takes as long as compiling.
+/// Components of at least this size embed a language runtime, so they reuse cached functions. For
+/// smaller components, a lookup takes as long as compiling.
 const LARGE_BYTES: usize = 1 << 20;
-/// What the names of compiled code end with.
+/// File name suffix of compiled code.
 const ENDING: &str = "sealed.cwasm";
-/// What they ended with before there was a checksum in the files.
+/// Suffix of the legacy format, which has no checksum.
 const ENDING_WITHOUT_CHECKSUM: &str = "cwasm";
 
-/// Why there is no compiled code.
+/// A failure to produce compiled code.
 #[derive(Debug, thiserror::Error)]
 pub enum CompileError {
     /// The child process cannot be started.
     #[error("cannot start {}", .program.display())]
     Start {
-        /// This program.
+        /// The path of this binary.
         program: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
     /// The component is not valid.
     #[error("{0}")]
     Invalid(String),
-    /// The child process could not do its work, whatever the component is: the folder for compiled code cannot be written to, most likely.
+    /// The child process failed for a reason unrelated to the component, most likely because the
+    /// cache directory is not writable.
     #[error("{0}")]
     Failed(String),
     /// The compiler took too long.
     #[error("the compiler did not finish within {} s", COMPILE_TIMEOUT.as_secs())]
     Timeout,
-    /// The result cannot be kept.
+    /// The output cannot be written.
     #[error("cannot write {}; let this user write there, or choose another folder: data below [cluster], or --data", .path.display())]
     Write {
         /// The file in the cache.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
 }
 
-/// Finds compiled code, or has it made.
+/// Looks up compiled code in the cache, and compiles on a miss.
 #[derive(Clone)]
 pub struct Compiler {
     program: PathBuf,
     cache: PathBuf,
-    /// Where to report; standard error if there is none.
+    /// Destination for warnings. `None` means standard error.
     log: Option<Log>,
-    /// Whether somebody is served meanwhile, who comes first.
+    /// Whether to compile at low priority, so that serving requests comes first.
     yields: bool,
     os: Os,
 }
 
-/// What there is in the place of compiled code.
+/// The state of a cache entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Found {
     Nothing,
@@ -99,7 +103,8 @@ enum Found {
 }
 
 impl Compiler {
-    /// `program` is a `bookshop-host`; `cache` is the folder for compiled code, one per data root.
+    /// Creates a compiler. `program` is a `bookshop-host` binary, and `cache` is the directory for
+    /// compiled code, one per data root.
     #[must_use]
     pub fn new(program: PathBuf, cache: PathBuf, os: Os) -> Self {
         Self {
@@ -111,21 +116,21 @@ impl Compiler {
         }
     }
 
-    /// Compiles beside what serves, and so with low priority.
+    /// Compiles at low priority, for use while the host is serving.
     #[must_use]
     pub fn yielding(mut self) -> Self {
         self.yields = true;
         self
     }
 
-    /// Reports to this log.
+    /// Sends warnings to `log`.
     #[must_use]
     pub fn reporting_to(mut self, log: Log) -> Self {
         self.log = Some(log);
         self
     }
 
-    /// Where the compiled code of a component is kept.
+    /// Returns the cache path of a component's compiled code.
     #[must_use]
     pub fn path(&self, digest: &str, engine: &Engine) -> PathBuf {
         self.path_with(digest, engine, ENDING)
@@ -138,7 +143,7 @@ impl Compiler {
             .join(format!("{digest}-{:016x}.{ending}", settings.finish()))
     }
 
-    /// Whether the compiled code of a component is there, as it was written.
+    /// Returns whether a component's compiled code is cached and intact.
     #[must_use]
     pub fn is_compiled(&self, digest: &str, engine: &Engine) -> bool {
         self.look(&self.path(digest, engine)) == Found::Whole
@@ -154,7 +159,7 @@ impl Compiler {
         }
     }
 
-    /// Whether there is code to be used; says so if there is some that must not be.
+    /// Returns whether `path` holds intact code. Logs a warning if the file is corrupt.
     fn is_usable(&self, path: &Path) -> bool {
         let found = self.look(path);
         if found == Found::Damaged {
@@ -170,14 +175,15 @@ impl Compiler {
         found == Found::Whole
     }
 
-    /// Removes what an earlier version has left of the same component.
+    /// Removes the legacy-format file of the same component.
     fn replace_earlier(&self, digest: &str, engine: &Engine) {
         let earlier = self.path_with(digest, engine, ENDING_WITHOUT_CHECKSUM);
-        // There need not be any, and what cannot be removed takes room and nothing else.
+        // The file may not exist, and a leftover file only wastes disk space.
         let _ = self.os.disk.remove(&earlier);
     }
 
-    /// The file with the compiled code of the component in `wasm`, whose digest is known.
+    /// Returns the path of the compiled code for the component in `wasm`, which has the given
+    /// digest. Compiles the component if necessary.
     ///
     /// # Errors
     /// See [`CompileError`].
@@ -191,7 +197,8 @@ impl Compiler {
         if self.is_usable(&path) {
             return Ok(path);
         }
-        // Whoever could write there could have this host run code of theirs. A folder of another user is for that one to close.
+        // Write access to the cache would let another user run code in this host. If another user
+        // owns the directory, restricting it is that user's responsibility.
         let _ = self.os.disk.restrict(&self.cache, Others::Nothing);
         let mut arguments = vec![
             COMPILE_COMMAND.into(),
@@ -224,19 +231,21 @@ impl Compiler {
         };
         Err(match status.code() {
             Some(FAILED_CODE) => CompileError::Failed(message),
-            // A component that makes the compiler crash is one that it cannot be asked to compile.
+            // A component that crashes the compiler counts as invalid.
             Some(_) | None => CompileError::Invalid(message),
         })
     }
 
-    /// Waits until there is compiled code in `path`: `build` and a host that wants the same component may have begun at the same time.
+    /// Waits until `path` holds compiled code. `build` and a host may have started to compile the
+    /// same component at the same time.
     async fn made_elsewhere(&self, path: &Path) {
         while self.look(path) != Found::Whole {
             sleep(self.os.clock.as_ref(), LOOK).await;
         }
     }
 
-    /// The file with the compiled code of a component that is a part of this program, compiled here if need be: it needs nobody to be protected from it.
+    /// Returns the path of the compiled code for a built-in component. Built-in components are
+    /// trusted, so they are compiled in this process if necessary.
     ///
     /// # Errors
     /// See [`CompileError`].
@@ -257,10 +266,11 @@ impl Compiler {
     }
 }
 
-/// The body of the child process: compiles `wasm`, if it still has `digest`, into `output`.
+/// Entry point of the child process. Compiles `wasm` into `output`, provided that it still matches
+/// `digest`.
 ///
 /// # Errors
-/// A message for the parent, which prints it as the reason.
+/// The parent process prints the error message as the reason.
 pub fn compile_component(
     os: &Os,
     wasm: &Path,
@@ -281,7 +291,7 @@ pub fn compile_component(
     let known = (bytes.len() >= LARGE_BYTES).then(|| Arc::new(Functions::open(&folder, os)));
     let code = compile(&bytes, known.clone())
         .map_err(|error| CompileError::Invalid(format!("{error:#}")))?;
-    // First, since whoever waits for the output ends this process once it is there.
+    // Save the functions first, because the parent kills this process as soon as the output exists.
     if let Some(functions) = known {
         functions.keep();
     }
@@ -293,7 +303,7 @@ pub fn compile_component(
         })
 }
 
-/// Compiles what is not among `known` functions.
+/// Compiles a component, reusing the `known` functions.
 fn compile(bytes: &[u8], known: Option<Arc<Functions>>) -> wasmtime::Result<Vec<u8>> {
     let engine = match known {
         Some(functions) => engine::compiler_knowing(functions)?,
@@ -302,7 +312,8 @@ fn compile(bytes: &[u8], known: Option<Arc<Functions>>) -> wasmtime::Result<Vec<
     engine.precompile_component(bytes)
 }
 
-/// FNV-1a: the standard library's hasher may change with its version, and these names are kept on disk.
+/// FNV-1a. The standard library's hasher may change between versions, and these hashes are part of
+/// file names.
 struct Fnv(u64);
 
 impl Default for Fnv {
@@ -332,7 +343,7 @@ mod tests {
     async fn what_another_process_compiled_meanwhile_is_taken() {
         let os = Os::real();
         let folder = std::env::temp_dir().join(format!("bookshop-compile-{}", process::id()));
-        // In the place of a compiler: a program that never ends, whatever its arguments are.
+        // Stand-in for the compiler: `yes` never exits, whatever its arguments.
         let compiler = Compiler::new("yes".into(), folder.clone(), os.clone());
         let engine = engine::compiler().expect("it runs here");
         let path = compiler.path("digest", &engine);

@@ -1,8 +1,10 @@
-//! The components that this host keeps by digest: what a configuration of the cluster names has to be on its disk before.
+//! Content-addressed store of this host's components. A component must be on the host's disk before
+//! a cluster configuration refers to it.
 //!
-//! One file for each, `<sha256>.wasm`, in a folder of the host. A file is written as a whole and never changed; one whose bytes do not
-//! have its digest counts as missing, and is removed when it is found. Methods read and write files and block their thread: they are not
-//! for threads that serve. Knows nothing of other hosts.
+//! Each component is one file, `<sha256>.wasm`, below the host's directory. Files are written
+//! atomically and never modified. A file that does not match its digest counts as missing and is
+//! removed when detected. Methods do blocking file I/O, so serving threads must not call them. The
+//! depot is local and never contacts other hosts.
 
 use crate::component::{self, Digest};
 use crate::os::Os;
@@ -16,44 +18,45 @@ mod shared;
 
 pub use shared::SharedDepot;
 
-/// Folder of the components, below that of the host.
+/// Directory of the components, relative to the host's directory.
 pub const FOLDER: &str = "components";
-/// The largest component. The largest of the shop, a Python program with its interpreter, takes less than a third.
+/// Maximum size of a component. The shop's largest, a Python service with its interpreter, is less
+/// than a third of this.
 pub const COMPONENT_BYTES_MAX: usize = 64 << 20;
-/// All components of a host together: those of a large configuration, and of the one before.
+/// Maximum total size of a host's components: enough for a large configuration and its predecessor.
 pub const TOTAL_BYTES_MAX: u64 = 4 << 30;
 
-/// Hexadecimal digits of a digest.
+/// Number of hexadecimal digits in a digest.
 const DIGITS: usize = 64;
 const ENDING: &str = ".wasm";
 
-/// Why a component is not kept or not found.
+/// A failure to store or find a component.
 #[derive(Debug, thiserror::Error)]
 pub enum DepotError {
-    /// The name is none.
+    /// The name is not a valid digest.
     #[error("{0:?} is not a sha256 digest, which has 64 digits of 0-9 and a-f")]
     NotADigest(String),
-    /// There is no such component here, or its file was damaged.
+    /// The component is not on this host, or its file was corrupt.
     #[error("component {0} is not on this host")]
     Missing(Digest),
     /// The component is too large.
     #[error("a component of {bytes} bytes is larger than {COMPONENT_BYTES_MAX}")]
     TooLarge {
-        /// Its size.
+        /// The component's size.
         bytes: usize,
     },
-    /// There is no room beside the others.
+    /// The component would exceed the depot's capacity.
     #[error("{bytes} bytes of components are kept, and may not become more than {TOTAL_BYTES_MAX}")]
     Full {
-        /// What is kept.
+        /// Bytes currently stored.
         bytes: u64,
     },
-    /// The disk does not do it.
+    /// A disk operation failed.
     #[error("cannot use {}", .path.display())]
     Disk {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
@@ -66,12 +69,14 @@ pub enum DepotError {
 pub struct Depot {
     folder: PathBuf,
     os: Os,
-    /// Those that were compared with their digests since this process began, and their sizes. Held while files are written or removed.
+    /// Sizes of the components that this process has verified against their digests. Locked while
+    /// files are written or removed.
     kept: Mutex<BTreeMap<Digest, u64>>,
 }
 
 impl Depot {
-    /// Opens the depot in the folder of a host: compares what is there with its digests, and removes what is damaged or was not finished.
+    /// Opens the depot in a host's directory. Verifies each file against its digest and removes
+    /// corrupt or incomplete files.
     ///
     /// # Errors
     /// [`DepotError::Disk`].
@@ -98,16 +103,18 @@ impl Depot {
         Ok(depot)
     }
 
-    /// Keeps a component. When this returns it lasts, whatever becomes of the host; one that is here already is not written again.
+    /// Stores a component durably. A component that is already stored is not written again.
     ///
     /// # Errors
-    /// [`DepotError::TooLarge`], [`DepotError::Full`], [`DepotError::Disk`]: nothing is kept.
+    /// [`DepotError::TooLarge`], [`DepotError::Full`] or [`DepotError::Disk`]. Nothing is stored in
+    /// those cases.
     pub fn put(&self, bytes: &[u8]) -> Result<Digest, DepotError> {
         if bytes.len() > COMPONENT_BYTES_MAX {
             return Err(DepotError::TooLarge { bytes: bytes.len() });
         }
         let digest = component::digest(bytes);
-        // Held to the end: two that put the same would write the same file.
+        // Hold the lock throughout, because concurrent puts of one component would write the same
+        // file.
         let mut kept = self.kept();
         if kept.contains_key(&digest) {
             return Ok(digest);
@@ -122,13 +129,13 @@ impl Depot {
         Ok(digest)
     }
 
-    /// Whether a component is here, as far as this process has looked.
+    /// Returns whether a component is stored, without checking the disk again.
     #[must_use]
     pub fn has(&self, digest: &str) -> bool {
         self.kept().contains_key(digest)
     }
 
-    /// The file of a component, which was compared with its digest since this process began.
+    /// Returns the path of a component that this process has verified against its digest.
     ///
     /// # Errors
     /// [`DepotError::NotADigest`], [`DepotError::Missing`].
@@ -142,7 +149,8 @@ impl Depot {
         Ok(self.file(digest))
     }
 
-    /// The bytes of a component, compared with its digest. A file that was damaged meanwhile is missing from now on, and may be put anew.
+    /// Reads a component and verifies its digest. A corrupt file is removed, and the component can
+    /// then be stored again.
     ///
     /// # Errors
     /// [`DepotError::NotADigest`], [`DepotError::Missing`], [`DepotError::Disk`].
@@ -152,7 +160,7 @@ impl Depot {
             return Ok(bytes);
         }
         let mut kept = self.kept();
-        // Looked at again: somebody may have replaced it while nobody held it.
+        // Check again under the lock, because another thread may have replaced the file.
         if let Some(bytes) = self.verified(digest)? {
             return Ok(bytes);
         }
@@ -161,7 +169,7 @@ impl Depot {
         Err(DepotError::Missing(digest.to_owned()))
     }
 
-    /// What is here, and how large it is.
+    /// Lists the stored components and their sizes.
     #[must_use]
     pub fn list(&self) -> Vec<(Digest, u64)> {
         let kept = self.kept();
@@ -170,17 +178,18 @@ impl Depot {
             .collect()
     }
 
-    /// Removes all components but these, and those that came less than `age_min` ago, by the wall clock; returns how many were removed.
+    /// Removes the components that are not in `wanted` and are at least `age_min` old by the wall
+    /// clock. Returns the number removed.
     ///
     /// # Errors
-    /// [`DepotError::Disk`]: some may still be here.
+    /// [`DepotError::Disk`]. Some unwanted components may remain.
     pub fn keep_only(
         &self,
         wanted: &BTreeSet<Digest>,
         age_min: Duration,
     ) -> Result<usize, DepotError> {
         let now = SystemTime::UNIX_EPOCH + self.os.clock.wall();
-        // One of the future came before the clock was set back.
+        // A timestamp in the future means that the file was written before the clock was set back.
         let is_old = |digest: &Digest| {
             let came = self.os.disk.modified(&self.file(digest));
             came.is_ok_and(|came| now.duration_since(came).map_or(true, |age| age >= age_min))
@@ -206,7 +215,7 @@ impl Depot {
         file(&self.folder, digest)
     }
 
-    /// The bytes of a file, if it is there and they have its digest.
+    /// Returns a component's bytes if its file exists and matches the digest.
     fn verified(&self, digest: &str) -> Result<Option<Vec<u8>>, DepotError> {
         let path = self.file(digest);
         match self.os.disk.read(&path) {
@@ -224,7 +233,7 @@ impl Depot {
     }
 }
 
-/// Whether this is a sha256 digest as this program writes it.
+/// Returns whether `text` is a sha256 digest in lowercase hexadecimal.
 #[must_use]
 pub fn is_digest(text: &str) -> bool {
     text.len() == DIGITS
@@ -233,7 +242,7 @@ pub fn is_digest(text: &str) -> bool {
             .all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
-/// Where the folder of a host has a component, if it has it.
+/// Returns the path for a component below a host's directory. The file need not exist.
 #[must_use]
 pub fn path(host_folder: &Path, digest: &str) -> PathBuf {
     file(&host_folder.join(FOLDER), digest)
@@ -243,7 +252,7 @@ fn file(folder: &Path, digest: &str) -> PathBuf {
     folder.join(format!("{digest}{ENDING}"))
 }
 
-/// The digest that a file is named after.
+/// Extracts the digest from a file name.
 fn digest_of(path: &Path) -> Option<Digest> {
     let name = path.file_name()?.to_str()?.strip_suffix(ENDING)?;
     is_digest(name).then(|| name.to_owned())

@@ -1,4 +1,4 @@
-//! The WebAssembly engine: its settings, the same wherever code is compiled or run, and its epoch ticker.
+//! wasmtime settings, which are identical wherever code is compiled or run, and the epoch ticker.
 
 use crate::os::task;
 use std::sync::Arc;
@@ -9,48 +9,54 @@ use wasmtime::{
     CacheStore, Config, Enabled, Engine, InstanceAllocationStrategy, PoolingAllocationConfig,
 };
 
-/// How often a running guest looks whether it should yield.
+/// How often a running guest checks whether it should yield.
 pub const TICK: Duration = Duration::from_millis(1);
 
-/// Native stack of one call. The guest may use a quarter of it, the rest is for host functions it calls.
+/// Native stack size of one call. The guest may use a quarter, and the rest is for the host
+/// functions that it calls.
 const STACK_BYTES: usize = 2 << 20;
-/// Memory that a slot keeps between two calls instead of handing it back to the kernel: what a small service touches.
+/// Memory that stays resident in a slot between calls instead of returning to the kernel: about
+/// what a small service touches.
 const KEEP_RESIDENT_BYTES: usize = 1 << 20;
 const TABLE_KEEP_RESIDENT_BYTES: usize = 64 << 10;
-/// Slots handed back to the kernel in one system call.
+/// Slots returned to the kernel in one system call.
 const DECOMMIT_BATCH: usize = 16;
-/// Memories that nobody uses and that stay as their component left them, for each core: the engine divides what it keeps by the cores, and beyond that takes a memory
-/// from another component, which costs a page fault for each page that is touched.
+/// Idle memories that stay warm for their component, per core. wasmtime shards its warm slots by
+/// core. Beyond this limit it reuses another component's memory, which costs a page fault for each
+/// page touched.
 const WARM_MEMORIES_PER_CORE: usize = 50;
-/// Parts of one component: a Rust service has three core instances, a Go service five, a Python service fourteen.
+/// Per-component limits. A Rust service has three core instances, a Go service five, and a Python
+/// service fourteen.
 const CORE_INSTANCES_PER_COMPONENT: u32 = 16;
 const MEMORIES_PER_COMPONENT: u32 = 2;
 const TABLES_PER_COMPONENT: u32 = 8;
 
-/// What an engine must have room for.
+/// The capacity that the instance pool must provide.
 #[derive(Debug, Clone, Copy)]
 pub struct Room {
-    /// Calls under way at once, of all services together.
+    /// Concurrent calls across all services.
     pub calls: u32,
-    /// The largest memory any of them may have.
+    /// The largest memory of any call.
     pub memory_bytes: u64,
 }
 
 /// How instances are allocated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Allocation {
-    /// From slots prepared at start.
+    /// From slots preallocated at startup.
     Pooling,
-    /// The same, but the kernel (older than Linux 6.7) cannot say which pages a guest touched: about half as fast.
+    /// Like `Pooling`, but the kernel (older than Linux 6.7) cannot report which pages a guest
+    /// touched. About half as fast.
     PoolingWithoutPagemap,
-    /// One by one, because the pool could not be reserved: about three times slower a call. The reason is inside.
+    /// Individually, because the pool could not be reserved. Each call is about three times slower.
+    /// Holds the reason.
     OnDemand(String),
 }
 
-/// The engine that runs components.
+/// Creates the wasmtime engine that runs components.
 ///
 /// # Errors
-/// The machine cannot run the engine at all.
+/// wasmtime cannot run on this machine.
 pub fn runtime(room: Room) -> wasmtime::Result<(Engine, Allocation)> {
     let mut reasons = Vec::new();
     for pagemap_scan in [Enabled::Yes, Enabled::No] {
@@ -71,25 +77,26 @@ pub fn runtime(room: Room) -> wasmtime::Result<(Engine, Allocation)> {
     ))
 }
 
-/// The engine that compiles components for [`runtime`].
+/// Creates the wasmtime engine that compiles components for [`runtime`].
 ///
 /// # Errors
-/// The machine cannot run the engine at all.
+/// wasmtime cannot run on this machine.
 pub fn compiler() -> wasmtime::Result<Engine> {
     Engine::new(&settings())
 }
 
-/// The same, for components of which some functions were compiled before.
+/// Like [`compiler`], but reuses previously compiled `functions`.
 ///
 /// # Errors
-/// The machine cannot run the engine at all.
+/// wasmtime cannot run on this machine.
 pub fn compiler_knowing(functions: Arc<dyn CacheStore>) -> wasmtime::Result<Engine> {
     let mut config = settings();
     config.enable_incremental_compilation(functions)?;
     Engine::new(&config)
 }
 
-/// Everything that influences compiled code. Deterministic where WebAssembly leaves a choice, so that a recorded call replays exactly.
+/// Returns the settings that affect compiled code. They remove WebAssembly's nondeterminism, so
+/// that a recorded call replays exactly.
 fn settings() -> Config {
     let mut config = Config::new();
     config
@@ -133,10 +140,10 @@ pub struct Ticker {
 }
 
 impl Ticker {
-    /// Starts the thread.
+    /// Starts the ticker thread.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// The operating system cannot start the thread.
     pub fn start(engine: &Engine) -> std::io::Result<Self> {
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, engine) = (Arc::clone(&stop), engine.weak());
@@ -161,7 +168,7 @@ impl Drop for Ticker {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
-            // The thread cannot panic, and there is nobody to tell.
+            // The thread cannot panic, and `drop` could not report it anyway.
             let _ = thread.join();
         }
     }

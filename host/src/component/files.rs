@@ -1,8 +1,9 @@
-//! What a component can read of the disk: one folder, and its standard input.
+//! The files that a component can read: one directory and its standard input.
 //!
-//! Read whole when the service is loaded, and kept in memory for all its instances. So a call waits for no disk, sees one state of all files, and has
-//! no way to anything else: links inside the folder have become what they lead to, and one that leads out keeps the service from loading.
-//! So does anything that is [`protected`].
+//! Both are read in full when the service is loaded, and all its instances share them in memory. A
+//! call therefore never waits for the disk, sees a consistent snapshot, and cannot reach other
+//! files. Symlinks within the directory are resolved at load time. A symlink that points outside it
+//! prevents the service from loading, as does any [`protected`] file.
 
 use crate::config::Surroundings;
 use crate::os::Disk;
@@ -18,56 +19,57 @@ use std::time::SystemTime;
 
 pub mod protected;
 
-/// What a file or folder counts besides its content, for its name and place.
+/// Bytes charged per file or directory for its name and metadata, in addition to its content.
 pub const ENTRY_BYTES: u64 = 256;
 
-/// Why they are not there.
+/// A failure to load a service's files.
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
-    /// Something is not on this host, or this user may not read it.
+    /// A path does not exist on this host, or this user may not read it.
     #[error(
         "cannot read {} on this host; what `files` and `stdin` name has to be on every host that runs the service", .path.display()
     )]
     Read {
-        /// What could not be read.
+        /// The unreadable path.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// It is something else than the configuration says.
+    /// The path has a different file type than the configuration requires.
     #[error("{} is not a {expected}", .path.display())]
     Other {
-        /// What it was.
+        /// The offending path.
         path: PathBuf,
-        /// What was expected.
+        /// The expected file type.
         expected: &'static str,
     },
-    /// A link could show the component what it was not given.
+    /// A symlink could expose files that the component was not given, or forms a cycle.
     #[error("{} leads out of the folder of the service, or around in it; put there what it leads to", .path.display())]
     LeadsOut {
-        /// The link.
+        /// The symlink.
         path: PathBuf,
     },
-    /// The component, and everybody who gets the packed application, could read a key, a token, a secret or the data of a host.
+    /// A key, a token, a secret or a host's data would be exposed to the component and to every
+    /// recipient of the packed application.
     #[error(
         "{} would expose {}, which is {what}; put what the service reads into a folder of its own, and name that", .named.display(), .path.display()
     )]
     Private {
-        /// What `files` or `stdin` names.
+        /// The path configured in `files` or `stdin`.
         named: PathBuf,
-        /// The private file or folder.
+        /// The private file or directory.
         path: PathBuf,
-        /// What that is.
+        /// Description of the private path.
         what: String,
     },
-    /// Components know only text as names.
+    /// Components support only UTF-8 file names.
     #[error("the name of {} is not UTF-8; rename it", .path.display())]
     Name {
         /// The file.
         path: PathBuf,
     },
-    /// Too much for this host's memory.
+    /// The files exceed the service's size limit.
     #[error(
         "files and stdin take more than {limit} bytes; raise limits.files, or remove what the service does not need"
     )]
@@ -77,63 +79,63 @@ pub enum FilesError {
     },
 }
 
-/// A file or a folder.
+/// A file or a directory.
 #[derive(Debug, Clone)]
 pub enum Node {
     /// A file.
     File(Arc<File>),
-    /// A folder.
+    /// A directory.
     Folder(Arc<Folder>),
 }
 
-/// A file.
+/// An in-memory file.
 #[derive(Debug)]
 pub struct File {
-    /// Different for each file and folder of a service.
+    /// Unique among the files and directories of a service.
     pub number: u64,
-    /// All of it.
+    /// The complete content.
     pub content: Bytes,
-    /// When it was last changed.
+    /// Last modification time.
     pub modified: SystemTime,
 }
 
-/// A folder.
+/// An in-memory directory.
 #[derive(Debug, Default)]
 pub struct Folder {
-    /// As for files.
+    /// Unique among the files and directories of a service.
     pub number: u64,
-    /// What is in it, by name.
+    /// Entries by name.
     pub entries: BTreeMap<String, Node>,
 }
 
-/// What a service was given.
+/// The files and standard input of a service.
 #[derive(Default)]
 pub struct Given {
-    /// The folder that it sees as `/`, if it has one.
+    /// The directory that the service sees as `/`, if any.
     pub root: Option<Arc<Folder>>,
-    /// Its standard input.
+    /// The service's standard input.
     pub stdin: Bytes,
 }
 
-/// What was read last.
+/// The most recently loaded files of a service.
 #[derive(Default)]
 pub struct Files(ArcSwap<Given>);
 
 impl Files {
-    /// What there is now.
+    /// Returns the current files.
     #[must_use]
     pub fn given(&self) -> Arc<Given> {
         self.0.load_full()
     }
 
-    /// Puts `given` in the place of what there was. Calls under way keep what they have opened.
+    /// Replaces the current files. Calls in flight keep the files that they have open.
     pub fn set(&self, given: Given) {
         self.0.store(Arc::new(given));
     }
 }
 
 impl Given {
-    /// Reads what a service is given, of at most `limit` bytes.
+    /// Reads a service's files and standard input, up to `limit` bytes in total.
     ///
     /// # Errors
     /// See [`FilesError`].
@@ -182,16 +184,17 @@ fn other(path: &Path, expected: &'static str) -> FilesError {
 struct Reader<'a> {
     disk: &'a dyn Disk,
     guard: Guard<'a>,
-    /// The root as the cluster file names it.
+    /// The root as written in the cluster file.
     named: PathBuf,
-    /// Secrets of the cluster files that were found on the way.
+    /// Secrets referenced by the cluster files found during the walk.
     secrets: Vec<(PathBuf, &'static str)>,
-    /// Nothing outside is read.
+    /// Nothing outside this path is read.
     root: PathBuf,
     limit: u64,
     left: u64,
     number: u64,
-    /// What was read, by its true path, since links may lead there too; none while it is being read.
+    /// Nodes by canonical path, because symlinks may lead to them again. `None` while a node is
+    /// being read.
     seen: BTreeMap<PathBuf, Option<Node>>,
 }
 
@@ -221,7 +224,8 @@ impl Reader<'_> {
         }
     }
 
-    /// What is at `path`, a true one, of which the service's author knows the name `known`. None if it is neither file nor folder.
+    /// Reads the node at the canonical `path`. Errors use `known`, the name that the service's
+    /// author knows. Returns `None` if the node is excluded or is neither a file nor a directory.
     fn node(&mut self, path: &Path, known: &Path) -> Result<Option<Node>, FilesError> {
         if protected::is_left_out(path, &self.root) {
             return Ok(None);
@@ -239,7 +243,7 @@ impl Reader<'_> {
                 }
                 self.count(bytes.saturating_add(ENTRY_BYTES))?;
                 let content = self.disk.read(path).map_err(unreadable)?;
-                // It may have grown.
+                // The file may have grown since its size was read.
                 self.count((content.len() as u64).saturating_sub(bytes))?;
                 if let Some(what) = self.guard.content(&content) {
                     return Err(self.private(path, &format!("a copy of {what}")));
@@ -279,7 +283,7 @@ impl Reader<'_> {
         Ok(entries)
     }
 
-    /// What a link leads to. None if that is not there, as for everybody who follows it.
+    /// Reads the target of a symlink. Returns `None` for a dangling link.
     fn link(&mut self, link: &Path) -> Result<Option<Node>, FilesError> {
         let target = resolved(link);
         if target == link {

@@ -1,4 +1,4 @@
-//! What one call may use: memory and CPU time.
+//! Per-call limits on memory and CPU time.
 
 use crate::os::Clock;
 use crate::telemetry::Counters;
@@ -15,7 +15,8 @@ use wasmtime::ResourceLimiter;
 pub struct MemoryMeter {
     limit_bytes: usize,
     used_bytes: usize,
-    /// Whether the guest asked for more than it may have. It is told so by the failed growth; most then abort.
+    /// Whether the guest tried to grow beyond its limit. The growth fails, and most guests then
+    /// abort.
     pub is_exhausted: bool,
 }
 
@@ -23,7 +24,7 @@ pub struct MemoryMeter {
 const TABLE_ELEMENTS_MAX: usize = 100_000;
 
 impl MemoryMeter {
-    /// A meter that allows `limit_bytes` in all memories together.
+    /// Creates a meter that allows `limit_bytes` across all memories.
     #[must_use]
     pub fn new(limit_bytes: u64) -> Self {
         Self {
@@ -33,7 +34,7 @@ impl MemoryMeter {
         }
     }
 
-    /// Bytes of all memories together.
+    /// Returns the total size of all memories.
     #[must_use]
     pub fn used_bytes(&self) -> usize {
         self.used_bytes
@@ -66,26 +67,28 @@ impl ResourceLimiter for MemoryMeter {
     }
 }
 
-/// The CPU time of one call: the time its task spends being polled, as long as the clock moves at the pace of the epoch.
+/// Measures the CPU time of one call as the time spent polling its task, excluding long gaps
+/// between epoch ticks.
 ///
-/// Shared between the task's wrapper, which keeps it, and the epoch callback inside the guest, which looks at it.
+/// Shared between the task's wrapper, which updates the meter, and the guest's epoch callback,
+/// which checks it.
 pub struct CpuMeter {
     clock: Arc<dyn Clock>,
     used_ns: AtomicU64,
     last_look_ns: AtomicU64,
 }
 
-/// A guest that runs is looked at with every tick of the epoch. If more time than this went by between two looks, its thread was
-/// not running but waiting for a core, on a machine that does other things as well, and the rest is not the guest's doing.
+/// A running guest is sampled on every epoch tick. A longer gap between two samples means that its
+/// thread was waiting for a core on a busy machine, so the excess is not charged to the guest.
 const BETWEEN_LOOKS_NS_MAX: u64 = 2_000_000;
 
-/// The guest computed for longer than it may.
+/// The guest exceeded its CPU time limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the call used more CPU time than it may")]
 pub struct CpuExceeded;
 
 impl CpuMeter {
-    /// A meter at zero.
+    /// Creates a meter that starts at zero.
     #[must_use]
     pub fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
         Arc::new(Self {
@@ -99,15 +102,16 @@ impl CpuMeter {
         u64::try_from(self.clock.monotonic().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// A poll of the call's task begins. Returns what was used before it.
+    /// Marks the start of a poll of the call's task. Returns the time used so far.
     fn resume(&self) -> Duration {
         self.last_look_ns.store(self.now_ns(), Ordering::Relaxed);
         Duration::from_nanos(self.used_ns.load(Ordering::Relaxed))
     }
 
-    /// CPU time used so far, the current poll included.
+    /// Returns the CPU time used so far, including the current poll.
     ///
-    /// Only called from inside a poll: all accesses are on one thread, the atomics only make the type shareable.
+    /// Must be called from inside a poll. All accesses are on one thread, and the atomics only make
+    /// the type `Sync`.
     pub fn used(&self) -> Duration {
         let now = self.now_ns();
         let since = now.saturating_sub(self.last_look_ns.swap(now, Ordering::Relaxed));
@@ -116,13 +120,14 @@ impl CpuMeter {
         Duration::from_nanos(before.saturating_add(since))
     }
 
-    /// Forgets what was used, for the next call of the same instance.
+    /// Resets the meter for the instance's next call.
     fn reset(&self) {
         self.used_ns.store(0, Ordering::Relaxed);
     }
 }
 
-/// What a call computes is counted when it ends, and every time it has used so much more: a daemon never ends.
+/// CPU time is added to the service's counters when a call ends, and also each time this much
+/// accumulates, because a daemon never ends.
 const UNCOUNTED_MAX: Duration = Duration::from_millis(10);
 
 pin_project_lite::pin_project! {
@@ -144,7 +149,8 @@ pin_project_lite::pin_project! {
 }
 
 impl<'a, F> Metered<'a, F> {
-    /// Measures the time spent polling `future` with `meter`, from zero, and counts it for its service.
+    /// Measures the time spent polling `future` with `meter`, starting at zero, and adds it to the
+    /// service's `counters`.
     pub fn new(meter: Arc<CpuMeter>, counters: &'a Counters, future: F) -> Self {
         meter.reset();
         Self {
@@ -163,7 +169,7 @@ impl<F: Future> Future for Metered<'_, F> {
         let this = self.project();
         let before = this.meter.resume();
         let poll = this.future.poll(context);
-        // Less than before if the instance is with its next call already.
+        // The meter can go backwards if the instance has already started its next call.
         *this.uncounted += this.meter.used().saturating_sub(before);
         if *this.uncounted >= UNCOUNTED_MAX {
             this.counters.computed(std::mem::take(this.uncounted));
@@ -178,7 +184,7 @@ mod tests {
     use crate::os::clock::Sleep;
     use std::sync::Mutex;
 
-    /// A clock that stands still until it is moved.
+    /// A manually advanced clock.
     #[derive(Default)]
     struct Still(Mutex<Duration>);
 
@@ -227,7 +233,7 @@ mod tests {
                 Duration::from_millis(milliseconds);
         };
         for _ in 0..2 {
-            // Waits for ever after it has computed for a moment.
+            // Computes briefly, then waits forever.
             let call = async {
                 compute(1);
                 std::future::pending::<()>().await;

@@ -1,4 +1,5 @@
-//! Links a loaded component: every import gets the host's own implementation or a call to another service, or loading is refused.
+//! Links a loaded component. Each import resolves to a host implementation or a call to another
+//! service. Otherwise loading fails.
 
 use crate::call::dispatch::ServiceId;
 use crate::call::signature::Signature;
@@ -23,63 +24,65 @@ mod unlinkable;
 
 pub use error::LinkError;
 
-/// What the host answers with a call, and the interface of that call, which the component has to export for it.
+/// Imports that make the host call back, each with the handler interface that the component must
+/// export.
 const CALLED_BACK: [(&str, &str); 1] = [(
     "bookshop:platform/timers",
     "bookshop:platform/timer-handler",
 )];
 
-/// The interfaces of components that run for as long as their host. The functions of the later one are `async`, so that it can do many things at a time.
+/// The interfaces of daemons, which run as long as their host. The 0.3 functions are `async`, which
+/// allows concurrency.
 const RUN_INTERFACES: [&str; 2] = ["wasi:cli/run@0.2", "wasi:cli/run@0.3"];
 
-/// The interface that a request is for, whichever its handler exports.
+/// The interface name used for HTTP requests, whichever version the handler exports.
 pub const HTTP_INTERFACE: &str = "wasi:http/incoming-handler@0.2";
 
 /// The interfaces of components that serve HTTP.
 pub const HANDLERS: [&str; 2] = [HTTP_INTERFACE, "wasi:http/handler@0.3"];
 
-/// Whether an interface of this compatible name is that of a handler.
+/// Returns whether a compatible interface name is that of an HTTP handler.
 #[must_use]
 pub fn is_handler(interface: &str) -> bool {
     HANDLERS.contains(&interface)
 }
 
-/// Whether this function is what a daemon does with its life.
+/// Returns whether `function` is a daemon's entry point.
 #[must_use]
 pub fn is_run(function: &FunctionName) -> bool {
     is_run_interface(&function.interface) && function.function == "run"
 }
 
-/// Whether an interface of this compatible name is that of daemons.
+/// Returns whether a compatible interface name is that of a daemon.
 #[must_use]
 pub fn is_run_interface(interface: &str) -> bool {
     RUN_INTERFACES.contains(&interface)
 }
 
-/// A service as others see it when they are linked to it.
+/// A service as seen by the services that link to it.
 pub struct Exporter {
-    /// Its name.
+    /// The service's name.
     pub name: String,
-    /// Who may call it.
+    /// The callers that are allowed.
     pub callers: Callers,
-    /// Its functions.
+    /// The exported functions.
     pub functions: Functions,
 }
 
 /// Every service of the cluster that could be loaded.
 pub type Exporters = BTreeMap<ServiceId, Exporter>;
 
-/// Links components for one engine.
+/// Links components for one wasmtime engine.
 pub struct ServiceLinker {
     engine: Engine,
     base: Linker<StoreData>,
 }
 
 impl ServiceLinker {
-    /// Prepares what every component may import.
+    /// Prepares the imports that are available to every component.
     ///
     /// # Errors
-    /// A bug of the host.
+    /// Fails only on a host bug.
     pub fn new(engine: &Engine) -> wasmtime::Result<Self> {
         let mut base = Linker::new(engine);
         imports::add_to_linker(&mut base)?;
@@ -147,7 +150,8 @@ impl ServiceLinker {
     }
 }
 
-/// The import that an error of `instantiate_pre` is about. The engine names it only in its message.
+/// Returns the import that caused an `instantiate_pre` error. wasmtime names it only in the
+/// message.
 fn refused_import(
     engine: &Engine,
     component: &Component,
@@ -179,7 +183,7 @@ fn check_offered(service: &str, interface: &str) -> Result<(), LinkError> {
     )
 }
 
-/// Names the versions of `interface` that services export, if there are any.
+/// Builds an error that lists the other versions of `interface` that services export, if any.
 fn exported_otherwise(service: &str, interface: &str, exporters: &Exporters) -> Option<LinkError> {
     let path = interface::without_version(interface);
     let exported = |exporter: &Exporter| {
@@ -228,7 +232,8 @@ fn imported_functions(
         .collect()
 }
 
-/// Exports of the host's own interfaces (`wasi:http`, `wasi:cli/run`) are called by the host and may use resources; all others are called by services.
+/// Checks that exports use only plain values. Host interfaces (`wasi:http`, `wasi:cli/run`) are
+/// exempt: the host calls them, so they may use resources.
 fn check_exports(service: &str, exports: &Functions) -> Result<(), LinkError> {
     for (function, ty) in exports
         .iter()
@@ -245,14 +250,15 @@ fn check_exports(service: &str, exports: &Functions) -> Result<(), LinkError> {
     Ok(())
 }
 
-/// A query with a slip in its name would run as a command, only slower, and nobody would notice.
+/// Checks that the configured queries exist. A misspelled query would silently run as a command,
+/// only slower.
 fn check_queries(service: &ServiceConfig, exports: &Functions) -> Result<(), LinkError> {
     let queries = service.replicated.iter().flat_map(|replicated| {
         let partitions = replicated.partitions.iter();
         let across = partitions.flat_map(|partitions| &partitions.across);
         replicated.queries.iter().chain(across)
     });
-    // What the host calls, such as a timer's handler, is there to write.
+    // Functions that the host calls, such as a timer handler, exist in order to write.
     let callable = || {
         exports
             .keys()
@@ -275,7 +281,7 @@ fn check_queries(service: &ServiceConfig, exports: &Functions) -> Result<(), Lin
     Ok(())
 }
 
-/// What a daemon wrote would take effect only once it ends.
+/// Rejects replicated daemons, whose writes would commit only when they exit.
 fn check_daemon(service: &ServiceConfig, exports: &Functions) -> Result<(), LinkError> {
     let runs = exports.keys().find(|function| is_run(function));
     match (runs, &service.replicated) {
@@ -287,7 +293,8 @@ fn check_daemon(service: &ServiceConfig, exports: &Functions) -> Result<(), Link
     }
 }
 
-/// What the host calls has to be there as the host knows it: otherwise every request would fail, and a program would never run.
+/// Checks that the exports called by the host have a supported version. Otherwise every request
+/// would fail, or a daemon would never run.
 fn check_called(service: &ServiceConfig, exports: &Functions) -> Result<(), LinkError> {
     let interfaces = || exports.keys().map(|function| &*function.interface);
     let answers_http = service.http.is_some();
@@ -354,7 +361,7 @@ fn check_platform(
     Ok(())
 }
 
-/// A component all of whose exports are synchronous traps as soon as it waits for an asynchronous import.
+/// A component with only synchronous exports traps as soon as it waits for an asynchronous import.
 fn check_async(
     service: &str,
     exports: &Functions,

@@ -1,4 +1,4 @@
-//! A component as loaded from a file: digest, compiled code, and what it imports and exports.
+//! A component loaded from a file: its digest, compiled code, imports and exports.
 
 use crate::component::compile::{CompileError, Compiler};
 use crate::os::Os;
@@ -27,19 +27,19 @@ pub mod service;
 /// SHA-256 of a component's bytes, in hexadecimal.
 pub type Digest = String;
 
-/// The digest of `bytes`.
+/// Returns the digest of `bytes`.
 #[must_use]
 pub fn digest(bytes: &[u8]) -> Digest {
     hex::encode(Sha256::digest(bytes))
 }
 
-/// The part of a digest that people compare.
+/// Shortens a digest for display.
 #[must_use]
 pub fn short_digest(digest: &str) -> &str {
     digest.get(..12).unwrap_or(digest)
 }
 
-/// Why a component cannot be loaded.
+/// A failure to load a component.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// The file is missing or cannot be read.
@@ -47,7 +47,7 @@ pub enum LoadError {
     Read {
         /// The file.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
@@ -63,21 +63,21 @@ pub enum LoadError {
         /// The file.
         path: PathBuf,
     },
-    /// The file is damaged, or uses what the engine does not know.
+    /// The file is corrupt, or uses features that wasmtime does not support.
     #[error("cannot compile {}; build it again, since it is damaged or made for another engine", .path.display())]
     Compile {
         /// The file.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: CompileError,
     },
-    /// Nothing is known to be wrong with the component, but its compiled code cannot be made or kept.
+    /// The component may be valid, but its compiled code cannot be produced or stored.
     #[error("cannot make the compiled code of {}", .path.display())]
     Code {
         /// The file.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: CompileError,
     },
@@ -86,13 +86,13 @@ pub enum LoadError {
     Map {
         /// The file.
         path: PathBuf,
-        /// The reason, in the engine's words.
+        /// wasmtime's error message.
         reason: String,
     },
 }
 
 impl LoadError {
-    /// Why there is no compiled code of the component in `path`.
+    /// Wraps the compile error of the component in `path`.
     #[must_use]
     pub fn uncompiled(path: &Path, source: CompileError) -> Self {
         let path = path.to_owned();
@@ -117,10 +117,10 @@ pub struct Loaded {
     pub component: Component,
 }
 
-/// Loads the component in `path`, compiling it in a child process unless that was done before.
+/// Loads the component in `path`, compiling it in a child process unless it is cached.
 ///
 /// # Errors
-/// See [`LoadError`]; nothing of this host is changed by a component that cannot be loaded.
+/// See [`LoadError`]. A failed load leaves the host unchanged.
 pub async fn load(
     path: &Path,
     engine: &Engine,
@@ -148,7 +148,7 @@ pub async fn load(
     })
 }
 
-/// Tells a component from a core module and from anything else by its first eight bytes
+/// Checks the first eight bytes to distinguish a component from a core module or any other file
 /// (Component Model, Binary.md: preamble).
 ///
 /// # Errors
@@ -165,21 +165,23 @@ pub fn check_header(path: &Path, bytes: &[u8]) -> Result<(), LoadError> {
     }
 }
 
-/// Maps compiled code.
+/// Maps compiled code into memory.
 ///
 /// # Errors
-/// It is missing, or not of this version and these settings of the engine.
+/// The file is missing, or was compiled with a different wasmtime version or settings.
 #[allow(
     unsafe_code,
     reason = "the engine maps code from a folder that only this program writes, keyed by the digest of its source"
 )]
 pub fn map(engine: &Engine, code: &Path) -> wasmtime::Result<Component> {
-    // SAFETY: `compile` writes these files by atomic rename from this very program or a child process of it, never changes one after that, and compares each with its checksum before it gives its path;
-    // their folder is the host's own. The engine itself refuses files of another version or other settings.
+    // SAFETY: `compile` writes these files by atomic rename, from this process or its child, and
+    // never modifies them. It verifies each file's checksum before returning its path, and the
+    // directory belongs to the host. wasmtime rejects files from a different version or with
+    // different settings.
     unsafe { Component::deserialize_file(engine, code) }
 }
 
-/// Whether a function is there for the making of the component, which is over: componentize-py leaves one.
+/// Returns whether an export is a build-time leftover, such as the one from componentize-py.
 #[must_use]
 pub fn is_of_toolchain(interface: &str, function: &str) -> bool {
     interface == "exports" && function == "init"
@@ -189,7 +191,7 @@ pub fn is_of_toolchain(interface: &str, function: &str) -> bool {
 pub type Functions = BTreeMap<FunctionName, ComponentFunc>;
 
 impl Loaded {
-    /// Every function of an exported interface, or exported directly, by its compatible name.
+    /// Returns all exported functions, direct or in an interface, by compatible name.
     #[must_use]
     pub fn exports(&self, engine: &Engine) -> Functions {
         let mut functions = Functions::new();
@@ -200,7 +202,7 @@ impl Loaded {
         functions
     }
 
-    /// The names of exported interfaces, as written in the component.
+    /// Returns the names of exported interfaces, as written in the component.
     #[must_use]
     pub fn exported_interfaces(&self, engine: &Engine) -> Vec<String> {
         let exports = self.component.component_type();
@@ -211,7 +213,7 @@ impl Loaded {
             .collect()
     }
 
-    /// Whether an interface of this compatible name is exported.
+    /// Returns whether the component exports an interface with this compatible name.
     #[must_use]
     pub fn is_exporting(&self, engine: &Engine, compatible: &str) -> bool {
         self.component

@@ -1,7 +1,8 @@
-//! Which addresses the names of a service's grants had a short while ago.
+//! Cache of the addresses that the host names in a service's grants recently resolved to.
 //!
-//! A component looks a name up and then connects to an address. Names may have other addresses each time they are looked up, so what a lookup of the
-//! component itself found counts as the name for a while; only for other addresses the resolver is asked again, and not for each.
+//! A component resolves a name and then connects to an address. A name may resolve differently each
+//! time, so the component's own lookup results stay valid for a while. Only other addresses trigger
+//! a new, rate-limited lookup.
 
 use crate::os::Os;
 use std::collections::BTreeMap;
@@ -10,29 +11,32 @@ use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How long an address counts as that of a name: longer than clients take from a lookup to the connection, and to connect once more.
+/// How long a resolved address stays valid: longer than a client needs to connect after a lookup,
+/// including one reconnect.
 const REMEMBERED: Duration = Duration::from_secs(60);
-/// How long the resolver is not asked again for an address that a name did not have.
+/// Minimum time between lookups triggered by an address that is not cached for the name.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
-/// Addresses kept of one name; the oldest go. A resolver gives a few of a large set each time.
+/// Maximum cached addresses per name. The oldest are evicted. A resolver may return a few addresses
+/// of a large set each time.
 const ADDRESSES_MAX: usize = 256;
 
-/// Of one service on one host. Only names of its grants are kept, so the configuration bounds them.
+/// The cache of one service on one host. It holds only granted names, so the configuration bounds
+/// its size.
 #[derive(Default)]
 pub struct Names(Mutex<BTreeMap<String, Known>>);
 
 #[derive(Default)]
 struct Known {
-    /// Until when each counts, the newest last.
+    /// Addresses with their expiry times, newest last.
     addresses: Vec<(IpAddr, Duration)>,
     asked_at: Option<Duration>,
 }
 
 impl Names {
-    /// Looks a name up, and remembers what it has.
+    /// Resolves a name and caches its addresses.
     ///
     /// # Errors
-    /// As the resolver says.
+    /// The resolver's error.
     pub async fn look_up(&self, name: &str, os: &Os) -> io::Result<Vec<IpAddr>> {
         let found = os.network.resolve(name).await;
         let now = os.clock.monotonic();
@@ -50,7 +54,7 @@ impl Names {
         Ok(found)
     }
 
-    /// Whether a name has an address, or had it a short while ago.
+    /// Returns whether `name` resolves to `address`, or did so recently.
     pub async fn has(&self, name: &str, address: IpAddr, os: &Os) -> bool {
         let now = os.clock.monotonic();
         if let Some(known) = self.lock().get(name) {
@@ -81,7 +85,7 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU8, Ordering};
 
-    /// A name has 10.0.0.1 when it is first looked up, then 10.0.0.2, and so on.
+    /// Resolves a name to 10.0.0.1 on the first lookup, then to 10.0.0.2, and so on.
     #[derive(Default)]
     struct InTurn(AtomicU8);
 
@@ -129,7 +133,7 @@ mod tests {
         for turn in 1..=3 {
             assert!(names.has("shop.test", address(turn), &os).await);
         }
-        // Not one question to the resolver for each address that somebody tries.
+        // Trying many addresses must not cause one lookup each.
         for turn in 4..=200 {
             assert!(!names.has("shop.test", address(turn), &os).await);
         }

@@ -1,6 +1,8 @@
-//! The values of a service's `config`, `env` and `postgres` that are on this host and not in the cluster file.
+//! The values in a service's `config`, `env` and `postgres` that come from this host instead of the
+//! cluster file.
 //!
-//! Read whenever the service is loaded, so `stop` and `start` take up new ones. They are in memory, and given to the component alone.
+//! They are read each time the service is loaded, so `stop` and `start` pick up new values. They
+//! stay in memory and are passed only to the component.
 
 use crate::config::{Secret, ServiceConfig};
 use crate::os::{Os, process};
@@ -9,22 +11,22 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-/// The largest value: certificates and keys take a few KiB.
+/// Maximum size of a value. Certificates and keys take a few KiB.
 const SECRET_BYTES_MAX: usize = 64 << 10;
 
-/// Why a value is not there. The value itself is never said.
+/// A failure to read a secret. Messages never include the value.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
-    /// Its file cannot be read on this host.
+    /// The secret's file cannot be read on this host.
     #[error(
         "{key}: cannot read {secret} on this host; put the file there, for the user who runs the host"
     )]
     File {
         /// The key, with its table.
         key: String,
-        /// Where it should be.
+        /// The secret's source.
         secret: Secret,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
@@ -36,17 +38,17 @@ pub enum SecretError {
         /// The variable.
         name: String,
     },
-    /// It is no text, or too long.
+    /// The value is not UTF-8, or is too long.
     #[error("{key}: {secret} is not text of at most {SECRET_BYTES_MAX} bytes")]
     NotText {
         /// The key, with its table.
         key: String,
-        /// Where it is.
+        /// The secret's source.
         secret: Secret,
     },
 }
 
-/// What was read last.
+/// The most recently loaded secrets of a service.
 #[derive(Default)]
 pub struct Secrets {
     config: ArcSwap<BTreeMap<String, String>>,
@@ -55,7 +57,7 @@ pub struct Secrets {
 }
 
 impl Secrets {
-    /// Reads them anew. Those from before stay if one cannot be read.
+    /// Reloads all secrets. Keeps the previous values if any secret cannot be read.
     ///
     /// # Errors
     /// See [`SecretError`].
@@ -77,19 +79,19 @@ impl Secrets {
         Ok(())
     }
 
-    /// Those of `config`.
+    /// Returns the secrets in `config`.
     #[must_use]
     pub fn config(&self) -> Arc<BTreeMap<String, String>> {
         self.config.load_full()
     }
 
-    /// Those of `env`.
+    /// Returns the secrets in `env`.
     #[must_use]
     pub fn env(&self) -> Arc<BTreeMap<String, String>> {
         self.env.load_full()
     }
 
-    /// Those of `postgres`.
+    /// Returns the secrets in `postgres`.
     #[must_use]
     pub fn databases(&self) -> Arc<BTreeMap<String, String>> {
         self.databases.load_full()
@@ -120,7 +122,7 @@ pub fn read(key: &str, secret: &Secret, os: &Os) -> Result<String, SecretError> 
                     key,
                     secret: secret.clone(),
                 })?;
-            // Editors and `echo` end it with a line.
+            // Strip the trailing newline that editors and `echo` add.
             let end = text.strip_suffix('\n').unwrap_or(&text);
             text.truncate(end.strip_suffix('\r').unwrap_or(end).len());
             Ok(text)

@@ -1,4 +1,5 @@
-//! What is known about a service while it runs: configuration, log and figures. Shared by all its versions and calls.
+//! Runtime state of a service: configuration, log and metrics. Shared by all its versions and
+//! calls.
 
 use crate::call::dispatch::ServiceId;
 use crate::component::files::{Files, Given, protected::Protected};
@@ -19,51 +20,53 @@ use std::sync::Arc;
 
 /// One service on one host.
 pub struct Service {
-    /// Its place in the configuration.
+    /// The service's index in the configuration.
     pub id: ServiceId,
-    /// Its name.
+    /// The service's name.
     pub name: Arc<str>,
-    /// Its section of the configuration.
+    /// The service's section of the configuration.
     pub config: ServiceConfig,
-    /// What of `config` is on this host alone.
+    /// The configuration values that come from this host.
     pub secrets: Secrets,
-    /// The files that it can read, and its standard input.
+    /// The files that the service can read, and its standard input.
     pub files: Files,
-    /// Addresses of the names in its grants.
+    /// Cached addresses of the host names in its grants.
     pub names: Names,
-    /// Its connections to databases outside.
+    /// Connection pools for its external databases.
     pub databases: Pools,
-    /// Whom it may answer by UDP.
+    /// Recent UDP senders that it may reply to.
     pub strangers: Strangers,
-    /// Where none of its grants leads: the admin interfaces of the cluster.
+    /// Addresses that no grant can open: the cluster's admin interfaces.
     pub closed: Arc<[SocketAddr]>,
-    /// The stores that it uses, by the names under which its component opens them.
+    /// The stores that it uses, by bucket name.
     pub stores: BTreeMap<String, ServiceId>,
-    /// Where its lines go.
+    /// The service's log.
     pub log: ServiceLog,
     /// Calls, errors and latencies.
     pub figures: Figures,
-    /// The same of calls that begin on this host, by who makes them.
+    /// The same statistics by caller, for calls that originate on this host.
     pub callers: Callers,
-    /// What its code counts and measures.
+    /// Custom metrics recorded by the component.
     pub metrics: Metrics,
-    /// What its calls leave for one another on this host, for a while.
+    /// Expiring values shared by its calls on this host.
     pub scratch: Scratch,
-    /// Its volatile state; none unless the configuration gives it some.
+    /// Its volatile state, if configured.
     pub storage: Option<Storage>,
-    /// Its replicated state, if that is on this host.
+    /// Its replicated state, if this host has a replica.
     pub published: Option<Published>,
-    /// Whether it is a program that somebody runs, whose grants are flags and not in a file.
+    /// Whether it was started from the command line, with grants from flags instead of a cluster
+    /// file.
     pub is_typed: bool,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
 impl Service {
-    /// Takes up what is on this host alone, as it is now: secrets, files and standard input. What was there before stays if something cannot be read.
+    /// Reloads the host-local inputs: secrets, files and standard input. If they cannot be read,
+    /// the previous values remain.
     ///
     /// # Errors
-    /// What is missing and what to do, for people.
+    /// A human-readable description of the problem and its fix.
     pub async fn take_up(&self, cluster: &Config) -> Result<(), String> {
         let read = self.secrets.load(&self.config, &self.os);
         read.map_err(|error| chain(&error))?;

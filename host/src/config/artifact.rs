@@ -1,4 +1,4 @@
-//! The name of something in a registry: `oci://HOST/NAME:TAG`, or `oci://HOST/NAME@sha256:DIGEST`.
+//! References to OCI artifacts: `oci://HOST/NAME:TAG` or `oci://HOST/NAME@sha256:DIGEST`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,33 +7,33 @@ use sha2::{Digest, Sha256};
 
 use super::error::InvalidValue;
 
-/// What it begins with in a cluster file, where it stands beside paths.
+/// Prefix that distinguishes a reference from a path in a cluster file.
 pub const SCHEME: &str = "oci://";
 const SHA256: &str = "sha256:";
-/// The version where none is named.
+/// The default tag.
 const LATEST: &str = "latest";
-/// As the specification of registries has it.
+/// Limit set by the OCI distribution specification.
 const TAG_CHARACTERS_MAX: usize = 128;
 
-/// Something in a registry.
+/// A reference to an artifact in an OCI registry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Artifact {
-    /// The registry: a host, with a port unless it is the usual one.
+    /// The registry's host, with its port unless that is the default.
     pub registry: String,
-    /// The name there, which may have slashes.
+    /// The repository name, which may contain slashes.
     pub name: String,
-    /// Which version: a tag, which may lead elsewhere tomorrow, or `sha256:` and the digest.
+    /// A mutable tag, or `sha256:` followed by the digest.
     pub version: String,
 }
 
 impl Artifact {
-    /// Whether it is the same forever.
+    /// Returns whether the reference is pinned to a digest.
     #[must_use]
     pub fn is_pinned(&self) -> bool {
         self.version.starts_with(SHA256)
     }
 
-    /// The name of the file of a component that was pulled: another one for each artifact.
+    /// Returns the file name for the pulled component, which is unique per artifact.
     #[must_use]
     pub fn file(&self) -> String {
         let last = self.name.rsplit('/').next().unwrap_or_default();
@@ -69,7 +69,7 @@ impl FromStr for Artifact {
             None => (rest, None),
         };
         let (registry, name) = rest.split_once('/').unwrap_or_default();
-        // Without this `ann/greeter` would be looked for at a machine called ann.
+        // Otherwise `ann/greeter` would be fetched from a machine called `ann`.
         let is_host = registry == "localhost" || registry.contains(['.', ':']);
         let plain = |c: char| c.is_ascii_alphanumeric() || ".-:[]".contains(c);
         if !is_host || !registry.chars().all(plain) {

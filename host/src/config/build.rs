@@ -1,4 +1,4 @@
-//! How a component is made: `build` of a service.
+//! The `build` key of a service.
 
 use std::path::{Path, PathBuf};
 
@@ -7,29 +7,29 @@ use super::kind::Kind;
 use super::path;
 use super::section::Section;
 
-/// How a component is made.
+/// How a component is built.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Build {
-    /// By cargo, from this package of the workspace.
+    /// With cargo, from this package of the workspace.
     Cargo(String),
-    /// By any command.
+    /// With a shell command.
     Command(BuildCommand),
 }
 
-/// A command that makes a component.
+/// A shell command that builds a component.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BuildCommand {
-    /// What the shell is given.
+    /// The command line.
     pub command: String,
-    /// What it is given before, if the program that `command` begins with is missing.
+    /// A command line to run first if the executable in `command` is missing.
     pub install: Option<String>,
-    /// Where it runs.
+    /// The working directory.
     pub folder: PathBuf,
-    /// Files and folders that the component is made from.
+    /// The component's source files and directories.
     pub watch: Vec<PathBuf>,
 }
 
-/// The same before the folder of the file is known.
+/// A [`Build`] whose paths have not been resolved yet.
 pub(super) enum RawBuild {
     Cargo(At<String>),
     Command(RawCommand),
@@ -39,16 +39,16 @@ pub(super) struct RawCommand {
     command: String,
     install: Option<String>,
     folder: String,
-    /// What it writes, from `folder`.
+    /// The output file, relative to `folder`.
     output: String,
     watch: Vec<String>,
 }
 
-/// What only a command has.
+/// Keys that are valid only with `command`.
 const OF_COMMANDS: [&str; 4] = ["output", "folder", "watch", "install"];
 
 impl RawBuild {
-    /// None if it could not be read, which is noted.
+    /// Reads the section. Reports the problem and returns `None` if it is invalid.
     pub fn read(section: Section<'_>) -> Option<Self> {
         let cargo = section.text("cargo", package);
         let command = section.text("command", not_empty);
@@ -107,7 +107,8 @@ impl RawBuild {
         raw
     }
 
-    /// The component that it makes, from the folder of the cluster file, if it says so itself.
+    /// Returns the output path relative to the cluster file's directory, if the build specifies
+    /// one.
     pub fn wasm(&self) -> Option<String> {
         match self {
             Self::Cargo(_) => None,
@@ -119,7 +120,7 @@ impl RawBuild {
         }
     }
 
-    /// With paths that lead from `config`, the folder of the cluster file.
+    /// Resolves the paths against `config`, the cluster file's directory.
     pub fn complete(self, config: &Path) -> Build {
         match self {
             Self::Cargo(package) => Build::Cargo(package.value),

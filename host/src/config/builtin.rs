@@ -1,7 +1,8 @@
-//! The components that are part of the host, and the service that stands in no file: `control`, which keeps the state of the cluster itself.
+//! The built-in components, and the implicit `control` service that stores the cluster's own state.
 //!
-//! Here is what it is: its code, its place and its limits. `crate::control` puts the code where hosts load it from, and talks to it. The others are
-//! stores, which [`store`](super::store) reads.
+//! This module defines the code, placement and limits of `control`. `crate::control` installs the
+//! code where hosts load it from, and calls the service. The other built-in services are stores,
+//! which [`store`](super::store) reads from the cluster file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,26 +22,26 @@ use super::surroundings::Surroundings;
 use super::swap::Swap;
 use crate::values::interface::without_version;
 
-/// Its name, which no other service may have where it runs.
+/// The name of the control service. Reserved in clusters that run it.
 pub const CONTROL: &str = "control";
 
-/// A component that `host/build.rs` made.
+/// A component built by `host/build.rs`.
 pub struct Code {
-    /// What its file begins with.
+    /// Prefix of its file name.
     name: &'static str,
     /// The component.
     pub bytes: &'static [u8],
     file: OnceLock<String>,
 }
 
-/// What keeps the state of the cluster: `components/control`.
+/// The component that stores the cluster's state: `components/control`.
 pub static REGISTRY: Code = Code {
     name: CONTROL,
     bytes: include_bytes!(concat!(env!("OUT_DIR"), "/control.wasm")),
     file: OnceLock::new(),
 };
 
-/// What keeps a store: `components/store`.
+/// The component that implements a store: `components/store`.
 pub static STORE: Code = Code {
     name: "store",
     bytes: include_bytes!(concat!(env!("OUT_DIR"), "/store.wasm")),
@@ -48,7 +49,8 @@ pub static STORE: Code = Code {
 };
 
 impl Code {
-    /// The name of its file. Two versions of the host may share the data root, so it says which component it is.
+    /// Returns the component's file name. It includes the digest, because two host versions may
+    /// share a data root.
     pub fn file(&self) -> &str {
         self.file.get_or_init(|| {
             let digest = hex::encode(Sha256::digest(self.bytes));
@@ -63,10 +65,10 @@ pub const INTERFACE: &str = "bookshop:control/registry@0.1";
 /// The interface of stores.
 pub const STORE_INTERFACE: &str = "bookshop:store/keys@0.1";
 
-/// Functions of it that only read.
+/// Read-only functions of a store.
 const STORE_QUERIES: [&str; 3] = ["get", "scan", "size"];
 
-/// Functions of `control` that only read.
+/// Read-only functions of `control`.
 const QUERIES: [&str; 7] = [
     "at",
     "current",
@@ -77,21 +79,21 @@ const QUERIES: [&str; 7] = [
     "standings",
 ];
 
-/// Folder of its component, below the data root.
+/// Directory of the built-in components, relative to the data root.
 pub const FOLDER: &str = "builtin";
 
-/// More replicas than this would only make each change slower: two hosts may be gone at once.
+/// Five replicas tolerate the loss of two hosts. More would only slow down each change.
 const REPLICAS_MAX: usize = 5;
 
-/// Only hosts call it, and each now and then.
+/// Only hosts call `control`, and only occasionally.
 const CONCURRENCY: u32 = 16;
 const QUEUE: u32 = 64;
 
-/// Answers to repeated calls are of use for as long as somebody repeats them.
+/// Results of deduplicated calls are needed only as long as callers retry.
 const SESSION_AGE: Duration = Duration::from_secs(3600);
 const SESSIONS_BYTES: u64 = 1 << 20;
 
-/// The service over all hosts of a cluster, of which the first few have its state.
+/// Builds the configuration of `control`, with replicas on the first few of `hosts`.
 pub(super) fn service(data: &Path, hosts: &[HostName]) -> ServiceConfig {
     let replicas = replicas(hosts.len());
     ServiceConfig {
@@ -102,7 +104,7 @@ pub(super) fn service(data: &Path, hosts: &[HostName]) -> ServiceConfig {
         pulled: None,
         build: None,
         hosts: hosts[..replicas].to_vec(),
-        // What it keeps has the configuration of every service, secrets included.
+        // Its state holds the configuration of every service, including secrets.
         callers: Callers::Hosts,
         instance: InstanceMode::PerCall,
         storage: None,
@@ -131,7 +133,7 @@ pub(super) fn service(data: &Path, hosts: &[HostName]) -> ServiceConfig {
     }
 }
 
-/// What only reads a store.
+/// Returns the read-only functions of a store as queries.
 pub(super) fn store_queries() -> Vec<Query> {
     queries(STORE_INTERFACE, &STORE_QUERIES)
 }
@@ -149,18 +151,19 @@ fn name() -> ServiceName {
     CONTROL.parse().expect("it is a name")
 }
 
-/// The most that so many hosts can have, and an odd number.
+/// Returns the largest odd number of replicas that `hosts` hosts allow.
 fn replicas(hosts: usize) -> usize {
     let replicas = hosts.min(REPLICAS_MAX);
     replicas - (replicas + 1) % 2
 }
 
-/// Where its component is, below the data root of a cluster.
+/// Returns the directory of the built-in components below a cluster's data root.
 pub(super) fn folder(data: &Path) -> PathBuf {
     data.join(FOLDER)
 }
 
-/// The component of a service, if it is part of the host. Only where the cluster keeps its own state is the service `control` what it is here.
+/// Returns a service's built-in component, if any. A service named `control` is built in only if
+/// `has_control` is set.
 pub(super) fn code(service: &ServiceConfig, has_control: bool) -> Option<&'static Code> {
     match &service.store {
         Some(_) => Some(&STORE),
@@ -168,7 +171,7 @@ pub(super) fn code(service: &ServiceConfig, has_control: bool) -> Option<&'stati
     }
 }
 
-/// Notes a service of the file that has the name.
+/// Reports a service in the cluster file that uses the reserved name.
 pub(super) fn refuse_name(name: Option<&ServiceName>, section: &Section<'_>) {
     if name.is_some_and(|name| name.as_str() == CONTROL) {
         section.problem(

@@ -1,37 +1,41 @@
-//! Who may call a service: `callers`, and the rule for the service that is part of the host.
+//! Access control for calls to a service: the `callers` key and the rules for built-in services.
 //!
-//! [`Callers::refusal`] is the one place that decides. The router asks it for every call, linking and `outbox` ask it before there is one.
+//! [`Callers::refusal`] makes every decision. The router checks it on each call. The linker and
+//! `outbox` check it in advance.
 
 use super::error::At;
 use super::kind::Kind;
 use super::name::ServiceName;
 use super::section::Section;
 
-/// The name under which hosts call. Nobody else can have it, since no name has a colon.
+/// The caller name of hosts. No service can use it, because service names cannot contain a colon.
 pub const HOST: &str = "control:host";
-/// What the names begin with under which hosts of any version call.
+/// Prefix of the caller names used by hosts of any version.
 const HOSTS: &str = "control:";
-/// The name of programs outside that call without a certificate; in `callers` it stands for all that come by `api`.
+/// The caller name of external clients without a certificate. In `callers`, it matches all clients
+/// of `api`.
 pub const API: &str = "api";
-/// What the names of programs outside begin with that have a certificate.
+/// Prefix of the caller names of external clients with a certificate.
 const CLIENTS: &str = "client:";
 
-/// Who may call the functions of a service. HTTP requests are no such calls: `http` lets them in.
+/// The callers allowed to call a service's functions. HTTP requests are not affected: `http` admits
+/// them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Callers {
-    /// Every service, and programs outside.
+    /// All services and external clients.
     #[default]
     All,
     /// Only hosts.
     Hosts,
-    /// These services, with [`API`] programs outside too, and nobody else.
+    /// Only these services, plus external clients if the list has [`API`].
     Named(Vec<ServiceName>),
-    /// These services, which have it among their `stores`, and hosts, for operators.
+    /// The services that list this store in `stores`, and hosts acting for operators.
     Users(Vec<ServiceName>),
 }
 
 impl Callers {
-    /// Why `caller` must not call the service `callee`, and what to do; none if it may.
+    /// Returns why `caller` may not call `callee` and how to fix that, or `None` if the call is
+    /// allowed.
     #[must_use]
     pub fn refusal(&self, callee: &str, caller: &str) -> Option<String> {
         match self {
@@ -64,7 +68,7 @@ impl Callers {
         }
     }
 
-    /// The names as the file has them; none if it names nobody.
+    /// Returns the names listed in the cluster file, or `None` without a list.
     #[must_use]
     pub fn names(&self) -> Option<&[ServiceName]> {
         match self {
@@ -74,7 +78,7 @@ impl Callers {
     }
 }
 
-/// What the file says; none for everybody.
+/// Reads `callers`. Returns `None` if all callers are allowed.
 pub(super) fn read(section: &Section<'_>) -> Option<Vec<At<ServiceName>>> {
     if !section.is_text("callers") {
         return section.list("callers", str::parse);

@@ -2,10 +2,10 @@
 
 use super::section::Section;
 
-/// What is said of injected faults.
+/// Fault injection settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Chaos {
-    /// Whether `bookshop-host chaos` may inject faults; not unless set.
+    /// Whether `bookshop-host chaos` may inject faults. Off by default.
     pub enabled: bool,
 }
 

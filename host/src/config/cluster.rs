@@ -1,4 +1,4 @@
-//! What is said of the cluster as a whole: `[cluster]`.
+//! Cluster-wide settings: `[cluster]`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,53 +8,61 @@ use super::name::{ClusterName, HostName};
 use super::path;
 use super::section::Section;
 
-/// The cluster as a whole.
+/// Cluster-wide settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cluster {
     /// Name, shown in status and telemetry.
     pub name: ClusterName,
-    /// Folder for everything that is kept, one folder a host below it. `bookshop-data` beside the file unless set.
+    /// The data directory, with one subdirectory per host. Defaults to `bookshop-data` next to the
+    /// cluster file.
     pub data: PathBuf,
-    /// If `data` begins with `~/`: the folder of that name beside the file, which is what earlier versions made of it.
+    /// If `data` begins with `~/`: the literal `~/…` directory next to the cluster file, which
+    /// older versions used.
     pub data_called_home: Option<PathBuf>,
-    /// Folder of the cluster's certificates; see [`Cluster::certificates_folder`] for where they are unless set.
+    /// Directory of the cluster's certificates. See [`Cluster::certificates_folder`] for the
+    /// default.
     pub certificates: Option<PathBuf>,
-    /// Calls in a chain until the next is refused: 1 to 255, 16 unless set.
+    /// Maximum depth of a call chain: 1 to 255, default 16.
     pub hops_max: u8,
-    /// How long a stopping host waits for running calls: 1 ms to 1 h, 10 s unless set.
+    /// How long a stopping host waits for calls in flight: 1 ms to 1 h, default 10 s.
     pub drain_timeout: Duration,
-    /// How long a connection of an HTTP client is kept without a request: 1 s to 24 h, 620 s unless set.
+    /// How long an idle HTTP client connection stays open: 1 s to 24 h, default 620 s.
     pub idle_timeout: Duration,
-    /// Time from one probe of another host to the next: 10 ms to 1 min, 250 ms unless set.
+    /// Interval between probes of a peer: 10 ms to 1 min, default 250 ms.
     pub probe_interval: Duration,
-    /// How long another host may take to answer a probe before it is left out: 10 ms to 1 min, 1 s unless set.
+    /// How long a peer may take to respond to a probe before it is excluded: 10 ms to 1 min,
+    /// default 1 s.
     pub probe_timeout: Duration,
-    /// How often a leader tells the other replicas that it is alive: 1 ms to 10 s, 20 ms unless set.
+    /// Interval between a leader's heartbeats: 1 ms to 10 s, default 20 ms.
     pub heartbeat_interval: Duration,
-    /// How long replicas hear nothing of their leader before they elect another: 10 ms to 1 min, 200 ms unless set, and at least
-    /// [`HEARTBEATS_MIN`] heartbeats.
+    /// How long replicas go without a message from the leader before they start an election: 10 ms
+    /// to 1 min, default 200 ms, and at least [`HEARTBEATS_MIN`] heartbeats.
     pub election_timeout: Duration,
-    /// Threads on which a host serves requests, at most 1024; 0, the default, is one for each processor core.
+    /// Threads that serve requests, at most 1024. The default, 0, means one per processor core.
     pub workers: u32,
-    /// Threads on which a host runs the commands of replicated services, at most 64; 0, the default, is as many as suit its cores.
+    /// Threads that run the commands of replicated services, at most 64. The default, 0, derives
+    /// the number from the core count.
     pub state_threads: u32,
-    /// Longest time until what was committed is folded into the state store: 1 s to 1 h, 1 min unless set.
+    /// Maximum time until committed entries are checkpointed to the state store: 1 s to 1 h,
+    /// default 1 min.
     pub checkpoint_interval: Duration,
-    /// Bytes the log may grow by until that is done earlier: 1 MiB to 16 GiB, 64 MiB unless set.
+    /// Log growth that triggers an earlier checkpoint: 1 MiB to 16 GiB, default 64 MiB.
     pub checkpoint_log_bytes: u64,
-    /// Clients whose certificates let them change the cluster, at admin addresses that other machines reach. Nobody unless set.
+    /// Clients whose certificates allow changes through remotely reachable admin addresses. Empty
+    /// by default.
     pub operators: Vec<HostName>,
-    /// Clients whose certificates let them look there. Nobody unless set.
+    /// Clients whose certificates allow read-only access to those addresses. Empty by default.
     pub readers: Vec<HostName>,
-    /// Whether the cluster keeps its own state in the service [`CONTROL`](super::builtin::CONTROL); not unless set.
+    /// Whether the cluster stores its own state in the [`CONTROL`](super::builtin::CONTROL)
+    /// service. Off by default.
     pub control: bool,
 }
 
-/// Heartbeats that fit into the time until an election, at least: a single one that comes late must not cost a leader its place.
+/// Minimum heartbeats per election timeout, so that one late heartbeat does not depose a leader.
 pub const HEARTBEATS_MIN: u32 = 5;
 
 impl Cluster {
-    /// None if the name is missing or wrong, which is then noted.
+    /// Reads the section. Reports the problem and returns `None` if the name is missing or invalid.
     pub(super) fn read(section: Section<'_>, folder: &Path) -> Option<Self> {
         let name: Option<At<ClusterName>> = section.text("name", str::parse);
         let data = section.text_or_default("data", path::file);
@@ -103,7 +111,7 @@ impl Cluster {
         })
     }
 
-    /// Where the certificates are: where the file says, or in `certs` below [`data`](Cluster::data).
+    /// Returns the configured certificate directory, or `certs` below [`data`](Cluster::data).
     #[must_use]
     pub fn certificates_folder(&self) -> PathBuf {
         self.certificates

@@ -1,4 +1,4 @@
-//! Where telemetry is sent: a collector that speaks OTLP, as `telemetry.otlp` names it.
+//! The OTLP collector that receives telemetry, configured by `telemetry.otlp`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +7,7 @@ use super::error::InvalidValue;
 use super::kind::Kind;
 use http::Uri;
 
-/// How a collector is spoken to.
+/// The protocol used to reach a collector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     /// OTLP over gRPC.
@@ -16,23 +16,23 @@ pub enum Protocol {
     Http,
 }
 
-/// A collector. Displays, and is read, as it stands in the file.
+/// A collector's address. Parses and displays in cluster file syntax.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Collector {
     text: String,
-    /// How it is spoken to.
+    /// The protocol to use.
     pub protocol: Protocol,
-    /// Whether over TLS.
+    /// Whether to use TLS.
     pub is_secure: bool,
-    /// A name or an address, version 6 without brackets.
+    /// A host name or IP address. IPv6 addresses have no brackets.
     pub host: String,
-    /// That of the protocol unless the file has one.
+    /// The port. Defaults to the protocol's standard port.
     pub port: u16,
-    /// Where HTTP goes; `/v1/traces` unless the file has one.
+    /// The HTTP path. Defaults to `/v1/traces`.
     pub path: String,
 }
 
-/// Where HTTP goes if nothing else is said.
+/// The default HTTP path.
 const PATH: &str = "/v1/traces";
 
 impl FromStr for Collector {

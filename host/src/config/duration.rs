@@ -1,4 +1,4 @@
-//! Lengths of time as text: `250ms`. The smallest unit is the microsecond.
+//! Durations as text, such as `250ms`. The smallest unit is the microsecond.
 
 use std::time::Duration;
 
@@ -34,10 +34,10 @@ const SCALE: Scale = Scale {
     ],
 };
 
-/// The time of a text such as `250ms`; a number too large becomes the longest there is.
+/// Parses a duration such as `250ms`. A number that is too large saturates.
 ///
 /// # Errors
-/// It is not a duration; the error names the units and what was probably meant.
+/// `text` is not a duration. The error lists the units and suggests a correction.
 pub fn parse(text: &str) -> Result<Duration, InvalidValue> {
     let microseconds = SCALE
         .parse(text)
@@ -45,7 +45,8 @@ pub fn parse(text: &str) -> Result<Duration, InvalidValue> {
     Ok(Duration::from_micros(microseconds))
 }
 
-/// The shortest exact text, which [`parse`] reads back: `90s`. What is finer than a microsecond is left out.
+/// Formats a duration in the shortest exact form that [`parse`] accepts, such as `90s`. Truncates
+/// to microseconds.
 #[must_use]
 pub fn format(duration: Duration) -> String {
     SCALE.format(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX))

@@ -1,6 +1,7 @@
-//! What is wrong with a cluster file, and where: one [`Problem`] for each mistake, all of them in one [`ConfigError`].
+//! Cluster file errors: one [`Problem`] per mistake, all in one [`ConfigError`].
 //!
-//! [`Report`] collects them while the file is read, so that an operator sees every mistake at once and not one a run.
+//! [`Report`] collects the problems while the file is read, so that an operator sees all of them in
+//! a single run.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -10,18 +11,19 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-/// One mistake in a cluster file, with the place to go to and what to write instead.
+/// One mistake in a cluster file, with its location and a fix.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Problem {
     /// The file, as it was named on the command line.
     pub file: PathBuf,
-    /// Line in the file, from 1; none if the file could not be read at all.
+    /// Line number, starting at 1. `None` if the file could not be read.
     pub line: Option<usize>,
-    /// Column in the line in characters, from 1; none if the file could not be read at all.
+    /// Column in characters, starting at 1. `None` if the file could not be read.
     pub column: Option<usize>,
-    /// Dotted path of the key, such as `service.fraud-detection.limits.memory`; none for a mistake of the file as a whole.
+    /// Dotted path of the key, such as `service.fraud-detection.limits.memory`. `None` if the
+    /// problem concerns the whole file.
     pub key: Option<String>,
-    /// What is wrong, and what to do about it.
+    /// The problem and its fix.
     pub message: String,
 }
 
@@ -37,20 +39,20 @@ impl fmt::Display for Problem {
     }
 }
 
-/// Everything that is wrong with a cluster file, in the order of the file. Displays as one line for each problem.
+/// All problems of a cluster file, in file order. Displays as one line per problem.
 #[derive(Debug)]
 pub struct ConfigError {
     problems: Vec<Problem>,
 }
 
 impl ConfigError {
-    /// The problems, at least one, in the order of the file.
+    /// Returns the problems in file order. Never empty.
     #[must_use]
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
-    /// The file could not be read.
+    /// Creates the error for a file that cannot be read.
     pub(crate) fn unreadable(file: &Path, cause: &io::Error) -> Self {
         let remedy = match cause.kind() {
             io::ErrorKind::PermissionDenied => "let this user read it",
@@ -63,7 +65,7 @@ impl ConfigError {
         )
     }
 
-    /// The file as a whole is of no use, for a reason that names it.
+    /// Creates an error for the whole file. `message` must name the file.
     pub(crate) fn unusable(file: &Path, message: String) -> Self {
         Self {
             problems: vec![Problem {
@@ -91,21 +93,21 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// A value that cannot be what it should be. Displays as what is wrong and what to write instead.
+/// An invalid value. Displays the problem and what to write instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidValue(pub(super) String);
 
-/// Where something stands in the file, and under which key.
+/// A location in the file, with its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Place {
     /// Dotted path of the key; empty for the file as a whole.
     pub key: String,
-    /// Bytes of the file.
+    /// Byte range in the file.
     pub span: Range<usize>,
 }
 
-/// A value and where it stands.
+/// A value with its location.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct At<T> {
     pub value: T,
@@ -128,7 +130,7 @@ impl<'a> Report<'a> {
         }
     }
 
-    /// Notes a problem: what is wrong, a semicolon, what to do.
+    /// Records a problem. The message has the form "problem; fix".
     pub fn add(&self, place: &Place, message: impl Into<String>) {
         let (line, column) = self.position(place.span.start);
         self.problems.borrow_mut().push(Problem {
@@ -140,12 +142,12 @@ impl<'a> Report<'a> {
         });
     }
 
-    /// The line of a place, from 1.
+    /// Returns the line number of a location, starting at 1.
     pub fn line(&self, place: &Place) -> usize {
         self.position(place.span.start).0
     }
 
-    /// The text of a place as it was typed, cut to what fits into a message.
+    /// Returns the source text of a span, truncated to fit in a message.
     pub fn source(&self, span: &Range<usize>) -> String {
         /// Longer values would hide the message around them.
         const CHARACTERS_MAX: usize = 48;
@@ -163,10 +165,10 @@ impl<'a> Report<'a> {
         shown
     }
 
-    /// All problems in the order of the file.
+    /// Finishes the report.
     ///
     /// # Errors
-    /// There was one.
+    /// All recorded problems, in file order.
     pub fn finish(&self) -> Result<(), ConfigError> {
         let mut problems = self.problems.take();
         if problems.is_empty() {

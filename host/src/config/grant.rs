@@ -1,4 +1,5 @@
-//! Grants: what of the outside world a service may reach. Nothing is granted that the file does not name.
+//! Grants: the external resources that a service may access. Anything not listed in the cluster
+//! file is denied.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
@@ -7,41 +8,41 @@ use std::str::FromStr;
 use super::error::InvalidValue;
 use super::kind::Kind;
 
-/// One capability. Displays, and is read, as it stands in the file.
+/// One capability. Parses and displays in cluster file syntax.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Grant {
-    /// `http:HOST:PORT`: send HTTP requests there.
+    /// `http:HOST:PORT`: send HTTP requests to this server.
     Http {
-        /// As it stands in a URL: a name in lower case or an IP address, version 6 in brackets.
+        /// In URL form: a lowercase name or an IP address, with IPv6 in brackets.
         host: String,
-        /// Port, from 1.
+        /// The port, never 0.
         port: u16,
     },
-    /// `tcp:HOST:PORT`: open TCP connections there.
+    /// `tcp:HOST:PORT`: open TCP connections to this server.
     Tcp {
-        /// As a resolver takes it: a name in lower case or an IP address, version 6 without brackets.
+        /// In resolver form: a lowercase name or an IP address, with IPv6 without brackets.
         host: String,
-        /// Port, from 1.
+        /// The port, never 0.
         port: u16,
     },
-    /// `listen:IP:PORT`: accept TCP connections there.
+    /// `listen:IP:PORT`: accept TCP connections on this address.
     Listen {
         /// The address; its port is not 0.
         address: SocketAddr,
     },
-    /// `udp:HOST:PORT`: send datagrams there, and receive them from there.
+    /// `udp:HOST:PORT`: send datagrams to this address and receive them from it.
     Udp {
         /// As for [`Tcp`](Self::Tcp).
         host: String,
-        /// Port, from 1.
+        /// The port, never 0.
         port: u16,
     },
-    /// `listen-udp:IP:PORT`: receive datagrams there from everybody, and answer.
+    /// `listen-udp:IP:PORT`: receive datagrams on this address from any sender, and reply.
     ListenUdp {
         /// The address; its port is not 0.
         address: SocketAddr,
     },
-    /// `env:NAME`: see this variable of the host's environment.
+    /// `env:NAME`: read this variable of the host's environment.
     Env {
         /// Name of the variable.
         name: String,
@@ -89,13 +90,13 @@ fn read(text: &str) -> Option<Grant> {
     }
 }
 
-/// An address that can be listened on by itself.
+/// Parses a listen address with a fixed port.
 fn socket(text: &str) -> Option<SocketAddr> {
     let address: SocketAddr = text.parse().ok()?;
     (address.port() > 0).then_some(address)
 }
 
-/// Host and port of `HOST:PORT` or `[IPv6]:PORT`.
+/// Parses `HOST:PORT` or `[IPv6]:PORT`.
 fn target(text: &str) -> Option<(String, u16)> {
     let (host, port) = text.rsplit_once(':')?;
     let port = port.parse().ok().filter(|port| *port > 0)?;
@@ -120,7 +121,7 @@ fn in_url(host: String) -> String {
 fn is_domain(text: &str) -> bool {
     let label = |label: &str| {
         (1..=63).contains(&label.len())
-            // No letter of a domain, but names of containers have it.
+            // Underscores are invalid in host names, but container names use them.
             && label.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
             && !label.starts_with('-')
             && !label.ends_with('-')
@@ -134,7 +135,8 @@ fn is_variable(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// What a text that is no grant was probably meant to be: a URL, a missing port, a bare variable.
+/// Guesses the intended grant for invalid input such as a URL, a missing port or a bare variable
+/// name.
 fn guess(text: &str) -> Option<String> {
     let (scheme, rest) = text.split_once(':').unwrap_or(("", text));
     let authority = rest
@@ -155,7 +157,7 @@ fn guess(text: &str) -> Option<String> {
         _ if target(text).is_some() => format!("tcp:{text}"),
         _ => return None,
     };
-    // A guess that would be refused in its turn helps nobody.
+    // Suggest only a valid grant.
     read(&guess).map(|grant| grant.to_string())
 }
 

@@ -11,20 +11,22 @@ use super::section::Section;
 pub struct Host {
     /// Name, unique in the file.
     pub name: HostName,
-    /// Where services with `http` answer. Port 0 takes a free one, here and below.
+    /// Listen address for services with `http`. Port 0 selects a free port, here and below.
     pub http: SocketAddr,
-    /// Where it listens for the other hosts.
+    /// Listen address for other hosts.
     pub peer: SocketAddr,
-    /// The name of its machine, at which they connect to the port of `peer`; none if they connect to its address.
+    /// The machine name that other hosts connect to, on the port of `peer`. `None` if they connect
+    /// to the `peer` address itself.
     pub machine: Option<String>,
-    /// Where programs outside the cluster call services.
+    /// Listen address for calls from external clients.
     pub api: SocketAddr,
-    /// Where status, logs and commands are served; on the loopback interface.
+    /// Listen address for status, logs and admin commands. Loopback unless other machines need
+    /// access.
     pub admin: SocketAddr,
 }
 
 impl Host {
-    /// Where the other hosts connect, as the file has it.
+    /// Returns the address that other hosts connect to, as written in the cluster file.
     #[must_use]
     pub fn reached_at(&self) -> String {
         match &self.machine {
@@ -33,7 +35,8 @@ impl Host {
         }
     }
 
-    /// Whether it has a machine of its own, and its admin address answers there only.
+    /// Returns whether the host runs on a separate machine and its admin address is reachable only
+    /// from that machine.
     #[must_use]
     pub fn is_secluded(&self) -> bool {
         let is_elsewhere = self.machine.is_some() || !self.peer.ip().is_loopback();
@@ -41,14 +44,15 @@ impl Host {
     }
 }
 
-/// Names of the folders and files that lie beside those of the hosts, in the data folder and among the certificates.
+/// Names used by other entries in the data directory and the certificate directory, next to the
+/// hosts' entries.
 const RESERVED: [&str; 4] = ["authority", "certs", "compiled", "revoked"];
 
 fn is_reserved(name: &str) -> bool {
     RESERVED.contains(&name) || name.ends_with("-key")
 }
 
-/// A host as far as it could be read.
+/// A partially parsed host.
 pub(super) struct RawHost {
     pub name: Option<At<HostName>>,
     pub http: Option<At<SocketAddr>>,
@@ -78,7 +82,7 @@ impl RawHost {
             );
         }
         let admin = section.address("admin");
-        // Hosts ask each other there, so it has to lead to this one from everywhere.
+        // Hosts call each other on this address, so it must identify this host from every machine.
         if let Some(any) = admin
             .as_ref()
             .filter(|admin| admin.value.ip().is_unspecified())
@@ -126,21 +130,21 @@ impl RawHost {
         host
     }
 
-    /// The addresses that could be read.
+    /// Returns the addresses that parsed successfully.
     pub fn addresses(&self) -> impl Iterator<Item = &At<SocketAddr>> {
         [&self.http, &self.peer, &self.api, &self.admin]
             .into_iter()
             .flatten()
     }
 
-    /// Whether an address of this host is the one for commands.
+    /// Returns whether `address` is this host's admin address.
     pub fn is_admin(&self, address: &At<SocketAddr>) -> bool {
         self.admin
             .as_ref()
             .is_some_and(|admin| std::ptr::eq(admin, address))
     }
 
-    /// The host; none if part of it could not be read.
+    /// Returns the host, or `None` if any part failed to parse.
     pub fn complete(self) -> Option<Host> {
         Some(Host {
             name: self.name?.value,

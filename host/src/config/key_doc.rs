@@ -1,4 +1,4 @@
-//! What is to be known of one key of a cluster file.
+//! Reference documentation for one cluster file key.
 
 use std::fmt;
 
@@ -6,30 +6,30 @@ use serde::Serialize;
 
 use super::kind::Kind;
 
-/// What happens when a key is left out.
+/// The behavior when a key is omitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Absent {
-    /// The file is refused; this is what could be written.
+    /// The key is required. Holds an example value.
     Refused(&'static str),
     /// This value is used.
     Default(&'static str),
-    /// The feature is not used.
+    /// The feature is off.
     Unused,
 }
 
 /// One key of a cluster file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct KeyDoc {
-    /// Dotted path. Parts in capitals are chosen by the file: `service.NAME.limits.memory`.
+    /// Dotted path. Uppercase segments are placeholders: `service.NAME.limits.memory`.
     pub key: &'static str,
     /// Type and unit.
     pub kind: Kind,
-    /// Default, or that there is none.
+    /// The default, or whether the key is required or optional.
     pub absent: Absent,
-    /// Least and greatest value that are accepted, as they would be written; none where any value of the type is.
+    /// Minimum and maximum, in cluster file syntax. `None` if every value of the type is accepted.
     pub range: Option<(&'static str, &'static str)>,
-    /// What it does, in one or two sentences.
+    /// Description of the key, in one or two sentences.
     pub meaning: &'static str,
 }
 
@@ -81,14 +81,14 @@ impl KeyDoc {
         }
     }
 
-    /// The last part of the path.
+    /// Returns the last segment of the path.
     #[must_use]
     pub fn name(&self) -> &'static str {
         self.key.rsplit('.').next().unwrap_or(self.key)
     }
 }
 
-/// The key on one line, then its facts and its meaning, indented.
+/// Prints the key on one line, followed by its indented type, default, range and description.
 impl fmt::Display for KeyDoc {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let literal = |value| self.kind.literal(value);

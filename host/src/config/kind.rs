@@ -1,63 +1,63 @@
-//! The types that values of a cluster file can have: how each is written, and what is said of a value that is not.
+//! Value types of the cluster file, with their syntax and error messages.
 
 use serde::Serialize;
 
 use super::error::InvalidValue;
 
-/// What a value is, and how it is written.
+/// The type of a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// A table of further keys.
+    /// A table of nested keys.
     Table,
-    /// Any number of tables, `[[key]]` each.
+    /// An array of tables, each with a `[[key]]` header.
     Tables,
-    /// Any text.
+    /// Any string.
     Text,
-    /// Texts under keys that the file chooses.
+    /// A table of strings with arbitrary keys.
     Texts,
-    /// Any texts, one after the other.
+    /// A list of arbitrary strings.
     Arguments,
     /// A kebab-case name.
     Name,
     /// A WIT interface.
     Interface,
-    /// A path of a file or folder; relative to the folder of the cluster file.
+    /// A file or directory path, relative to the cluster file's directory.
     Path,
-    /// A list of files and folders.
+    /// A list of file and directory paths.
     Paths,
-    /// A prefix of a URL's path.
+    /// A URL path prefix.
     UrlPath,
     /// An IP address with a port.
     Address,
-    /// Bytes.
+    /// A size in bytes.
     Size,
     /// A length of time.
     Duration,
-    /// A whole number.
+    /// An integer.
     Count,
-    /// Yes or no.
+    /// `true` or `false`.
     Boolean,
     /// All hosts or a list of them.
     Hosts,
-    /// Everybody or a list of services.
+    /// All callers or a list of services.
     Callers,
-    /// How long an instance lives.
+    /// The lifetime of an instance.
     Instance,
-    /// How long state lives.
+    /// The lifetime of state.
     Storage,
     /// A list of capabilities.
     Grants,
-    /// A list of functions that only read.
+    /// A list of read-only functions.
     Queries,
-    /// Names of stores under names of buckets.
+    /// A table that maps bucket names to store names.
     Stores,
-    /// Where telemetry is sent.
+    /// The address of a telemetry collector.
     Collector,
 }
 
 impl Kind {
-    /// The type in words, with its units: `size (B, KiB, MiB, GiB)`.
+    /// Describes the type and its units, for example `size (B, KiB, MiB, GiB)`.
     #[must_use]
     pub fn describe(self) -> &'static str {
         match self {
@@ -91,7 +91,7 @@ impl Kind {
         }
     }
 
-    /// A default or an example as it would stand in the file.
+    /// Formats a default or example value in cluster file syntax.
     #[must_use]
     pub fn literal(self, value: &str) -> String {
         match self {
@@ -131,12 +131,13 @@ impl Kind {
         }
     }
 
-    /// The error for a text that is not of this kind, with an example: what was probably meant, if that is known.
+    /// Builds the error for a string that is not of this kind. The example is `meant`, the likely
+    /// intended value, if known.
     pub(super) fn invalid(self, text: &str, meant: Option<&str>) -> InvalidValue {
         self.mistyped(&format!("{text:?}"), meant)
     }
 
-    /// The same for any value, given as it was typed.
+    /// Like [`Self::invalid`], for a value of any TOML type given as source text.
     pub(super) fn mistyped(self, source: &str, meant: Option<&str>) -> InvalidValue {
         let (noun, form, example) = self.words();
         let example = self.literal(meant.unwrap_or(example));
@@ -145,7 +146,7 @@ impl Kind {
         ))
     }
 
-    /// The kind as a noun, the form to write, an example.
+    /// Returns the kind's noun, its expected form and an example.
     fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Table => (

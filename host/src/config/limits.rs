@@ -1,4 +1,4 @@
-//! What one service may use: `[service.NAME.limits]`. Every limit is always on.
+//! Resource limits of a service: `[service.NAME.limits]`. No limit can be disabled.
 
 use std::path::Path;
 use std::time::Duration;
@@ -6,34 +6,34 @@ use std::time::Duration;
 use super::error::Report;
 use super::section::Section;
 
-/// What one service may use. `default()` is what a file without limits gets.
+/// Resource limits of a service. `default()` matches a cluster file that sets none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Limits {
-    /// Linear memory of one instance in bytes: 1 MiB to 4 GiB, 64 MiB unless set.
+    /// Linear memory of one instance, in bytes: 1 MiB to 4 GiB, default 64 MiB.
     pub memory_bytes: u64,
-    /// Time one call may take until its answer, waiting included: 1 ms to 1 h, 5 s unless set.
+    /// Wall-clock time until a call responds, including waiting: 1 ms to 1 h, default 5 s.
     pub time: Duration,
-    /// Time for which the body of an HTTP request or answer may stand still: 1 ms to 1 h, 60 s unless set.
+    /// How long the body of an HTTP request or response may stall: 1 ms to 1 h, default 60 s.
     pub stall: Duration,
-    /// Processor time one call may use: 1 ms to 1 h, 1 s unless set.
+    /// CPU time per call: 1 ms to 1 h, default 1 s.
     pub cpu: Duration,
-    /// Calls that run at once on one host: 1 to 10000, 128 unless set.
+    /// Concurrent calls per host: 1 to 10000, default 128.
     pub concurrency: u32,
-    /// Calls that wait on one host for a place among the running: at most 100000, 1024 unless set.
+    /// Calls queued for a slot per host: at most 100000, default 1024.
     pub queue: u32,
-    /// Size of the arguments of one call in bytes: 1 KiB to 256 MiB, 1 MiB unless set.
+    /// Size of one call's arguments, in bytes: 1 KiB to 256 MiB, default 1 MiB.
     pub arguments_bytes: u64,
-    /// Size of the result of one call in bytes: 1 KiB to 256 MiB, 1 MiB unless set.
+    /// Size of one call's result, in bytes: 1 KiB to 256 MiB, default 1 MiB.
     pub result_bytes: u64,
-    /// What the service keeps in scratch on one host, in bytes: 4 KiB to 4 GiB, 16 MiB unless set.
+    /// Scratch space per host, in bytes: 4 KiB to 4 GiB, default 16 MiB.
     pub scratch_bytes: u64,
-    /// What the service keeps in storage, in bytes: 4 KiB to 64 GiB, 64 MiB unless set.
+    /// Storage size, in bytes: 4 KiB to 64 GiB, default 64 MiB.
     pub storage_bytes: u64,
-    /// Files and standard input of the service on one host, in bytes: 4 KiB to 16 GiB, 64 MiB unless set.
+    /// Size of files and standard input per host, in bytes: 4 KiB to 16 GiB, default 64 MiB.
     pub files_bytes: u64,
-    /// Connections to each of its databases from one host: 1 to 1000, 10 unless set.
+    /// Connections per database and host: 1 to 1000, default 10.
     pub postgres_connections: u32,
-    /// Log lines kept on one host: at most 1000000, 1000 unless set.
+    /// Log lines per second and host: at most 1000000, default 1000.
     pub log_lines_per_second: u32,
 }
 
@@ -61,7 +61,7 @@ impl Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        // The reference holds the defaults, so they are read from it, like those of a file that says nothing.
+        // The reference defines the defaults, so read them as if from an empty section.
         let report = Report::new(Path::new(""), "");
         Self::read(Section::empty(&report, "service.NAME.limits"))
     }

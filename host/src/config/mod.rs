@@ -1,10 +1,10 @@
-//! The cluster file: read once, checked whole, then trusted.
+//! The cluster file: parsed once, validated completely, then trusted.
 //!
-//! [`Config::read`] turns the text of a file into types that hold only what makes sense, or into a [`ConfigError`] that
-//! lists every mistake with its line, its key and what to write instead. The file is the first value of the cluster's
-//! state; nothing here touches the disk, starts anything or knows what a component contains.
+//! [`Config::read`] turns a file into validated types, or into a [`ConfigError`] that lists every
+//! mistake with its line, key and fix. The file is the initial value of the cluster's state. This
+//! module does not access the disk, start anything or inspect components.
 //!
-//! Every key is described in [`reference`], and read through it.
+//! [`reference`] describes every key, and all keys are read through it.
 
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -79,25 +79,26 @@ use service::RawService;
 /// A cluster: its hosts and services.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
-    /// The file this was read from.
+    /// The path of the cluster file.
     pub path: PathBuf,
-    /// The cluster as a whole.
+    /// Cluster-wide settings.
     pub cluster: Cluster,
-    /// The hosts, at least one, in the order of the file.
+    /// The hosts, in file order. Never empty.
     pub hosts: Vec<Host>,
-    /// The services, in the order of their names: with the stores, and with `control` if `cluster.control` is set.
+    /// The services, sorted by name. Includes the stores, and `control` if `cluster.control` is
+    /// set.
     pub services: Vec<ServiceConfig>,
-    /// What hosts record of calls.
+    /// Call tracing and export settings.
     pub telemetry: Telemetry,
     /// Whether faults may be injected.
     pub chaos: Chaos,
 }
 
 impl Config {
-    /// Reads the file at `path` with `read`, which stands for the disk.
+    /// Reads the file at `path`, using `read` for disk access.
     ///
     /// # Errors
-    /// The file cannot be read, or something in it is wrong: every mistake that could be found.
+    /// The file is unreadable or invalid. The error lists every mistake found.
     pub fn read(
         path: &Path,
         read: impl FnOnce(&Path) -> io::Result<String>,
@@ -106,11 +107,11 @@ impl Config {
         Self::parse_as(path, &text, Written::Now)
     }
 
-    /// Reads `text` as the content of the file at `path`, whose folder its relative paths start from: people and service managers start the same
-    /// thing, wherever they do it.
+    /// Parses `text` as the content of the file at `path`. Relative paths resolve against that
+    /// file's directory, so the result does not depend on the working directory.
     ///
     /// # Errors
-    /// Something in it is wrong: every mistake that could be found.
+    /// The text is invalid. The error lists every mistake found.
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
         Self::parse_as(path, text, Written::Before)
     }
@@ -135,7 +136,7 @@ impl Config {
             report.add(&place, message);
         }
         if !mistakes.is_empty() {
-            // What was recovered from broken syntax is a guess, and would only add mistakes that are none.
+            // Recovery from a syntax error is guesswork and would only add spurious errors.
             report.finish()?;
         }
         let folder = path.parent().unwrap_or(Path::new(""));
@@ -150,7 +151,7 @@ impl Config {
             .expect("a part that could not be read was reported"))
     }
 
-    /// Keeps everything in `data`, whatever the file says.
+    /// Overrides the data directory.
     pub fn keep_in(&mut self, data: &Path) {
         self.cluster.data = data.to_owned();
         self.cluster.data_called_home = None;
@@ -165,7 +166,8 @@ impl Config {
         }
     }
 
-    /// Has a service run this component, whatever the file says; nothing happens if there is no such service.
+    /// Pins a service to `component`, overriding the cluster file. Does nothing if the service does
+    /// not exist.
     pub fn pin(&mut self, service: &str, component: Pinned) {
         let mut services = self.services.iter_mut();
         if let Some(service) = services.find(|it| it.name.as_str() == service) {
@@ -173,35 +175,36 @@ impl Config {
         }
     }
 
-    /// The services whose components the file names: without those that are part of the host.
+    /// Returns the services that are not built in.
     pub fn own_services(&self) -> impl Iterator<Item = &ServiceConfig> {
         self.services
             .iter()
             .filter(|service| !self.is_builtin(service))
     }
 
-    /// Whether the component of a service is part of the host: that of `control`, and of stores.
+    /// Returns whether a service's component is built in, as for `control` and stores.
     #[must_use]
     pub fn is_builtin(&self, service: &ServiceConfig) -> bool {
         self.builtin_code(service).is_some()
     }
 
-    /// The component of a service, if it is part of the host.
+    /// Returns a service's built-in component, if any.
     #[must_use]
     pub fn builtin_code(&self, service: &ServiceConfig) -> Option<&'static builtin::Code> {
         builtin::code(service, self.cluster.control)
     }
 
-    /// The host called `name`.
+    /// Returns the host called `name`.
     #[must_use]
     pub fn host(&self, name: &str) -> Option<&Host> {
         self.hosts.iter().find(|host| host.name.as_str() == name)
     }
 
-    /// Where the host called `name` stands in `hosts`, which is how peers are told apart without comparing texts.
+    /// Returns the index in `hosts` of the host called `name`. Indexes identify peers without
+    /// string comparisons.
     ///
     /// # Errors
-    /// There is none; the error names the one that was probably meant, and all there are.
+    /// No such host exists. The error suggests the closest name and lists all hosts.
     pub fn host_index(&self, name: &str) -> Result<usize, InvalidValue> {
         let found = self
             .hosts
@@ -213,7 +216,7 @@ impl Config {
         })
     }
 
-    /// The service called `name`.
+    /// Returns the service called `name`.
     #[must_use]
     pub fn service(&self, name: &str) -> Option<&ServiceConfig> {
         self.services
@@ -221,7 +224,8 @@ impl Config {
             .find(|service| service.name.as_str() == name)
     }
 
-    /// Root of the Cargo workspace that services with `build` come from: the folder above that of the cluster file.
+    /// Returns the root of the Cargo workspace for services with `build`: the parent of the cluster
+    /// file's directory.
     #[must_use]
     pub fn workspace(&self) -> PathBuf {
         let folder = self.path.parent().unwrap_or(Path::new(""));
@@ -230,26 +234,28 @@ impl Config {
                 PathBuf::from(".")
             }
             (Some(Component::Normal(_)), Some(above)) => above.to_owned(),
-            // The folder has no name to take away: it is the current one, or is itself given as one above.
+            // The path has no last segment to remove: it is the current directory or ends in `..`.
             _ => folder.join(".."),
         }
     }
 
-    /// Where cargo builds that workspace: `configured`, which is the value of `CARGO_TARGET_DIR`, or its own choice.
+    /// Returns the workspace's target directory: `configured` (the value of `CARGO_TARGET_DIR`) or
+    /// cargo's default.
     #[must_use]
     pub fn cargo_target(&self, configured: Option<impl Into<PathBuf>>) -> PathBuf {
         configured.map_or_else(|| self.workspace().join("target"), Into::into)
     }
 }
 
-/// Whether somebody can correct the text before it counts. What was active already has to be read by later versions too, which refuse more.
+/// Whether the text is new and can still be corrected. Later versions validate more strictly, but
+/// must still accept a file that was already active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Written {
     Now,
     Before,
 }
 
-/// A file as far as it could be read, with the places of what must fit together.
+/// A partially parsed file, with the locations needed for cross-checks.
 struct RawConfig {
     cluster: Option<Cluster>,
     hosts: Vec<RawHost>,
@@ -297,7 +303,8 @@ impl RawConfig {
         raw
     }
 
-    /// The whole; none if a part of it could not be read, which was reported then.
+    /// Builds the configuration. Returns `None` if a part failed to parse, which has already been
+    /// reported.
     fn complete(self, path: &Path, folder: &Path) -> Option<Config> {
         let hosts = self
             .hosts

@@ -1,4 +1,5 @@
-//! Names of clusters, hosts, services and interfaces. Cheap to clone, since they travel with every call.
+//! Names of clusters, hosts, services and interfaces. Cheap to clone, because every call carries
+//! them.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -10,7 +11,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::error::InvalidValue;
 use super::kind::Kind;
 
-/// Names become parts of host names, of folders and of WIT packages; 63 is what a DNS label can hold.
+/// Names become parts of host names, directory names and WIT packages. A DNS label holds at most 63
+/// characters.
 const NAME_CHARACTERS_MAX: usize = 63;
 
 macro_rules! name {
@@ -20,7 +22,7 @@ macro_rules! name {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// The name as text.
+            /// Returns the name as a string.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0
@@ -71,7 +73,8 @@ name! {
     HostName, check_kebab
 }
 name! {
-    /// Name of a service, unique in its cluster whatever version of it runs: kebab-case, 1 to 63 characters.
+    /// Name of a service, unique in its cluster and the same for all versions: kebab-case, 1 to 63
+    /// characters.
     ServiceName, check_kebab
 }
 name! {
@@ -99,7 +102,7 @@ pub(super) fn is_kebab(text: &str) -> bool {
         && text.split('-').all(word)
 }
 
-/// The nearest text that could be a name: `FraudDetection` and `fraud_detection` become `fraud-detection`.
+/// Converts to kebab-case: `FraudDetection` and `fraud_detection` become `fraud-detection`.
 fn kebab(text: &str) -> String {
     let mut kebab = String::new();
     let mut previous = None;
@@ -138,7 +141,8 @@ fn check_interface(text: &str) -> Result<(), InvalidValue> {
     }
 }
 
-/// Whether a text is a semantic version: three numbers, then perhaps a pre-release or build part.
+/// Returns whether `text` is a semantic version: three numbers and an optional pre-release or build
+/// part.
 fn is_version(text: &str) -> bool {
     let (numbers, rest) = text.split_at(text.find(['-', '+']).unwrap_or(text.len()));
     let number = |number: &str| !number.is_empty() && number.chars().all(|c| c.is_ascii_digit());

@@ -1,12 +1,13 @@
-//! Finds what a mistyped word was probably meant to be.
+//! Suggests corrections for mistyped words.
 
-/// The candidate that a few slips of the finger turn into `typed`; none if all are too different.
+/// Returns the candidate closest to `typed`, or `None` if all are too different.
 pub(super) fn nearest<'a>(
     typed: &str,
     candidates: impl IntoIterator<Item = &'a str>,
 ) -> Option<&'a str> {
     let typed = normal(typed);
-    // A third of the word may be wrong: enough for two slips in a long key, too little to turn `time` into `wasm`.
+    // Allow a third of the word to be wrong: enough for two typos in a long key, but not to turn
+    // `time` into `wasm`.
     let slips_max = (typed.chars().count() / 3).clamp(1, 3);
     let scored = candidates
         .into_iter()
@@ -17,12 +18,12 @@ pub(super) fn nearest<'a>(
         .map(|(_, candidate)| candidate)
 }
 
-/// Case and the kind of dash are not slips.
+/// Normalizes case and dashes, which do not count as typos.
 fn normal(word: &str) -> String {
     word.to_lowercase().replace('_', "-")
 }
 
-/// Letters to insert, delete, replace or swap with their neighbour to make one word of the other
+/// Counts the insertions, deletions, substitutions and adjacent transpositions between two words
 /// (optimal string alignment).
 fn distance(from: &str, to: &str) -> usize {
     let (from, to): (Vec<char>, Vec<char>) = (from.chars().collect(), to.chars().collect());

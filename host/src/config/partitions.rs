@@ -1,6 +1,8 @@
-//! The partitions of a replicated service: `partitions`, `by` and `across` of `[service.NAME.replicated]`, and what their groups are called.
+//! Partitions of a replicated service: the `partitions`, `by` and `across` keys of
+//! `[service.NAME.replicated]`, and group names.
 //!
-//! Each partition is a group of its own, with a leader of its own; [`values::partition`](crate::values::partition) says which one a call belongs to.
+//! Each partition is a separate group with a separate leader.
+//! [`values::partition`](crate::values::partition) maps calls to partitions.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,25 +16,26 @@ use super::section::Section;
 use super::{Config, HostName, Replicated, ServiceConfig};
 use crate::values::interface::FunctionName;
 
-/// How a service is divided.
+/// How a service is partitioned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Partitions {
-    /// How many there are: 1 to 64.
+    /// Number of partitions: 1 to 64.
     pub count: u32,
-    /// The argument, or the field of a record argument, by which calls find theirs.
+    /// The partition key: an argument, or a field of a record argument.
     pub by: String,
-    /// Queries that ask all partitions.
+    /// Queries that are sent to all partitions.
     pub across: Vec<Query>,
 }
 
 impl Partitions {
-    /// Whether `function` asks all partitions. Not for every call: it looks through all of them.
+    /// Returns whether `function` is sent to all partitions. This is a linear search, so avoid it
+    /// on the per-call path.
     #[must_use]
     pub fn is_across(&self, function: &FunctionName) -> bool {
         self.across.iter().any(|query| query.matches(function))
     }
 
-    /// None if the service has a single one, or if something is wrong, which is noted.
+    /// Returns `None` if the service is not partitioned, or after reporting a problem.
     pub(super) fn read(section: &Section<'_>, queries: &[Query]) -> Option<Self> {
         let count: u32 = section.count("partitions");
         let by = section.text("by", |text| match is_kebab(text) {
@@ -70,23 +73,24 @@ impl Partitions {
     }
 }
 
-/// The name of a group: that of its service, and which partition it is if the service is divided. Displays as `orders` or `orders:3`.
+/// The name of a group: its service, plus its partition if the service is partitioned. Displays as
+/// `orders` or `orders:3`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupName {
     /// The service.
     pub service: ServiceName,
-    /// The partition, from 0.
+    /// The zero-based partition index.
     pub partition: Option<u32>,
 }
 
 impl GroupName {
-    /// The service in the name of a group.
+    /// Returns the service part of a group name.
     #[must_use]
     pub fn service_of(group: &str) -> &str {
         group.split_once(':').map_or(group, |(service, _)| service)
     }
 
-    /// Its place among the groups of its service.
+    /// Returns the group's index among the groups of its service.
     #[must_use]
     pub fn place(&self) -> u32 {
         self.partition.unwrap_or(0)
@@ -121,7 +125,7 @@ impl FromStr for GroupName {
 }
 
 impl ServiceConfig {
-    /// The groups that keep its state, by their partitions; none if it is not replicated.
+    /// Returns the service's groups in partition order. Empty if the service is not replicated.
     pub fn groups(&self) -> impl Iterator<Item = GroupName> {
         let partitions = self.replicated.as_ref().map_or(0, Replicated::groups);
         (0..partitions).map(move |partition| GroupName {
@@ -130,13 +134,14 @@ impl ServiceConfig {
         })
     }
 
-    /// How its state is divided, if it is.
+    /// Returns the partitioning, if any.
     #[must_use]
     pub fn partitions(&self) -> Option<&Partitions> {
         self.replicated.as_ref()?.partitions.as_ref()
     }
 
-    /// The hosts of one of its groups, in the order in which they are to lead it: each partition begins with another one.
+    /// Returns the hosts of a group in order of leadership preference. Successive partitions start
+    /// with successive hosts.
     #[must_use]
     pub fn hosts_of(&self, group: &GroupName) -> Vec<HostName> {
         let mut hosts = self.hosts.clone();
@@ -147,13 +152,14 @@ impl ServiceConfig {
 }
 
 impl Config {
-    /// The replicated services whose calls would not find what these `groups` keep, each with why, and what to write instead.
+    /// Returns the replicated services whose partitioning does not match the stored `groups`, each
+    /// with the reason and a fix.
     pub fn misdivided<'a>(
         &self,
         groups: impl Iterator<Item = &'a str>,
     ) -> BTreeMap<String, String> {
         let mut groups: Vec<&str> = groups.collect();
-        // The last partition says how many there are.
+        // Sort so that the last partition, which gives the count, comes last.
         groups.sort_by_key(|group| group.parse::<GroupName>().ok());
         let misfit = |group: &str| {
             let service = self.service(GroupName::service_of(group))?;

@@ -1,4 +1,4 @@
-//! Paths as they stand in the file: of files and folders, and prefixes of URLs.
+//! File system paths and URL prefixes in the cluster file.
 
 use std::path::{Path, PathBuf};
 
@@ -6,12 +6,12 @@ use super::error::InvalidValue;
 use super::kind::Kind;
 use crate::os::process;
 
-/// A prefix of the path of a URL: `/`, or `/api` without a slash at its end.
+/// Parses a URL path prefix: `/`, or a path such as `/api` without a trailing slash.
 ///
 /// # Errors
-/// It is something else; the error guesses what was meant.
+/// The prefix is invalid. The error suggests a correction.
 pub(super) fn url_prefix(text: &str) -> Result<String, InvalidValue> {
-    // As other platforms write "all below".
+    // Wildcard suffixes used by other platforms.
     let all = ["/...", "/*", "/**"];
     if let Some(above) = all.iter().find_map(|all| text.strip_suffix(all)) {
         let meant = if above.is_empty() { "/" } else { above };
@@ -27,7 +27,8 @@ pub(super) fn url_prefix(text: &str) -> Result<String, InvalidValue> {
     Err(Kind::UrlPath.invalid(text, is_prefix(&meant).then_some(meant.as_str())))
 }
 
-/// Whether requests can arrive below this path: only characters that stand in a URL as they are.
+/// Returns whether requests can match this prefix. Only characters that need no escaping in a URL
+/// are allowed.
 fn is_prefix(text: &str) -> bool {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-._~!$&'()*+,;=:@".contains(c);
     let name =
@@ -38,10 +39,10 @@ fn is_prefix(text: &str) -> bool {
             .is_some_and(|names| names.split('/').all(name))
 }
 
-/// A path of a file or folder of this machine.
+/// Parses a local file or directory path.
 ///
 /// # Errors
-/// It is empty, or the address of something elsewhere.
+/// The path is empty or is a URL.
 pub(super) fn file(text: &str) -> Result<String, InvalidValue> {
     if text.contains("://") {
         let message = format!("{text:?} is not on this machine; fetch the file and write its path");
@@ -54,17 +55,18 @@ pub(super) fn file(text: &str) -> Result<String, InvalidValue> {
     }
 }
 
-/// What a path in a file below the home of the user begins with, as in a shell.
+/// Prefix of paths in the user's home directory, as in a shell.
 const HOME: &str = "~/";
 
-/// Whether a path in a file is below the home of the user.
+/// Returns whether a configured path is in the user's home directory.
 pub(super) fn is_at_home(text: &str) -> bool {
     text.starts_with(HOME)
 }
 
-/// Where a path in a file leads: from `folder`, that of the file, or from the home of whoever runs this.
+/// Resolves a configured path against `folder`, the cluster file's directory, or against the
+/// current user's home directory.
 pub(super) fn at(folder: &Path, text: &str) -> PathBuf {
-    // Without a home it is a name like others.
+    // Without `HOME`, `~` is an ordinary name.
     let home = process::variable("HOME").filter(|home| !home.is_empty());
     match (text.strip_prefix(HOME), home) {
         (Some(rest), Some(home)) => Path::new(&home).join(rest),

@@ -15,17 +15,17 @@ use address::Parts;
 pub use address::{Address, Server};
 pub use options::{Binding, Options, SslMode, Target};
 
-/// The databases of a service, under the names that its component knows.
+/// The databases of a service, by the names that its component uses.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Databases {
-    /// Addresses that stand in the file. None has a password.
+    /// Addresses written in the cluster file. They never contain a password.
     pub addresses: BTreeMap<String, String>,
-    /// The others: where each host finds them.
+    /// Addresses that each host reads from a secret.
     pub secrets: BTreeMap<String, Secret>,
 }
 
 impl Databases {
-    /// Those that were read from a file in `folder`.
+    /// Resolves the settings from a cluster file in `folder`.
     pub(super) fn complete(mut settings: Settings, folder: &Path) -> Self {
         Self {
             secrets: settings.secrets(folder),
@@ -36,7 +36,8 @@ impl Databases {
 
 const KEY: &str = "postgres";
 
-/// Reads them. An address is never said, since it may have a password though it must not.
+/// Reads the `postgres` table. Errors never quote an address, because it may contain a password by
+/// mistake.
 pub(super) fn read(section: &Section<'_>) -> Settings {
     let settings = Settings::read(section, KEY);
     if let Some(place) = section.place_if_present(KEY) {
@@ -49,9 +50,10 @@ pub(super) fn read(section: &Section<'_>) -> Settings {
     settings
 }
 
-/// What keeps an address from standing in the file.
+/// Returns why an address may not appear in the cluster file.
 ///
-/// `check` reports its other faults. They fail one database and not the file, so a stored revision that has one still loads.
+/// `check` reports other faults. They fail only one database, not the file, so a stored revision
+/// with such a fault still loads.
 fn problem(address: &str) -> Option<&'static str> {
     let Some(parts) = Parts::of(address) else {
         return Some(

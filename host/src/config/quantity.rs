@@ -1,20 +1,22 @@
 //! Numbers with a unit, written without a space: `32MiB`, `250ms`.
 //!
-//! [`size`](super::size) and [`duration`](super::duration) each bring a scale of units; reading, printing and guessing what was meant are here.
+//! [`size`](super::size) and [`duration`](super::duration) each define a scale of units. This
+//! module implements parsing, formatting and suggestions.
 
 /// Units of one dimension.
 pub(super) struct Scale {
-    /// Each unit and how many of the first one it is, from small to large.
+    /// Each unit with its factor relative to the first, in ascending order.
     pub units: &'static [(&'static str, u64)],
-    /// What people write instead (lower case), and the unit they mean.
+    /// Common misspellings (lowercase), each with the intended unit.
     pub mistakes: &'static [(&'static str, &'static str)],
 }
 
 impl Scale {
-    /// The number in the smallest unit. One too large for 64 bits becomes the largest there is, which every range refuses.
+    /// Parses a quantity into the smallest unit. Overflow saturates to `u64::MAX`, which every
+    /// range rejects.
     ///
     /// # Errors
-    /// It is not a number with a unit: the text that was probably meant, if there is a likely one.
+    /// The text is not a number with a unit. Holds a suggested correction, if one is likely.
     pub fn parse(&self, text: &str) -> Result<u64, Option<String>> {
         let digits_end = text
             .find(|character: char| !character.is_ascii_digit())
@@ -28,7 +30,7 @@ impl Scale {
         }
     }
 
-    /// The shortest exact text: the largest unit that divides `amount`.
+    /// Formats `amount` in the largest unit that divides it exactly.
     pub fn format(&self, amount: u64) -> String {
         let fitting =
             |&&(_, factor): &&(&str, u64)| amount.is_multiple_of(factor) && amount >= factor;
@@ -48,7 +50,7 @@ impl Scale {
             .map(|(_, factor)| *factor)
     }
 
-    /// What a text that is not a quantity was probably meant to be: another spelling of a unit, a space, a fraction.
+    /// Suggests a correction for a misspelled unit, a space or a fraction.
     fn guess(&self, text: &str) -> Option<String> {
         let number_end =
             text.find(|character: char| !character.is_ascii_digit() && character != '.')?;
@@ -68,7 +70,7 @@ impl Scale {
         if number.parse::<u64>().is_ok() {
             return Some(format!("{number}{meant}"));
         }
-        // A fraction becomes a whole number of a smaller unit, where there is an exact one.
+        // Convert a fraction to an integer in a smaller unit, if that is exact.
         let (whole, fraction) = number.split_once('.')?;
         let factor = self.factor(meant)?;
         let tenths = 10u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;

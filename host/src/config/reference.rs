@@ -1,27 +1,28 @@
-//! Every key of a cluster file: its type, default, range and meaning.
+//! Every key of a cluster file, with its type, default, range and description.
 //!
-//! The one source of these facts: the file is read by this table ([`super::section`]), unknown keys are judged by it,
-//! and `bookshop-host config-keys` and the documentation print it. A key that is not here cannot be read.
+//! This table is the single source of these facts. The parser ([`super::section`]) uses it to read
+//! keys and to detect unknown ones, and `bookshop-host config-keys` and the documentation print it.
+//! A key that is not listed here cannot be read.
 
 use super::key_doc::KeyDoc;
 use super::kind::Kind;
 
-/// Every key, tables before what is in them.
+/// Returns all keys. Each table precedes its keys.
 #[must_use]
 pub fn reference() -> &'static [KeyDoc] {
     KEYS
 }
 
-/// The key at `name` in the table `table` (empty for the top of the file).
+/// Returns the key `name` of `table`, which is empty for the top level.
 ///
 /// # Panics
-/// There is none: the reader asks for a key that nobody documented.
+/// The key is not documented.
 pub(super) fn key(table: &str, name: &str) -> &'static KeyDoc {
     let found = KEYS.iter().find(|doc| below(table, doc.key) == Some(name));
     found.unwrap_or_else(|| panic!("the key {name} of [{table}] is missing in config/reference.rs"))
 }
 
-/// Paths of all keys below `table`, relative to it: `limits`, `limits.memory`.
+/// Returns the paths of all keys below `table`, relative to it: `limits`, `limits.memory`.
 pub(super) fn keys_below(table: &str) -> impl Iterator<Item = &'static str> {
     KEYS.iter().filter_map(move |doc| below(table, doc.key))
 }

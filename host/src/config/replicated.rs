@@ -1,4 +1,4 @@
-//! State that outlives the host, and which functions only read it: `[service.NAME.replicated]`.
+//! Durable state and its read-only functions: `[service.NAME.replicated]`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,46 +12,48 @@ use super::section::Section;
 use crate::values::interface;
 use crate::values::interface::FunctionName;
 
-/// How a service keeps state that outlives its host.
+/// Replication settings of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Replicated {
-    /// Hosts that keep the state: 1, 3, 5 or 7, and as many as the service has.
+    /// Number of replicas: 1, 3, 5 or 7. Equals the number of the service's hosts.
     pub replicas: u32,
-    /// What only reads the state, without repetition. Every other function is a command.
+    /// The read-only functions, without duplicates. Every other function is a command.
     pub queries: Vec<Query>,
-    /// How it is divided; none if it is one group.
+    /// The partitioning, or `None` for a single group.
     pub partitions: Option<Partitions>,
-    /// How long the answer to an idempotency key is kept: 1 s to 720 h, 24 h unless set.
+    /// How long the result for an idempotency key is stored: 1 s to 720 h, default 24 h.
     pub session_age: Duration,
-    /// What kept answers may take, in bytes: 64 KiB to 4 GiB, 16 MiB unless set.
+    /// Maximum total size of those results, in bytes: 64 KiB to 4 GiB, default 16 MiB.
     pub sessions_bytes: u64,
 }
 
 impl Replicated {
-    /// Whether `function` only reads the state. Not for every call: it looks through all queries.
+    /// Returns whether `function` is read-only. This is a linear search, so avoid it on the
+    /// per-call path.
     #[must_use]
     pub fn is_query(&self, function: &FunctionName) -> bool {
         self.queries.iter().any(|query| query.matches(function))
     }
 
-    /// How many groups keep its state.
+    /// Returns the number of groups that hold the state.
     #[must_use]
     pub fn groups(&self) -> u32 {
         self.partitions.as_ref().map_or(1, |it| it.count)
     }
 }
 
-/// A function that only reads, or all functions of an interface that does nothing else. Displays as it would stand in the file.
+/// A read-only function, or an entire read-only interface. Displays in cluster file syntax.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Query {
-    /// The interface by its compatible version, or without a version for all of them: `bookshop:shop/order-queue@0.1`.
+    /// The interface with its compatible version, such as `bookshop:shop/order-queue@0.1`. Without
+    /// a version, it matches all versions.
     pub interface: String,
-    /// The function; none for all of the interface.
+    /// The function, or `None` for the entire interface.
     pub function: Option<String>,
 }
 
 impl Query {
-    /// Whether it names `function`.
+    /// Returns whether this query includes `function`.
     #[must_use]
     pub fn matches(&self, function: &FunctionName) -> bool {
         self.has_interface(&function.interface)
@@ -61,7 +63,7 @@ impl Query {
                 .is_none_or(|name| *name == function.function)
     }
 
-    /// Whether it names all that `other` does.
+    /// Returns whether this query includes every function of `other`.
     pub(super) fn covers(&self, other: &Self) -> bool {
         self.has_interface(&other.interface)
             && (self.function.is_none() || self.function == other.function)
@@ -86,7 +88,8 @@ impl FromStr for Query {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        // A version has dots too, so the last one begins a function only if the whole is no interface.
+        // Versions contain dots too, so the last dot starts a function name only if the whole text
+        // is not an interface.
         let (interface, function) = match text.parse::<InterfaceName>() {
             Ok(interface) => (interface, None),
             Err(_) => text
@@ -104,7 +107,8 @@ impl FromStr for Query {
     }
 }
 
-/// What was probably meant: the same without a version, of which errors and `inspect` show only the part that matters.
+/// Suggests the same name without its version. Errors and `inspect` show shortened versions, which
+/// do not parse here.
 fn meant(text: &str) -> Option<String> {
     let (path, rest) = text.split_once('@')?;
     path.parse::<InterfaceName>().ok()?;
@@ -115,7 +119,7 @@ fn meant(text: &str) -> Option<String> {
     })
 }
 
-/// What stands in the file, with the place of the whole; the replicas are none if they are missing or wrong.
+/// A partially parsed section with its location. `replicas` is `None` if missing or invalid.
 pub(super) struct RawReplicated {
     pub place: Place,
     pub replicas: Option<u32>,
@@ -143,7 +147,7 @@ impl RawReplicated {
         }
     }
 
-    /// That of a store, whose own section has the replicas, and nothing of the `rest`.
+    /// Reads the replica count from a store's section, and takes all other settings from `rest`.
     pub fn of_store(section: &Section<'_>, rest: Replicated) -> Self {
         let replicas = section.number("replicas", replicas);
         Self {
@@ -153,7 +157,7 @@ impl RawReplicated {
         }
     }
 
-    /// None if part of it could not be read, which was noted then.
+    /// Returns `None` if a part failed to parse, which has already been reported.
     pub fn complete(self) -> Option<Replicated> {
         Some(Replicated {
             replicas: self.replicas?,
@@ -168,7 +172,8 @@ fn replicas(number: i128) -> Result<u32, InvalidValue> {
         3 => Ok(3),
         5 => Ok(5),
         7 => Ok(7),
-        // More than half have to agree, so an even one more can only fail.
+        // A quorum is a majority, so an even count adds a point of failure without adding
+        // tolerance.
         2 | 4 | 6 => Err(InvalidValue(format!(
             "{number} replicas survive no more failures than {}; write 1, 3, 5 or 7",
             number - 1
@@ -182,7 +187,7 @@ fn replicas(number: i128) -> Result<u32, InvalidValue> {
     }
 }
 
-/// The functions of a list, without those that are named more than once, which is noted.
+/// Reads a list of functions. Reports and drops duplicate or overlapping entries.
 pub(super) fn read_functions(section: &Section<'_>, key: &str) -> Vec<At<Query>> {
     let mut queries: Vec<At<Query>> = Vec::new();
     for At {

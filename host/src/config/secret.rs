@@ -1,4 +1,5 @@
-//! Values of `config` and `env` that stay out of the cluster file, which travels to all hosts, into histories and backups.
+//! Values of `config` and `env` that stay out of the cluster file, because that file is copied to
+//! all hosts, the history and backups.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,10 +10,10 @@ use toml::de::{DeTable, DeValue};
 use super::path;
 use super::section::Section;
 
-/// Where a host finds a value. Displays as it stands in the file.
+/// The source of a secret on each host. Displays in cluster file syntax.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Secret {
-    /// `{ file = "PATH" }`: the text of a file, without the end of its last line.
+    /// `{ file = "PATH" }`: the content of a file, without its trailing newline.
     File(PathBuf),
     /// `{ env = "NAME" }`: a variable of the host's environment.
     Env(String),
@@ -28,7 +29,7 @@ impl fmt::Display for Secret {
 }
 
 impl Secret {
-    /// The same, found from the folder of the cluster file.
+    /// Resolves a file path against the cluster file's directory.
     fn below(self, folder: &Path) -> Self {
         match self {
             Self::File(path) => Self::File(folder.join(path)),
@@ -37,7 +38,7 @@ impl Secret {
     }
 }
 
-/// Texts that a component reads: by `wasi:config`, or as variables.
+/// Strings that a component reads through `wasi:config` or as environment variables.
 #[derive(Default)]
 pub(super) struct Settings {
     pub texts: BTreeMap<String, String>,
@@ -45,7 +46,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    /// Those of the table `key`.
+    /// Reads the table `key`.
     pub fn read(section: &Section<'_>, key: &str) -> Self {
         let mut settings = Self::default();
         let secret = |value: &DeValue<'_>| {
@@ -60,12 +61,12 @@ impl Settings {
         settings
     }
 
-    /// Their names.
+    /// Returns the names of all settings, including secrets.
     pub fn names(&self) -> impl Iterator<Item = &String> {
         self.texts.keys().chain(self.secrets.keys())
     }
 
-    /// Those that are not in the file, which is in `folder`.
+    /// Takes the secrets, with paths resolved against `folder`.
     pub fn secrets(&mut self, folder: &Path) -> BTreeMap<String, Secret> {
         let secrets = std::mem::take(&mut self.secrets).into_iter();
         secrets

@@ -1,8 +1,10 @@
-//! Reads one table of the file by the [reference](mod@super::reference): places, types, defaults and ranges.
+//! Reads one table of the file according to the [reference](mod@super::reference): locations,
+//! types, defaults and ranges.
 //!
-//! Works on the spanned document and not through `serde` derives, which stop at the first mistake and do not know the
-//! path of a key. Every mistake goes to the [`Report`]; what could not be read is then a default or `None`, so that the
-//! rest of the file is still judged. Nothing read from a file with mistakes is ever used.
+//! The reader works on the spanned document, because `serde` derives stop at the first mistake and
+//! do not know a key's path. Every mistake goes to the [`Report`]. An unreadable value becomes its
+//! default or `None`, so that the rest of the file is still checked. Values from a file with
+//! mistakes are never used.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -17,7 +19,7 @@ use super::kind::Kind;
 use super::nearest::nearest;
 use super::reference;
 
-/// A key and a value as they stand in the file.
+/// A key and a value with their spans in the file.
 pub(super) type Key<'a> = &'a Spanned<DeString<'a>>;
 pub(super) type Value<'a> = &'a Spanned<DeValue<'a>>;
 
@@ -26,16 +28,17 @@ pub(super) struct Section<'a> {
     pub(super) report: &'a Report<'a>,
     /// Path in the reference: `service.NAME`.
     pub(super) documented: String,
-    /// Where it stands, and its path in the file: `service.fraud-detection`.
+    /// The table's location and its path in the file: `service.fraud-detection`.
     pub(super) place: Place,
-    /// Nothing if the table was left out: then every key has its default and none is missing.
+    /// `None` if the table was omitted. Every key then has its default, and no key counts as
+    /// missing.
     table: Option<&'a DeTable<'a>>,
-    /// Keys that were read; the others are unknown.
+    /// Keys that have been read. All others are unknown.
     asked: RefCell<Vec<&'static str>>,
 }
 
 impl<'a> Section<'a> {
-    /// The top of the file.
+    /// Creates the section for the top level of the file.
     pub fn root(report: &'a Report<'a>, table: &'a DeTable<'a>) -> Self {
         Self::new(
             report,
@@ -48,7 +51,7 @@ impl<'a> Section<'a> {
         )
     }
 
-    /// A table of the reference that was left out of the file.
+    /// Creates the section for a documented table that the file omits.
     pub fn empty(report: &'a Report<'a>, documented: &str) -> Self {
         Self::new(
             report,
@@ -76,12 +79,12 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// Notes a problem at `place`.
+    /// Reports a problem at `place`.
     pub fn problem(&self, place: &Place, message: impl Into<String>) {
         self.report.add(place, message);
     }
 
-    /// The table at `name`; one without keys if it was left out.
+    /// Returns the table at `name`, or an empty section if it was omitted.
     pub fn child(&self, name: &str) -> Self {
         let (documented, place) = (
             join(&self.documented, name),
@@ -91,7 +94,7 @@ impl<'a> Section<'a> {
             .unwrap_or_else(|| Self::new(self.report, documented, place, None))
     }
 
-    /// The table at `name`, if the file has it.
+    /// Returns the table at `name`, if present.
     pub fn optional_child(&self, name: &str) -> Option<Self> {
         let (doc, place, value) = self.value(name)?;
         let table = self.as_table(doc.kind, &place, value)?;
@@ -103,12 +106,12 @@ impl<'a> Section<'a> {
         ))
     }
 
-    /// Whether the file has a key here, whatever it is.
+    /// Returns whether the key is present, with a value of any type.
     pub fn has(&self, name: &str) -> bool {
         self.table.is_some_and(|table| table.contains_key(name))
     }
 
-    /// The tables of `[[name]]`, in the order of the file.
+    /// Returns the `[[name]]` tables in file order.
     pub fn children(&self, name: &str) -> Vec<Self> {
         let Some((doc, place, value)) = self.value(name) else {
             return Vec::new();
@@ -133,8 +136,8 @@ impl<'a> Section<'a> {
         values.iter().filter_map(read).collect()
     }
 
-    /// The tables below `[name.…]` under names that the file chooses, which the reference calls `called`.
-    /// A wrong name is noted, and none here.
+    /// Returns the `[name.…]` tables, whose names the file chooses. `called` is their placeholder
+    /// in the reference. An invalid name is reported and returned as `None`.
     pub fn named<T: FromStr<Err = InvalidValue>>(
         &self,
         name: &'static str,
@@ -168,16 +171,16 @@ impl<'a> Section<'a> {
         table.iter().filter_map(read).collect()
     }
 
-    /// The same section, called by a name of its own instead of its place in a list: `host.alpha`.
+    /// Identifies the section by name instead of by list position: `host.alpha`.
     pub fn renamed(mut self, name: &str) -> Self {
         self.place.key = join(&self.place.key, name);
         self
     }
 
-    /// Notes every key that nobody asked for, with what was probably meant.
+    /// Reports every unknown key, with a suggested correction.
     ///
     /// # Panics
-    /// A documented key was not read: the reference promises what the reader does not keep.
+    /// A documented key was never read, so the reference and the reader disagree.
     pub fn finish(self) {
         let Some(table) = self.table else { return };
         let asked = self.asked.borrow();
@@ -210,7 +213,7 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// Names of the keys that this table may have.
+    /// Returns the names of the keys that this table may have.
     fn known(&self) -> Vec<&'static str> {
         let first = |path: &'static str| path.split('.').next().unwrap_or(path);
         let mut known: Vec<_> = reference::keys_below(&self.documented).map(first).collect();
@@ -218,7 +221,8 @@ impl<'a> Section<'a> {
         known
     }
 
-    /// The documentation, place of the key and value of a key; none if it was left out, which is noted if it must not be.
+    /// Returns the documentation, location and value of a key. Returns `None` if the key was
+    /// omitted, and reports that if it is required.
     pub(super) fn value(&self, name: &str) -> Option<(&'static KeyDoc, Place, Value<'a>)> {
         let doc = reference::key(&self.documented, name);
         let table = self.table?;
@@ -259,10 +263,10 @@ impl<'a> Section<'a> {
         let source = self.report.source(&value.span());
         let is_scalar = !matches!(value.get_ref(), DeValue::Array(_) | DeValue::Table(_));
         let meant = match kind {
-            // A number where a text is wanted just lacks its quotes.
+            // A number in place of a string only lacks its quotes.
             Kind::Text if is_scalar => Some(source.clone()),
             Kind::Table => self.example_of_table(place),
-            // Other formats write these in quotes.
+            // Other formats quote booleans.
             Kind::Boolean => match value.get_ref().as_str() {
                 Some(text @ ("true" | "false")) => Some(text.to_owned()),
                 _ => None,
@@ -273,7 +277,7 @@ impl<'a> Section<'a> {
             .add(place, kind.mistyped(&source, meant.as_deref()).to_string());
     }
 
-    /// The table at `place`, which is one of ours, with its first key.
+    /// Builds an example of the child table at `place` from its first key.
     fn example_of_table(&self, place: &Place) -> Option<String> {
         let name = place.key.rsplit('.').next()?;
         let table = join(&self.documented, name);
@@ -307,7 +311,7 @@ pub(super) fn place_at(place: &Place, value: &Spanned<DeValue<'_>>) -> Place {
     }
 }
 
-/// A longer path of keys, quoted where TOML wants it: `service.a.links."shop:a/b"`.
+/// Appends a key to a path, quoted if TOML requires it: `service.a.links."shop:a/b"`.
 pub(super) fn join(path: &str, name: &str) -> String {
     let is_bare = !name.is_empty()
         && name
@@ -325,7 +329,7 @@ pub(super) fn join(path: &str, name: &str) -> String {
     }
 }
 
-/// Whether a path has no part that the file chooses.
+/// Returns whether a path has no placeholder segments.
 fn is_fixed(path: &str) -> bool {
     !path.chars().any(|character| character.is_ascii_uppercase())
 }

@@ -1,4 +1,4 @@
-//! A component with its place, limits and capabilities: `[service.NAME]`.
+//! A component with its placement, limits and capabilities: `[service.NAME]`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ use super::surroundings::{RawSurroundings, Surroundings};
 use super::swap::Swap;
 use crate::values::interface::FunctionName;
 
-/// Where cargo puts components below its target folder: by target, then by profile.
+/// Cargo's output directory for components, relative to its target directory.
 const CARGO_COMPONENTS: &str = "wasm32-wasip2/component";
 
 /// A service of the cluster.
@@ -29,58 +29,60 @@ const CARGO_COMPONENTS: &str = "wasm32-wasip2/component";
 pub struct ServiceConfig {
     /// Name, unique in the file.
     pub name: ServiceName,
-    /// The component as the file names it; [`wasm_path`](Self::wasm_path) says where it is.
+    /// The component as written in the file. [`wasm_path`](Self::wasm_path) resolves it.
     pub wasm: String,
-    /// Folder of the cluster file.
+    /// Directory of the cluster file.
     pub(super) folder: PathBuf,
-    /// The component that the cluster's state names, which takes the place of what the file names; none if the file decides.
+    /// The component selected by the cluster's state, which overrides the file. `None` if the file
+    /// decides.
     pub pinned: Option<Pinned>,
-    /// The component in a registry that the file names, and where it is on this machine; none if it names a file.
+    /// The registry artifact and its local path, or `None` if `wasm` is a file.
     pub pulled: Option<Pulled>,
-    /// How the component is made; none if it is made elsewhere.
+    /// How the component is built, or `None` if it is built externally.
     pub build: Option<Build>,
-    /// Hosts that run it, at least one, in the order of the file.
+    /// The hosts that run the service, in file order. Never empty.
     pub hosts: Vec<HostName>,
-    /// Who may call it.
+    /// The allowed callers.
     pub callers: Callers,
     /// How long an instance lives.
     pub instance: InstanceMode,
-    /// How long its state lives; none if it keeps none, or is replicated.
+    /// The storage mode, or `None` if the service is stateless or replicated.
     pub storage: Option<StorageMode>,
-    /// How it keeps state that outlives its host; none if it keeps none. Then it has neither `storage` nor `http` nor `grants`.
+    /// Replication settings, if any. A replicated service has no `storage`, `http` or `grants`.
     pub replicated: Option<Replicated>,
-    /// Which requests it answers; none if it answers no HTTP.
+    /// HTTP routing, or `None` if the service does not serve HTTP.
     pub http: Option<Http>,
-    /// How another component that takes its place is watched.
+    /// How a replacement component is monitored.
     pub swap: Swap,
-    /// What it may use.
+    /// Resource limits.
     pub limits: Limits,
-    /// What the component reads by `wasi:config`, as far as the file has it.
+    /// The `wasi:config` values written in the file.
     pub config: BTreeMap<String, String>,
-    /// What else it reads there: where each host finds it.
+    /// The `wasi:config` values that each host reads from a secret.
     pub secrets: BTreeMap<String, Secret>,
-    /// Variables, arguments, input and files.
+    /// Environment variables, arguments, standard input and files.
     pub surroundings: Surroundings,
-    /// What it may reach outside, without repetition.
+    /// Granted external resources, without duplicates.
     pub grants: Vec<Grant>,
-    /// The databases outside that it uses by name.
+    /// External databases, by name.
     pub databases: Databases,
-    /// Services that imported interfaces lead to, where that is not clear of itself. All of them exist.
+    /// Explicit providers for ambiguous imports. All target services exist.
     pub links: BTreeMap<InterfaceName, ServiceName>,
-    /// What it is beside a replicated service, if it is a store.
+    /// Store-specific settings, if this replicated service is a store.
     pub store: Option<Store>,
-    /// The stores that it uses, under the names of buckets by which its component opens them. All of them exist.
+    /// The stores that the service uses, by bucket name. All of them exist.
     pub stores: BTreeMap<String, ServiceName>,
 }
 
 impl ServiceConfig {
-    /// What the file calls it: `service` or `store`.
+    /// Returns the section's name in the file: `service` or `store`.
     #[must_use]
     pub fn noun(&self) -> &'static str {
         noun(self.store.as_ref())
     }
 
-    /// Where the component is, or will be once it is built into the target folder `cargo_target`.
+    /// Returns the component's path. For a cargo build, the path is in `cargo_target` and may not
+    /// exist yet.
     #[must_use]
     pub fn wasm_path(&self, cargo_target: &Path) -> PathBuf {
         if let Some(pinned) = &self.pinned {
@@ -95,13 +97,13 @@ impl ServiceConfig {
         }
     }
 
-    /// Whether `host` runs it.
+    /// Returns whether `host` runs the service.
     #[must_use]
     pub fn is_placed_on(&self, host: &HostName) -> bool {
         self.hosts.contains(host)
     }
 
-    /// Whether its state is on several hosts, one of which leads.
+    /// Returns whether the state is replicated to more than one host.
     #[must_use]
     pub fn has_several_replicas(&self) -> bool {
         self.replicated
@@ -109,7 +111,8 @@ impl ServiceConfig {
             .is_some_and(|replicated| replicated.replicas > 1)
     }
 
-    /// Whether `function` may change state that is replicated. Not for every call: it looks through all queries.
+    /// Returns whether `function` may change replicated state. This is a linear search, so avoid it
+    /// on the per-call path.
     #[must_use]
     pub fn is_command(&self, function: &FunctionName) -> bool {
         self.replicated
@@ -117,7 +120,8 @@ impl ServiceConfig {
             .is_some_and(|replicated| !replicated.is_query(function))
     }
 
-    /// Where `interface` leads by a link of its own: one that names this version, or else one that names none.
+    /// Returns the target of the explicit link for `interface`. A link for the exact version takes
+    /// precedence over one without a version.
     #[must_use]
     pub fn link(&self, interface: &str) -> Option<&ServiceName> {
         let without_version = interface
@@ -129,29 +133,30 @@ impl ServiceConfig {
     }
 }
 
-/// A component by what it contains.
+/// A component identified by its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pinned {
-    /// Its sha256 digest, in hexadecimal digits.
+    /// The sha256 digest in hexadecimal.
     pub digest: String,
-    /// Where it is.
+    /// The component's path.
     pub path: PathBuf,
 }
 
 /// A component from a registry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pulled {
-    /// What the file names.
+    /// The reference in the cluster file.
     pub artifact: Artifact,
-    /// Where it is once it was fetched.
+    /// The local path once the component has been fetched.
     pub path: PathBuf,
 }
 
-/// Folder of what was pulled, below the data root. No host can have such a name.
+/// Directory of pulled components, relative to the data root. It is not a valid host name, so it
+/// cannot collide with a host's directory.
 const PULLED: &str = "pulled.d";
 
 impl Pulled {
-    /// An artifact in a cluster that keeps its data in this folder.
+    /// Locates an artifact in the data directory `data`.
     #[must_use]
     pub fn new(artifact: Artifact, data: &Path) -> Self {
         Self {
@@ -161,10 +166,11 @@ impl Pulled {
     }
 }
 
-/// Which HTTP requests a service answers.
+/// The HTTP requests that a service handles.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Http {
-    /// Those whose path is this or below it: `/`, or `/api` without a slash at its end. Unique on each host of the service.
+    /// The path prefix: `/`, or a path such as `/api` without a trailing slash. Unique on each host
+    /// of the service.
     pub path: String,
     /// Whether the idempotency keys of the handler's calls derive from the client's key.
     pub deduplicate: bool,
@@ -173,13 +179,14 @@ pub struct Http {
 /// How long an instance lives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InstanceMode {
-    /// For one call: nothing a call leaves behind is seen by another.
+    /// One call. No call sees what another left in memory.
     PerCall,
-    /// For the calls of one request, one at a time: nothing a request leaves behind is seen by another.
+    /// The calls of one request, one at a time. No request sees what another left in memory.
     PerRequest,
-    /// For many calls, one at a time.
+    /// Many calls, one at a time.
     Pooled {
-        /// Calls after which it is replaced, give or take a random part: 1 to 1000000, 1000 unless set.
+        /// Calls after which the instance is replaced, with random jitter: 1 to 1000000,
+        /// default 1000.
         retire_after: u32,
     },
 }
@@ -187,25 +194,25 @@ pub enum InstanceMode {
 /// How long the state of a service lives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StorageMode {
-    /// As long as the host: it is in the memory of each host, for itself.
+    /// Until the host stops. Each host has a separate copy in memory.
     Volatile,
 }
 
-/// The hosts of a service before it is known which hosts there are.
+/// The `hosts` key, before it is resolved against the cluster's hosts.
 pub(super) enum RawHosts {
     All,
     Named(Vec<At<HostName>>),
 }
 
-/// A service as far as it could be read.
+/// A partially parsed service.
 pub(super) struct RawService {
     pub name: Option<ServiceName>,
     pub wasm: Option<At<String>>,
     pub build: Option<RawBuild>,
     pub hosts: RawHosts,
-    /// Where `hosts` stands, if the file has it.
+    /// The location of `hosts`, if present.
     pub hosts_place: Option<Place>,
-    /// None for everybody.
+    /// `None` allows all callers.
     pub callers: Option<Vec<At<ServiceName>>>,
     pub instance: InstanceMode,
     pub storage: Option<StorageMode>,
@@ -230,7 +237,7 @@ fn noun(store: Option<&Store>) -> &'static str {
 }
 
 impl RawService {
-    /// What the file calls it: `service` or `store`.
+    /// Returns the section's name in the file: `service` or `store`.
     pub fn noun(&self) -> &'static str {
         noun(self.store.as_ref())
     }
@@ -288,7 +295,8 @@ impl RawService {
         service
     }
 
-    /// The service, given the hosts of the file; none if part of it could not be read.
+    /// Builds the service for a cluster with the hosts `all`. Returns `None` if any part failed to
+    /// parse.
     pub fn complete(
         mut self,
         folder: &Path,
@@ -344,7 +352,7 @@ impl RawService {
     }
 }
 
-/// The component's file: what the section names, or what its build command writes.
+/// Returns the component's file: the `wasm` key, or the output of the build command.
 fn read_wasm(
     section: &Section<'_>,
     build: Option<&RawBuild>,
@@ -397,7 +405,7 @@ fn read_instance(section: &Section<'_>) -> InstanceMode {
         other => Err(Kind::Instance.invalid(other, None)),
     };
     let instance = section.text("instance", mode).map(|at| at.value);
-    // A mode that cannot be read has been noted, and may have been meant to be the pooled one.
+    // An invalid mode has already been reported, and may be a misspelling of `pooled`.
     let never_retires = matches!(
         instance,
         Some(InstanceMode::PerCall | InstanceMode::PerRequest)
@@ -421,7 +429,8 @@ fn read_storage(text: &str) -> Result<StorageMode, InvalidValue> {
     }
 }
 
-/// What a replicated service cannot have: each is a way to the outside that a command could take before it is known to last.
+/// Rejects keys that conflict with `replicated`. Each would let a command cause external effects
+/// before it is committed.
 fn refuse_beside_replicated(section: &Section<'_>, has_grants: bool) {
     let refuse = |key: &str, message: &str| {
         if let Some(place) = section.place_if_present(key) {

@@ -1,4 +1,5 @@
-//! Sizes in bytes as text: `64MiB`. Powers of 1024 only, so that a number means one thing.
+//! Sizes in bytes as text, such as `64MiB`. Only powers of 1024 are accepted, so that sizes are
+//! unambiguous.
 
 use super::error::InvalidValue;
 use super::kind::Kind;
@@ -26,17 +27,17 @@ const SCALE: Scale = Scale {
     ],
 };
 
-/// Bytes of a text such as `32MiB`; a number too large for 64 bits becomes the largest there is.
+/// Parses a size such as `32MiB`. Overflow saturates to `u64::MAX`.
 ///
 /// # Errors
-/// It is not a size; the error names the units and what was probably meant.
+/// `text` is not a size. The error lists the units and suggests a correction.
 pub fn parse(text: &str) -> Result<u64, InvalidValue> {
     SCALE
         .parse(text)
         .map_err(|guess| Kind::Size.invalid(text, guess.as_deref()))
 }
 
-/// The shortest exact text, which [`parse`] reads back: `1536KiB`.
+/// Formats a size in the shortest exact form that [`parse`] accepts, such as `1536KiB`.
 #[must_use]
 pub fn format(bytes: u64) -> String {
     SCALE.format(bytes)

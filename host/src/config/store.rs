@@ -1,6 +1,8 @@
-//! Keys and values that outlive their services: `[store.NAME]`, and `stores` of a service, which names those that it uses.
+//! Key-value stores that outlive their services: `[store.NAME]`, and the `stores` key of the
+//! services that use them.
 //!
-//! A store is a replicated service whose component the program brings, so nothing else has to know what is special about it.
+//! A store is a replicated service with a built-in component, so other code needs no special cases
+//! for it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,28 +19,29 @@ use super::surroundings::RawSurroundings;
 use super::swap::Swap;
 use super::{builtin, duration};
 
-/// The name of the bucket that a component gets which opens one without a name.
+/// The bucket that a component gets when it opens an empty name.
 pub const DEFAULT_BUCKET: &str = "default";
 
-/// The shortest and the longest time to live.
+/// Minimum and maximum time to live.
 const TTL: [&str; 2] = ["1s", "87600h"];
 
-/// Longer than nearly every caller has: whose time it is decides how long an election may take.
+/// Longer than nearly every caller's timeout, so the caller's deadline decides how long a call
+/// waits for an election.
 const TIME: Duration = Duration::from_secs(60);
 
-/// A value of a megabyte on its way in base64, beside the one that it is compared with.
+/// Fits a one-megabyte value in base64, plus the value that it is compared with.
 const ARGUMENTS_BYTES: u64 = 4 << 20;
-/// A megabyte of values, and one more that was still begun.
+/// Fits a megabyte of values, plus the value that crosses that limit.
 const RESULT_BYTES: u64 = 4 << 20;
 
-/// An operation is repeated for as long as the call lasts in whose course it is made, and by clients that repeat the whole request.
+/// Covers retries during the enclosing call, and clients that retry the whole request.
 const SESSION_AGE: Duration = Duration::from_secs(300);
 const SESSIONS_BYTES: u64 = 16 << 20;
 
-/// What sets a store apart from other services.
+/// Settings specific to stores.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Store {
-    /// How long a value is kept after it was written; none: until it is deleted.
+    /// How long a value lives after it is written. `None` means until it is deleted.
     pub ttl: Option<Duration>,
 }
 
@@ -109,7 +112,7 @@ fn read_ttl(text: &str) -> Result<Duration, InvalidValue> {
     )))
 }
 
-/// What a service says of the stores that it uses.
+/// Reads the `stores` key of a service.
 pub(super) fn read_stores(section: &Section<'_>) -> Vec<(String, At<ServiceName>)> {
     let stores = section.texts("stores", str::parse);
     if let Some(place) = section.place_if_present("stores")
@@ -123,7 +126,7 @@ pub(super) fn read_stores(section: &Section<'_>) -> Vec<(String, At<ServiceName>
     stores
 }
 
-/// Lets those services use each store that name it.
+/// Restricts each store's callers to the services that list it.
 pub(super) fn admit_users(services: &mut [ServiceConfig]) {
     let mut users: BTreeMap<ServiceName, Vec<ServiceName>> = BTreeMap::new();
     for service in services.iter() {

@@ -1,4 +1,4 @@
-//! What a component finds around it, as any program does: variables, arguments, standard input and files.
+//! The process-like environment of a component: variables, arguments, standard input and files.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,22 +8,22 @@ use super::path;
 use super::secret::{Secret, Settings};
 use super::section::Section;
 
-/// What is around a component. `default()` is nothing.
+/// A component's environment. `default()` is empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Surroundings {
-    /// Variables of its environment, as far as the file has their values.
+    /// Environment variables whose values are in the cluster file.
     pub env: BTreeMap<String, String>,
-    /// The others: where each host finds their values.
+    /// Environment variables that each host reads from a secret.
     pub env_secrets: BTreeMap<String, Secret>,
-    /// Its arguments, after its name.
+    /// Command-line arguments, after the component's name.
     pub args: Vec<String>,
-    /// The file that it reads as its standard input.
+    /// The file used as standard input.
     pub stdin: Option<PathBuf>,
-    /// The folder that it sees as `/`.
+    /// The directory that the component sees as `/`.
     pub files: Option<PathBuf>,
 }
 
-/// The same before it is known where relative paths start.
+/// [`Surroundings`] whose paths have not been resolved yet.
 #[derive(Default)]
 pub(super) struct RawSurroundings {
     env: Settings,
@@ -51,7 +51,7 @@ impl RawSurroundings {
         }
     }
 
-    /// The surroundings of a service whose cluster file is in `folder`.
+    /// Resolves the paths against `folder`, the cluster file's directory.
     pub fn complete(mut self, folder: &Path) -> Surroundings {
         let at = |path: At<String>| path::at(folder, &path.value);
         Surroundings {

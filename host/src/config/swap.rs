@@ -1,17 +1,17 @@
-//! How a component that takes the place of another is watched: `[service.NAME.swap]`.
+//! Monitoring of a component after a hot swap: `[service.NAME.swap]`.
 
 use std::time::Duration;
 
 use super::section::Section;
 
-/// How long a host watches what it has just swapped in, and how much worse it may be than what was there before.
+/// How long a host monitors a new component, and how much worse than its predecessor it may be.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Swap {
-    /// How long a host watches before the next one follows: 1 ms to 1 min, 2 s unless set.
+    /// How long a host monitors before the next host swaps: 1 ms to 1 min, default 2 s.
     pub watch: Duration,
-    /// How many calls of a thousand may fail beyond those that failed before: 0 to 1000, 5 unless set.
+    /// Allowed increase in failures per thousand calls: 0 to 1000, default 5.
     pub errors_max_permille: u32,
-    /// How long the median call may take, in percent of what the other version takes: 100 to 100000, 300 unless set.
+    /// Maximum median latency, as a percentage of the other version's: 100 to 100000, default 300.
     pub latency_max_percent: u32,
 }
 
@@ -27,7 +27,7 @@ impl Swap {
     }
 }
 
-/// What a service that stands in no file has.
+/// The settings of built-in services, which have no `swap` section.
 impl Default for Swap {
     fn default() -> Self {
         Self {

@@ -1,16 +1,16 @@
-//! What hosts record of the calls that they carry out: `[telemetry]`.
+//! Call tracing settings: `[telemetry]`.
 
 use super::collector::Collector;
 use super::section::Section;
 
-/// What is recorded, and how much.
+/// Limits and destination of recorded traces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Telemetry {
-    /// Traces of each service that a host records in a second: 0 to 1000000, 50 unless set.
+    /// Traces that a host records per second and service: 0 to 1000000, default 50.
     pub traces_per_second: u32,
-    /// What recorded traces take of a host's memory: 64 KiB to 4 GiB, 16 MiB unless set.
+    /// Memory for recorded traces on each host: 64 KiB to 4 GiB, default 16 MiB.
     pub traces_bytes: u64,
-    /// The collector that gets them too; none unless set.
+    /// The collector that also receives the traces, if any.
     pub otlp: Option<Collector>,
 }
 

@@ -1,4 +1,4 @@
-//! Whole files: what a good one becomes. What is said of a bad one is in [`mistakes`].
+//! Tests of parsing complete, valid files. [`mistakes`] covers the errors for invalid files.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +13,7 @@ mod mistakes;
 mod replicated;
 mod stores;
 
-/// A cluster with one host; tests append what they are about.
+/// A cluster with one host, to which tests append their sections.
 const BASE: &str = r#"[cluster]
 name = "bookshop"
 [[host]]
@@ -284,7 +284,8 @@ fn hosts_are_found_by_name() {
     .assert_eq(&unknown.to_string());
 }
 
-/// Every prefix of a file, and the file without any one character: each is good or has problems, and none stops the host.
+/// Parses every prefix of a file, and the file with each character removed or replaced. None of
+/// these may panic.
 #[test]
 fn no_damaged_file_is_a_panic() {
     let text = format!(
@@ -343,7 +344,7 @@ fn writing_a_default_changes_nothing() {
     }
 }
 
-/// A good file in which one key has `value`, or is left out if that is empty.
+/// Builds a valid file in which one key has `value`, or is omitted if `value` is empty.
 fn with(doc: &KeyDoc, value: &str) -> String {
     let line = |table: &str| match doc.key.rsplit_once('.') {
         Some((place, name)) if place == table && !value.is_empty() => format!("{name} = {value}\n"),
@@ -354,7 +355,7 @@ fn with(doc: &KeyDoc, value: &str) -> String {
     } else {
         "instance = \"pooled\"\n"
     };
-    // Neither alone may be at both ends of its range.
+    // These two keys constrain each other, so neither can reach both ends of its range alone.
     let other = match doc.key {
         "cluster.heartbeat-interval" => "election-timeout = \"1min\"\n",
         "cluster.election-timeout" => "heartbeat-interval = \"1ms\"\n",
@@ -362,10 +363,10 @@ fn with(doc: &KeyDoc, value: &str) -> String {
     };
     let base = BASE.replace("[[host]]", &format!("{}{other}[[host]]", line("cluster")));
     if doc.key.starts_with("service.NAME.replicated.") {
-        // Not in the service below, which has what a replicated one may not have.
+        // The service below has keys that conflict with `replicated`.
         let replicas = match doc.name() {
             "replicas" => "",
-            // What is divided is divided by something.
+            // Partitions require `by`.
             "partitions" if !matches!(value, "" | "1") => "replicas = 1\nby = \"id\"\n",
             _ => "replicas = 1\n",
         };
@@ -402,7 +403,7 @@ fn good(text: &str) -> Config {
         .unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
-/// What is said of [`BASE`] with `text` after it, from line 9.
+/// Checks the problems reported for [`BASE`] followed by `text`, which starts at line 9.
 #[track_caller]
 fn check(text: &str, expected: Expect) {
     check_text(&format!("{BASE}{text}"), expected);

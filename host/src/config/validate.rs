@@ -1,4 +1,5 @@
-//! Checks that span several parts of the file: names that must exist or be unique, addresses and prefixes that must not meet.
+//! Checks that span several parts of the file: names must exist or be unique, and addresses and
+//! prefixes must not conflict.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -10,8 +11,8 @@ use super::name::HostName;
 use super::nearest::nearest;
 use super::service::{RawHosts, RawService};
 
-/// Notes everything that does not fit together. A host or service that is only partly readable still counts as one,
-/// so that a mistake is reported where it is and not once more by everything that refers to it.
+/// Reports all inconsistencies. A partially parsed host or service still counts as defined, so that
+/// its mistake is not reported again at every reference to it.
 pub(super) fn check(hosts: &[RawHost], services: &[RawService], report: &Report<'_>) {
     host_names_are_unique(hosts, report);
     addresses_do_not_meet(hosts, report);
@@ -47,7 +48,8 @@ fn addresses_do_not_meet(hosts: &[RawHost], report: &Report<'_>) {
     let addresses: Vec<(&RawHost, &At<SocketAddr>)> = hosts.iter().flat_map(of_host).collect();
     for (index, (host, address)) in addresses.iter().enumerate() {
         let meets = |(other, taken): &&(&RawHost, &At<SocketAddr>)| {
-            // Two names are two machines; but commands on one of them look for all admin addresses there.
+            // Different machine names mean different machines. Admin addresses must still differ,
+            // because the CLI on one machine looks for all of them locally.
             let is_here = std::ptr::eq(*other, *host) || other.machine == host.machine;
             let are_admin = other.is_admin(taken) && host.is_admin(address);
             (is_here || are_admin) && meet(taken.value, address.value)
@@ -63,8 +65,9 @@ fn addresses_do_not_meet(hosts: &[RawHost], report: &Report<'_>) {
     }
 }
 
-/// Whether two sockets could not listen on one machine at once. Ports may be equal on different addresses, since the
-/// hosts of one file can be on different machines; port 0 takes a free one each time.
+/// Returns whether two listen addresses conflict on one machine. The same port on different IP
+/// addresses does not conflict, because the hosts may be on different machines. Port 0 never
+/// conflicts.
 fn meet(one: SocketAddr, other: SocketAddr) -> bool {
     let same_ip =
         one.ip() == other.ip() || one.ip().is_unspecified() || other.ip().is_unspecified();
@@ -94,7 +97,8 @@ fn service_hosts_exist(service: &RawService, hosts: &[RawHost], report: &Report<
     }
 }
 
-/// Each replica is on a host of its own, and it must be clear on which: on another one the state would be missing.
+/// Checks for exactly one host per replica. The placement must be unambiguous, because any other
+/// host would lack the state.
 fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<'_>) {
     let Some(replicated) = &service.replicated else {
         return;
@@ -116,7 +120,7 @@ fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<
     let names = hosts
         .iter()
         .filter_map(|host| Some(&host.name.as_ref()?.value));
-    // Those that the service has already come first.
+    // Prefer the hosts that the service already has.
     let (here, elsewhere): (Vec<_>, Vec<_>) = names.partition(|name| runs_on(service, name));
     let chosen: Vec<String> = here
         .into_iter()
@@ -125,7 +129,7 @@ fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<
         .map(|name| format!("\"{name}\""))
         .collect();
     if chosen.len() < replicas {
-        // A host whose name cannot be read is reported as that.
+        // An invalid host name is reported separately.
         if hosts.len() < replicas {
             let message = format!(
                 "{replicas} replicas need {replicas} hosts, and this file has {}; add hosts, or write replicas = {}",
@@ -150,19 +154,20 @@ fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<
     report.add(place, message);
 }
 
-/// The most replicas that so many hosts can have.
+/// Returns the largest valid replica count for a number of hosts.
 fn fewer(hosts: usize) -> usize {
     hosts.saturating_sub(1) / 2 * 2 + 1
 }
 
-/// Refuses grants that lead to an admin interface: it takes the components of a host for its operators, since they run as the same user. Hosts
-/// refuse such connections as well, whatever name leads there.
+/// Rejects grants for an admin interface. Components run as the same user as the operator, so the
+/// interface would accept them as operators. Hosts also block such connections at run time,
+/// whatever name resolves to the address.
 pub(super) fn check_grants(hosts: &[RawHost], services: &[RawService], report: &Report<'_>) {
     for grant in services.iter().flat_map(|service| &service.grants) {
         let (ip, port) = match &grant.value {
             Grant::Http { host, port } | Grant::Tcp { host, port } => (this_machine(host), *port),
             Grant::Listen { address } => (Some(address.ip()), address.port()),
-            // That takes connections, which UDP has none of.
+            // The admin interface accepts only TCP connections.
             Grant::Udp { .. } | Grant::ListenUdp { .. } | Grant::Env { .. } => continue,
         };
         let Some(ip) = ip else { continue };
@@ -184,7 +189,7 @@ pub(super) fn check_grants(hosts: &[RawHost], services: &[RawService], report: &
     }
 }
 
-/// The address that a grant names, if it is clear without a resolver.
+/// Returns a grant's IP address if it is known without a DNS lookup.
 fn this_machine(host: &str) -> Option<IpAddr> {
     match host.trim_matches(['[', ']']) {
         "localhost" => Some(IpAddr::V4(Ipv4Addr::LOCALHOST)),
@@ -216,7 +221,7 @@ fn links_lead_somewhere(service: &RawService, services: &[RawService], report: &
     }
 }
 
-/// The names of the stores, or of all that are none.
+/// Returns the names of the stores, or of the services that are not stores.
 fn named(services: &[RawService], are_stores: bool) -> impl Iterator<Item = &str> {
     services
         .iter()
@@ -247,7 +252,7 @@ fn stores_exist(
     }
 }
 
-/// Hosts know both by their names alone.
+/// Hosts identify stores and services by name alone, so their names must differ.
 fn stores_have_names_of_their_own(services: &[RawService], report: &Report<'_>) {
     let known: Vec<&str> = named(services, false).collect();
     for store in services.iter().filter(|service| service.store.is_some()) {
@@ -298,7 +303,7 @@ fn runs_on(service: &RawService, host: &HostName) -> bool {
     }
 }
 
-/// What is said of a name that nothing has: what was probably meant, and all names of `whole`.
+/// Builds the error for an unknown name, with a suggestion and all names in `whole`.
 pub(super) fn unknown(noun: &str, name: &str, known: &[&str], whole: &str) -> String {
     let meant =
         nearest(name, known.iter().copied()).map(|meant| format!("did you mean \"{meant}\"? "));

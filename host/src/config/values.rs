@@ -1,6 +1,8 @@
-//! Reads the values of one table: texts, addresses, numbers with and without a unit, booleans, lists.
+//! Reads the values of one table: strings, addresses, numbers with or without a unit, booleans and
+//! lists.
 //!
-//! What is left out or wrong becomes the default that the [reference](mod@super::reference) documents, or `None`.
+//! An omitted or invalid value becomes the default from the [reference](mod@super::reference), or
+//! `None`.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -14,9 +16,10 @@ use super::reference;
 use super::section::{Key, Section, Value, join, place_at};
 use super::{duration, size};
 
-/// Reads `shop-0.shop:7101`; none if it is no name with a port. `localhost` is none: whoever writes it means an address of this machine.
+/// Parses a machine name with a port, such as `shop-0.shop:7101`. Returns `None` for anything else,
+/// including `localhost`, which stands for a local address.
 fn machine(text: &str) -> Option<(SocketAddr, Option<String>)> {
-    /// Letters of a name (RFC 1035).
+    /// Maximum length of a domain name (RFC 1035).
     const CHARACTERS_MAX: usize = 253;
     let (name, port) = text.rsplit_once(':')?;
     let port = port.parse().ok().filter(|port| *port > 0)?;
@@ -31,7 +34,7 @@ fn machine(text: &str) -> Option<(SocketAddr, Option<String>)> {
 }
 
 impl<'a> Section<'a> {
-    /// A text, read by `parse`; none if it was left out or is wrong.
+    /// Reads a string with `parse`. Returns `None` if it is omitted or invalid.
     pub fn text<T>(
         &self,
         name: &str,
@@ -52,7 +55,8 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// A text, read by `parse`; the default, as if it stood at the header, if it was left out or is wrong.
+    /// Reads a string with `parse`. If it is omitted or invalid, returns the default, located at
+    /// the section header.
     pub fn text_or_default<T>(
         &self,
         name: &str,
@@ -67,10 +71,10 @@ impl<'a> Section<'a> {
         })
     }
 
-    /// An address.
+    /// Reads a socket address.
     pub fn address(&self, name: &str) -> Option<At<SocketAddr>> {
         self.text(name, |text| {
-            // People write the name, or the port alone, and mean this machine.
+            // A host name or a bare port usually means this machine.
             let port = text
                 .rsplit(':')
                 .next()
@@ -83,7 +87,8 @@ impl<'a> Section<'a> {
         })
     }
 
-    /// An address, or the name of a machine with a port: the name then, and the port on all addresses.
+    /// Reads a socket address or a machine name with a port. For a name, returns the wildcard
+    /// address with that port, and the name.
     pub fn address_or_name(&self, name: &str) -> Option<At<(SocketAddr, Option<String>)>> {
         let named = self
             .value(name)
@@ -100,17 +105,17 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// Bytes; the default if left out.
+    /// Reads a size in bytes, or its default.
     pub fn size(&self, name: &str) -> u64 {
         self.ranged(name, size::parse)
     }
 
-    /// A length of time; the default if left out.
+    /// Reads a duration, or its default.
     pub fn duration(&self, name: &str) -> Duration {
         self.ranged(name, duration::parse)
     }
 
-    /// A whole number; the default if left out. The reference's range says which integer type can hold it.
+    /// Reads an integer, or its default. `T` must cover the range in the reference.
     pub fn count<T: TryFrom<i128>>(&self, name: &str) -> T {
         let count = self.ranged(name, |text| {
             text.parse::<i128>()
@@ -121,7 +126,8 @@ impl<'a> Section<'a> {
         )
     }
 
-    /// A whole number, read by `parse`; none if it was left out or is wrong. For numbers that a range does not describe.
+    /// Reads an integer that a range cannot describe, using `parse`. Returns `None` if it is
+    /// omitted or invalid.
     pub fn number<T>(
         &self,
         name: &str,
@@ -142,7 +148,7 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// Yes or no; the default if left out.
+    /// Reads a boolean, or its default.
     pub fn boolean(&self, name: &str) -> bool {
         let documented = || self.default(name) == "true";
         let Some((doc, place, value)) = self.value(name) else {
@@ -155,12 +161,13 @@ impl<'a> Section<'a> {
         documented()
     }
 
-    /// Whether the file has the key.
+    /// Returns the key's location if it is present.
     pub fn place_if_present(&self, name: &str) -> Option<Place> {
         self.value(name).map(|(_, place, _)| place)
     }
 
-    /// The texts of a list, each read by `parse`; none if the key was left out or is no list.
+    /// Reads a list of strings, each with `parse`. Returns `None` if the key is omitted or is not a
+    /// list.
     pub fn list<T>(
         &self,
         name: &str,
@@ -204,13 +211,14 @@ impl<'a> Section<'a> {
         Some(read)
     }
 
-    /// Whether the value of the key is a text (and not a list).
+    /// Returns whether the key's value is a string rather than a list.
     pub fn is_text(&self, name: &str) -> bool {
         self.value(name)
             .is_some_and(|(_, _, value)| value.get_ref().is_str())
     }
 
-    /// A table of texts under keys that the file chooses; empty if left out. What is a table instead is read by `or`, which says what else is taken.
+    /// Reads a table of strings with arbitrary keys, empty if omitted. A value that is a table is
+    /// parsed by `or`, whose error describes the accepted forms.
     pub fn texts_or<T>(
         &self,
         name: &str,
@@ -247,7 +255,7 @@ impl<'a> Section<'a> {
         table.iter().filter_map(read).collect()
     }
 
-    /// A table whose values are texts, each read by `parse`, under keys that the file chooses; empty if left out.
+    /// Reads a table of strings with arbitrary keys, each with `parse`. Empty if omitted.
     pub fn texts<T>(
         &self,
         name: &str,
@@ -280,7 +288,7 @@ impl<'a> Section<'a> {
         table.iter().filter_map(read).collect()
     }
 
-    /// A number with a range, with or without a unit.
+    /// Reads a number that has a range, with or without a unit.
     fn ranged<T: PartialOrd>(
         &self,
         name: &str,
@@ -337,7 +345,7 @@ impl<'a> Section<'a> {
     }
 }
 
-/// A number of any base; one too large becomes the largest there is, which every range refuses.
+/// Parses an integer in any base. Overflow becomes `i128::MAX`, which every range rejects.
 fn integer(number: &DeInteger<'_>) -> i128 {
     i128::from_str_radix(number.as_str(), number.radix()).unwrap_or(i128::MAX)
 }

@@ -1,34 +1,35 @@
-//! Puts the components that are part of this program where hosts load components from: into files, as any other.
+//! Writes the built-in components to files, so that hosts load them like any other component.
 
 use crate::config::Config;
 use crate::os::Os;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The component cannot be written.
+/// A built-in component cannot be written.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write {}, which is part of this program", .path.display())]
 pub struct CodeError {
     /// The file.
     pub path: PathBuf,
-    /// The reason.
+    /// The underlying error.
     #[source]
     pub source: io::Error,
 }
 
-/// Writes those that the file needs unless they are there. Hosts that start together may all do so.
+/// Writes the built-in components that `config` needs, unless they already exist. Safe to run
+/// concurrently from several starting hosts.
 ///
 /// # Errors
-/// One is neither there nor can it be written.
+/// A missing component cannot be written.
 pub fn write(config: &Config, os: &Os) -> Result<(), CodeError> {
     let mut written = Vec::new();
     for service in &config.services {
         let Some(code) = config.builtin_code(service) else {
             continue;
         };
-        // Not made by cargo, so its target folder is of no interest.
+        // Cargo does not build it, so the target directory is irrelevant.
         let path = service.wasm_path(Path::new(""));
-        // Stores share one.
+        // All stores share one component.
         if !written.contains(&path) {
             write_one(&path, code.bytes, os)?;
             written.push(path);
@@ -38,7 +39,8 @@ pub fn write(config: &Config, os: &Os) -> Result<(), CodeError> {
 }
 
 fn write_one(path: &Path, component: &[u8], os: &Os) -> Result<(), CodeError> {
-    // Compared as a whole: its name says what it should be, and a damaged one would keep the host from ever running it.
+    // Compare the content: the name shows only what the file should hold, and the host could never
+    // run a corrupt one.
     if os.disk.read(path).is_ok_and(|bytes| bytes == component) {
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! The code that a cluster file names: digests of components, and whether the hosts have their bytes.
+//! Computes the digests of the components that a cluster file refers to.
 
 use crate::component::{self, LoadError};
 use crate::config::{Config, ServiceConfig};
@@ -7,34 +7,35 @@ use crate::os::Os;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A component that a file names cannot be used.
+/// A component in the cluster file cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ComponentsError {
-    /// There is no such file.
+    /// The component's file does not exist.
     #[error("service {service}: there is no {}; {remedy}", .path.display())]
     Missing {
         /// The service.
         service: String,
-        /// Where its component should be.
+        /// The expected path of the component.
         path: PathBuf,
-        /// What to do.
+        /// The suggested fix.
         remedy: String,
     },
-    /// The file is no component, or cannot be read.
+    /// The file is not a component, or cannot be read.
     #[error("service {service}")]
     Unusable {
         /// The service.
         service: String,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: LoadError,
     },
 }
 
-/// The components of the services that a file has, in the order of its services; `target` is the folder that cargo builds into.
+/// Returns the components of all services that are not built in, in service order. `target` is
+/// cargo's target directory.
 ///
 /// # Errors
-/// The first that is missing or no component.
+/// The first component that is missing or invalid.
 pub fn digests(config: &Config, target: &Path, os: &Os) -> Result<Vec<Component>, ComponentsError> {
     let services = config.own_services();
     services
@@ -42,10 +43,10 @@ pub fn digests(config: &Config, target: &Path, os: &Os) -> Result<Vec<Component>
         .collect()
 }
 
-/// The component of one service.
+/// Returns the component of one service.
 ///
 /// # Errors
-/// It is missing, or is not a component.
+/// The file is missing or is not a component.
 pub fn digest(
     config: &Config,
     service: &ServiceConfig,

@@ -1,7 +1,7 @@
-//! What a new cluster file changes, in words, and what of it cannot be done.
+//! Describes what a new cluster file changes, and which changes are not allowed.
 //!
-//! Pure: two files as they were read, with the digests of the components that they name, become a list of changes. [`keys`] says what a section
-//! comes to, [`refusal`] what is refused.
+//! This module does no I/O. It turns two parsed files and their component digests into a list of
+//! changes. [`keys`] flattens each section, and [`refusal`] decides what is rejected.
 
 use crate::config::{Config, HostName, ServiceConfig};
 use crate::control::registry::Component;
@@ -17,7 +17,7 @@ pub use stored::StoredService;
 
 const BEGINS_EMPTY: &str = "it begins empty";
 
-/// A file with the components that it names.
+/// A cluster file with its components.
 #[derive(Debug, Clone, Copy)]
 pub struct Side<'a> {
     /// The file.
@@ -26,34 +26,34 @@ pub struct Side<'a> {
     pub components: &'a [Component],
 }
 
-/// One thing that becomes another. Displays as a line: `~ service fraud-detection: limits.memory 32MiB → 64MiB`.
+/// One change. Displays as a line: `~ service fraud-detection: limits.memory 32MiB → 64MiB`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// What changes: `cluster`, `telemetry`, `chaos`, `host alpha`, `service database`.
+    /// The section that changes: `cluster`, `telemetry`, `chaos`, `host alpha`, `service database`.
     pub section: String,
-    /// Which key of it; none if the whole is new or gone.
+    /// The changed key, or `None` if the whole section is added or removed.
     pub key: Option<String>,
-    /// The value before; none if there was none.
+    /// The old value, if any.
     pub before: Option<String>,
-    /// The value after; none if there is none.
+    /// The new value, if any.
     pub after: Option<String>,
-    /// What follows from it, beyond that hosts take it up.
+    /// Any consequence beyond hosts applying the change.
     pub effect: Option<String>,
 }
 
-/// What a change does to a section.
+/// The kind of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sign {
-    /// The whole is new.
+    /// The section is added.
     Added,
-    /// The whole is gone.
+    /// The section is removed.
     Removed,
-    /// A key is another.
+    /// A key has changed.
     Changed,
 }
 
 impl Change {
-    /// What it does to its section.
+    /// Returns the kind of the change.
     #[must_use]
     pub fn sign(&self) -> Sign {
         match (&self.key, &self.after) {
@@ -75,7 +75,7 @@ impl fmt::Display for Change {
         } = self;
         let shown = |value: &Option<String>| match (value, key.as_deref()) {
             (None, _) => "unset".to_owned(),
-            // Twelve digits are what people compare.
+            // Show the short form of the digest.
             (Some(digest), Some(keys::COMPONENT)) => digest.chars().take(12).collect(),
             (Some(value), _) => value.clone(),
         };
@@ -97,7 +97,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// Everything that differs: the cluster first, then its hosts, then its services.
+/// Returns all differences: cluster-wide settings first, then hosts, then services.
 #[must_use]
 pub fn difference(before: Side<'_>, after: Side<'_>) -> Vec<Change> {
     let mut changes = Vec::new();
@@ -127,7 +127,7 @@ pub fn difference(before: Side<'_>, after: Side<'_>) -> Vec<Change> {
     changes
 }
 
-/// Corrects the changes that promise an empty start to a service whose state hosts still have.
+/// Corrects changes that claim a service starts empty when hosts still have its state.
 pub fn note_kept_state(changes: &mut [Change], is_kept: impl Fn(&str) -> bool) {
     for change in changes {
         let name = change.section.rsplit(' ').next().unwrap_or_default();
@@ -137,7 +137,7 @@ pub fn note_kept_state(changes: &mut [Change], is_kept: impl Fn(&str) -> bool) {
     }
 }
 
-/// A short text for the history: the lines of the changes, as far as they fit into so many bytes.
+/// Formats changes for the history, one per line, truncated to `bytes_max`.
 #[must_use]
 pub fn summary(changes: &[Change], bytes_max: usize) -> String {
     let mut summary = String::new();
@@ -147,7 +147,7 @@ pub fn summary(changes: &[Change], bytes_max: usize) -> String {
             summary.push('\n');
         }
         let rest = format!("… and {} more", changes.len() - index);
-        // Room for the line, the next newline, and what is said of the others.
+        // Reserve space for the line, the next newline and the count of remaining changes.
         if summary.len() + line.len() + 1 + rest.len() > bytes_max {
             summary.push_str(&rest);
             return summary;
@@ -157,7 +157,7 @@ pub fn summary(changes: &[Change], bytes_max: usize) -> String {
     summary
 }
 
-/// A summary without values of `config`, which may be secrets.
+/// Removes `config` values, which may be secrets, from a summary.
 #[must_use]
 pub fn hide_values(summary: &str) -> String {
     let line = |line: &str| {
@@ -283,7 +283,7 @@ fn keeps_nothing(service: &ServiceConfig) -> String {
     format!("what it keeps is lost on {}", keys::names(&service.hosts))
 }
 
-/// What follows when a service gets other hosts.
+/// Describes the effect of changing a service's hosts.
 fn moves(before: &ServiceConfig, after: &ServiceConfig) -> Option<String> {
     let without = |these: &ServiceConfig, those: &ServiceConfig| -> Vec<HostName> {
         let others = these

@@ -1,9 +1,10 @@
-//! The first value of the cluster's state: the file that its hosts were started with.
+//! The cluster's first revision: the file that its hosts were started with.
 
 use crate::config::HostName;
 use crate::control::registry::{Application, ApplyError, Component, Registry};
 
-/// Makes the file that `host` was started with the first value. Every host may do so: where a value is active it stays, and its revision is returned.
+/// Applies the file that `host` was started with as the first revision. Any host may call this. If
+/// a revision is already active, it stays, and its number is returned.
 ///
 /// # Errors
 /// See [`ApplyError`].

@@ -1,7 +1,9 @@
-//! What a host has taken up of the cluster's state, in a file of its own: what it runs when it starts, whoever else can be reached then.
+//! The revision that a host has adopted, persisted locally so that the host can start without
+//! reaching its peers.
 //!
-//! A new value is on trial until the host has served with it. A host that cannot goes back to what it ran before, so that a file which no host
-//! can run stops one host for a moment, and no more. Every change is written before anything follows from it.
+//! A new revision is on trial until the host has served with it. If the host cannot, it rolls back
+//! to the previous one, so a bad file only interrupts one host briefly. Every change is persisted
+//! before it takes effect.
 
 use crate::component::depot;
 use crate::config::{Config, ConfigError, Pinned};
@@ -11,103 +13,109 @@ use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The file, below the folder of the host.
+/// File name, relative to the host's directory.
 const FILE: &str = "taken.json";
-/// How many processes begin with a value that none of them serves with. A host that is stopped or killed meanwhile is no reason to go back; one
-/// that dies of the value does so each time.
+/// Maximum number of starts with a revision on trial. A host that is stopped or killed during a
+/// trial should not roll back, whereas a revision that crashes the host does so every time.
 const BEGINNINGS_MAX: u32 = 3;
 
-/// Why a host does not know what to run.
+/// A failure to determine which revision the host should run.
 #[derive(Debug, thiserror::Error)]
 pub enum RevisionError {
-    /// The disk does not do it.
+    /// A disk operation failed.
     #[error("cannot read or write {}, which says what of the cluster's state this host has taken up", .path.display())]
     Disk {
         /// The file.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// It was changed by something else.
+    /// The file is corrupt or was modified externally.
     #[error("{} is not as this program wrote it ({reason}); remove it to start with the cluster file alone", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The parse error.
         reason: String,
     },
-    /// An older program cannot read what a newer one took up.
+    /// This binary cannot read a revision that a newer one adopted.
     #[error(
         "this version of bookshop-host cannot read revision {revision} of the cluster file, which this host runs; start it with the version that it ran with"
     )]
     Config {
         /// The revision.
         revision: u64,
-        /// What is wrong with it.
+        /// The problems in the revision's cluster file.
         #[source]
         source: ConfigError,
     },
 }
 
-/// What a host has taken up.
+/// The revisions that a host has adopted, is trying, or has failed to run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Taken {
-    /// What it runs, or goes back to; none for the file that it is started with.
+    /// The revision that the host runs or would roll back to. `None` means the file that it is
+    /// started with.
     pub value: Option<Value>,
-    /// What it tries.
+    /// The revision on trial.
     pub trial: Option<Trial>,
-    /// The last that it could not run; the next value replaces it.
+    /// The last revision that the host failed to run. Cleared by the next revision.
     pub failed: Option<Failed>,
 }
 
-/// A value that the host has not served with yet.
+/// A revision that the host has not served with yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trial {
-    /// The value.
+    /// The revision on trial.
     pub value: Value,
-    /// How many processes have begun with it.
+    /// Number of process starts with this revision.
     pub beginnings: u32,
-    /// What was well before it.
+    /// The host's health before the trial.
     pub before: Before,
 }
 
-/// What was well on a host before it tried something: only that can be worse after it.
+/// A host's health before a trial. Only something that was healthy can count as a regression.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Before {
-    /// Services that did not run.
+    /// Services that were not running.
     pub ailing: Vec<String>,
-    /// Groups whose replica here knew who leads. A new replica knows it only once the other hosts know of it.
+    /// Groups whose local replica knew its leader. A new replica learns that only once the other
+    /// hosts know about the replica.
     pub led: Vec<String>,
 }
 
-/// A value that the host could not run.
+/// A revision that the host could not run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failed {
-    /// Its revision.
+    /// The revision number.
     pub revision: u64,
-    /// Why.
+    /// The reason for the failure.
     pub reason: String,
-    /// Whether this host puts what was before in force for all: while it serves, it has seen what it tried.
+    /// Whether this host rolls the whole cluster back, because it observed the revision while
+    /// serving.
     #[serde(default)]
     pub goes_back: bool,
 }
 
 impl Taken {
-    /// The revision that the host runs, or tries; 0 for the file that it was started with.
+    /// Returns the number of the revision that the host runs or is trying, or 0 for the file that
+    /// it was started with.
     #[must_use]
     pub fn revision(&self) -> u64 {
         self.running().map_or(0, |value| value.revision)
     }
 
-    /// What the host runs, or tries; none for the file that it was started with.
+    /// Returns the revision that the host runs or is trying, or `None` for the file that it was
+    /// started with.
     #[must_use]
     pub fn running(&self) -> Option<&Value> {
         let trial = self.trial.as_ref().map(|trial| &trial.value);
         trial.or(self.value.as_ref())
     }
 
-    /// A process begins, with what [`Taken::running`] says then. Returns whether something changed.
+    /// Records a process start, after which [`Taken::running`] gives the revision to run. Returns
+    /// whether anything changed.
     fn begin(&mut self) -> bool {
         let Some(trial) = &mut self.trial else {
             return false;
@@ -123,7 +131,7 @@ impl Taken {
         true
     }
 
-    /// The next process begins with this.
+    /// Puts `value` on trial for the next process start.
     pub fn try_out(&mut self, value: Value, before: Before) {
         self.failed = None;
         self.trial = Some(Trial {
@@ -133,7 +141,7 @@ impl Taken {
         });
     }
 
-    /// The host runs this, and goes on to. The value on trial is no more.
+    /// Adopts `value` permanently and ends any trial.
     pub fn settle(&mut self, value: Value) {
         *self = Self {
             value: Some(value),
@@ -142,7 +150,7 @@ impl Taken {
         };
     }
 
-    /// What is on trial cannot be run; the next process begins with what was before.
+    /// Marks the trial as failed. The next process starts with the previous revision.
     pub fn fail(&mut self, reason: String) {
         if let Some(trial) = self.trial.take() {
             self.failed = Some(Failed {
@@ -154,16 +162,16 @@ impl Taken {
     }
 }
 
-/// What a host has taken up, and where it is written.
+/// A host's adopted revision, with the file that persists it.
 pub struct RevisionFile {
     path: PathBuf,
     os: Os,
-    /// What is in it.
+    /// The file's content.
     pub taken: Taken,
 }
 
 impl RevisionFile {
-    /// Reads what the host with this folder has taken up; nothing if there is no file.
+    /// Reads the file in a host's directory. A missing file counts as empty.
     ///
     /// # Errors
     /// [`RevisionError::Disk`], [`RevisionError::Damaged`].
@@ -186,7 +194,7 @@ impl RevisionFile {
         })
     }
 
-    /// The same, for the process that runs the host from now on.
+    /// Reads the file and records the start of the process that now runs the host.
     ///
     /// # Errors
     /// See [`RevisionError`].
@@ -198,10 +206,10 @@ impl RevisionFile {
         Ok(file)
     }
 
-    /// Makes [`RevisionFile::taken`] last.
+    /// Persists [`RevisionFile::taken`].
     ///
     /// # Errors
-    /// [`RevisionError::Disk`]: what was in the file before is still there.
+    /// [`RevisionError::Disk`]. The file keeps its previous content.
     pub fn write(&self) -> Result<(), RevisionError> {
         let bytes = serde_json::to_vec(&self.taken).expect("it is made of texts and numbers");
         let written = self.os.disk.write_private(&self.path, &bytes);
@@ -212,7 +220,8 @@ impl RevisionFile {
     }
 }
 
-/// Has the host with this folder, which does not run, begin with the file that it is started with, whatever it ran before.
+/// Resets a stopped host, so that it next runs the file that it is started with instead of its
+/// adopted revision.
 ///
 /// # Errors
 /// [`RevisionError::Disk`].
@@ -226,7 +235,8 @@ pub fn forget(host_folder: &Path, os: &Os) -> Result<(), RevisionError> {
     }
 }
 
-/// Ends the trial of the host with this folder, if it has one, since it cannot start; returns whether it had one, and may be started again.
+/// Fails the trial of a host that cannot start. Returns whether it had a trial, in which case it
+/// may be started again.
 ///
 /// # Errors
 /// [`RevisionError::Disk`], [`RevisionError::Damaged`].
@@ -240,7 +250,8 @@ pub fn give_up_trial(host_folder: &Path, reason: &str, os: &Os) -> Result<bool, 
     Ok(true)
 }
 
-/// The configuration of the host called `host`, which was started with `file`: that of the value it has taken up, or else the file itself.
+/// Returns the configuration for `host`: its adopted revision if it has one, otherwise `file`,
+/// which it was started with.
 ///
 /// # Errors
 /// [`RevisionError::Config`].
@@ -248,7 +259,7 @@ pub fn effective(file: &Config, host: &str, taken: &Taken) -> Result<Config, Rev
     let Some(value) = taken.running() else {
         return Ok(file.clone());
     };
-    // Read as if it were in the file, so that relative paths mean the same.
+    // Parse with the file's path, so that relative paths resolve the same way.
     let config = Config::parse(&file.path, &value.config);
     let mut config = config.map_err(|source| RevisionError::Config {
         revision: value.revision,
@@ -280,7 +291,7 @@ mod tests {
         }
     }
 
-    /// Begins processes until the host has settled or its value stays the same; what each began with.
+    /// Simulates `processes` starts, and returns the revision of each.
     fn begun(taken: &mut Taken, processes: usize) -> Vec<u64> {
         let begin = |_| {
             taken.begin();

@@ -1,9 +1,12 @@
-//! The state of the cluster itself: the active file, who may change it, and how far each host is with it.
+//! The cluster's own state: the active cluster file, who may change it, and each host's progress
+//! with it.
 //!
-//! It is kept by the service `control`, a replicated one like others, whose component ([`code`]) is part of this program. [`registry`] talks to it,
-//! [`difference`] says what a new file changes and what cannot be changed, [`components`] which code a file names. What a host has [`taken`] up it
-//! writes down for its next start; that it takes up what is active at all is the work of `host::rollout`. Losing the majority of its
-//! replicas stops nothing that serves: then nobody can apply a file, and that is all.
+//! The state lives in `control`, an ordinary replicated service with a built-in component
+//! ([`code`]). [`registry`] is its client. [`difference`] describes and validates the changes in a
+//! new file, and [`components`] identifies the code that a file refers to. Each host persists its
+//! adopted revision for the next start ([`host_revision`]), and `host::rollout` moves it to the
+//! active revision. If `control` loses its quorum, services keep running and only applying a file
+//! fails.
 
 pub mod code;
 pub mod components;

@@ -1,6 +1,7 @@
-//! The registry of the service `control` in Rust: typed calls, made as by any other caller, and so answered by whichever host leads.
+//! Typed client for the registry of the `control` service. Calls are routed like any others, so the
+//! current leader serves them.
 //!
-//! `wit/control/registry.wit` says what each call means and how large what may be.
+//! `wit/control/registry.wit` documents each call and its size limits.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Dispatch, Invocation, Reach};
@@ -28,23 +29,24 @@ pub use answer::{ApplyError, TurnError};
 pub use lifecycle::Lifecycle;
 pub use withdrawal::Withdrawal;
 
-/// What the names of hosts begin with that apply something themselves: a canary's next share, or what was before something bad. No user is called so.
+/// Prefix of the author name when a host applies a revision itself, for a canary step or a
+/// rollback. No user name has this prefix.
 pub const BY_HOST: &str = "host:";
 
-/// How long a call may take: several elections.
+/// Timeout of a call, long enough for several elections.
 const WITHIN: Duration = Duration::from_secs(5);
-/// How often a service that is being loaded is looked at.
+/// Polling interval while the service is loading.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// What the registry keeps of a summary.
+/// Maximum size of a summary in the registry.
 pub const SUMMARY_BYTES_MAX: usize = 2 << 10;
 
-/// The code of a service.
+/// The component of a service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Component {
     /// The service.
     pub service: String,
-    /// SHA-256 of its component, in hexadecimal digits.
+    /// SHA-256 of the component, in hexadecimal.
     pub digest: String,
     /// Size of the component.
     pub bytes: u64,
@@ -53,24 +55,24 @@ pub struct Component {
     pub canary: Option<Canary>,
 }
 
-/// A component on trial beside the one that a service has.
+/// A component on trial alongside a service's stable component.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Canary {
-    /// SHA-256 of the component, in hexadecimal digits.
+    /// SHA-256 of the component, in hexadecimal.
     pub digest: String,
     /// Size of the component.
     pub bytes: u64,
     /// Its share of the calls, 1 to 99 percent.
     pub percent: u32,
-    /// The shares after that, ascending, at most 100.
+    /// The later shares in ascending order, at most 100.
     pub then: Vec<u32>,
-    /// How long each share holds, in milliseconds.
+    /// Duration of each step, in milliseconds.
     #[serde(rename = "every-ms")]
     pub every_ms: u64,
 }
 
 impl Component {
-    /// The component in force, and the one on trial as if it were.
+    /// Returns the stable component and the canary, if any, each as a plain component.
     pub fn named(&self) -> impl Iterator<Item = Self> {
         let canary = self.canary.as_ref().map(|canary| Self {
             service: self.service.clone(),
@@ -85,7 +87,8 @@ impl Component {
         std::iter::once(stable).chain(canary)
     }
 
-    /// What follows when the canary has held its share for long enough: the next share, or the place of the active one. None if it stays as it is.
+    /// Returns the state after the canary's current step: its next share, or its promotion. Returns
+    /// `None` if no step remains.
     #[must_use]
     pub fn next(&self) -> Option<Self> {
         let canary = self.canary.as_ref()?;
@@ -109,25 +112,26 @@ impl Component {
     }
 }
 
-/// A cluster file with all that it names. What is written here has the names that the admin interface uses; the registry's are read too.
+/// A revision: a cluster file with its components. Serializes with the admin interface's field
+/// names, and also deserializes the registry's.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Value {
-    /// Its revision, from 1.
+    /// The revision number, starting at 1.
     pub revision: u64,
     /// The text of the file.
     pub config: String,
-    /// The components of its services, in the order of their names.
+    /// The components of its services, sorted by service name.
     pub components: Vec<Component>,
-    /// Who applied it.
+    /// The author of the revision.
     #[serde(alias = "applied-by")]
     pub applied_by: String,
-    /// When, in milliseconds since 1970.
+    /// When it was applied, in milliseconds since the Unix epoch.
     #[serde(alias = "applied-at-ms")]
     pub applied_at_ms: u64,
 }
 
 impl Value {
-    /// All components that it names, those on trial too.
+    /// Returns all components of the revision, including canaries.
     pub fn named(&self) -> impl Iterator<Item = Component> {
         self.components.iter().flat_map(Component::named)
     }
@@ -137,22 +141,22 @@ impl Value {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "withdrawal::ToldEntry")]
 pub struct RevisionEntry {
-    /// Its number.
+    /// The revision number.
     pub revision: u64,
-    /// Who applied it.
+    /// The author of the revision.
     pub applied_by: String,
-    /// When, in milliseconds since 1970.
+    /// When it was applied, in milliseconds since the Unix epoch.
     pub applied_at_ms: u64,
-    /// What it changed, in the words of its author.
+    /// The author's summary of the changes.
     pub summary: String,
-    /// Whether its file is kept.
+    /// Whether its cluster file is still stored.
     pub has_config: bool,
-    /// What it withdrew.
+    /// The component that the revision withdrew, if any.
     pub withdrawal: Option<Withdrawal>,
 }
 
 impl RevisionEntry {
-    /// What it changed, for people.
+    /// Returns a human-readable description of the changes.
     #[must_use]
     pub fn changes(&self) -> String {
         let withdrawal = self.withdrawal.as_ref();
@@ -160,74 +164,75 @@ impl RevisionEntry {
     }
 }
 
-/// What came of a revision on a host.
+/// The outcome of a revision on a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// It runs it.
+    /// The host runs the revision.
     Running,
-    /// It could, as far as that can be tried without running it, and waits for the others and its turn.
+    /// The revision passed the host's pre-checks. The host is waiting for the other hosts and for
+    /// its turn.
     Ready,
-    /// It could not: why.
+    /// The host could not run the revision. Holds the reason.
     Failed(String),
 }
 
-/// How far a host is.
+/// A host's rollout progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     /// The host.
     pub host: String,
     /// The revision that it last reported on.
     pub revision: u64,
-    /// What came of it.
+    /// The outcome of that revision.
     pub outcome: Outcome,
-    /// When it said so, in milliseconds since 1970.
+    /// When the host reported, in milliseconds since the Unix epoch.
     #[serde(alias = "at-ms")]
     pub at_ms: u64,
 }
 
-/// Which host may change to a revision now.
+/// The lease that allows one host to switch to a revision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
-    /// The host.
+    /// The host that holds the turn.
     pub host: String,
-    /// The revision that it takes up.
+    /// The revision that the host is switching to.
     pub revision: u64,
-    /// Since when, in milliseconds since 1970.
+    /// Start of the turn, in milliseconds since the Unix epoch.
     #[serde(alias = "since-ms")]
     pub since_ms: u64,
-    /// Until when nobody else gets it.
+    /// Expiry of the turn. No other host gets it before then.
     #[serde(alias = "until-ms")]
     pub until_ms: u64,
 }
 
-/// A file that is to be active.
+/// A request to make a cluster file active.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Application {
-    /// The revision that it replaces; 0 for none.
+    /// The revision that it replaces, or 0 for the first.
     pub base: u64,
     /// The text of the file.
     pub config: String,
     /// The components of its services.
     pub components: Vec<Component>,
-    /// Who applies it.
+    /// The author.
     pub by: String,
-    /// What it changes, in words.
+    /// A human-readable summary of the changes.
     pub summary: String,
 }
 
-/// Why the registry did not answer.
+/// A failed registry call.
 #[derive(Debug, thiserror::Error)]
 pub enum RegistryError {
-    /// The cluster keeps no state of its own.
+    /// The cluster does not run the `control` service.
     #[error(
         "the cluster keeps no state of its own; write control = true below [cluster] in its file, and start its hosts again"
     )]
     Off,
-    /// The call failed: most likely there is no majority of its replicas.
+    /// The call failed, most likely because `control` has no quorum.
     #[error("the service control does not answer")]
     Call(#[from] CallError),
-    /// It is of another version than this host.
+    /// The registry is of a different version than this host.
     #[error(
         "the service control answers with something else than this version of the host expects ({0})"
     )]
@@ -235,8 +240,8 @@ pub enum RegistryError {
 }
 
 impl RegistryError {
-    /// Whether the host that leads the registry, or has a replica of it, does not know the function: during an upgrade of the hosts' program some are of an
-    /// earlier version.
+    /// Returns whether the registry's leader or replica does not know the function. This happens
+    /// during a host upgrade, while some hosts run an older version.
     fn is_of_earlier_version(&self) -> bool {
         matches!(self, Self::Call(CallError::NotFound { .. }))
     }
@@ -253,7 +258,7 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Calls by `dispatch`, which is of the calling thread.
+    /// Creates a client. `dispatch` must belong to the calling thread.
     #[must_use]
     pub fn new(hops_max: u8, services: Arc<Services>, dispatch: Arc<dyn Dispatch>, os: Os) -> Self {
         Self {
@@ -265,7 +270,7 @@ impl Registry {
         }
     }
 
-    /// What is active; none before the first value.
+    /// Returns the active revision, or `None` before the first.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -273,7 +278,7 @@ impl Registry {
         self.call("current", json!([])).await
     }
 
-    /// The newest revisions, the newest first.
+    /// Returns the latest revisions, newest first.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -286,7 +291,7 @@ impl Registry {
         }
     }
 
-    /// A revision with its file; none if it is not kept.
+    /// Returns a revision with its file, or `None` if it is not stored.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -294,7 +299,7 @@ impl Registry {
         self.call("at", json!([revision])).await
     }
 
-    /// What hosts reported, in the order of their names.
+    /// Returns the hosts' reports, sorted by host name.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -302,7 +307,7 @@ impl Registry {
         self.call("standings", json!([])).await
     }
 
-    /// Who has the turn.
+    /// Returns the current turn, if a host holds it.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -310,10 +315,11 @@ impl Registry {
         self.call("current-turn", json!([])).await
     }
 
-    /// Puts a file in force, and returns its revision.
+    /// Activates a cluster file and returns its revision number.
     ///
     /// # Errors
-    /// See [`ApplyError`]. After [`ApplyError::Registry`] it may be active all the same; to apply it again then is safe.
+    /// See [`ApplyError`]. After [`ApplyError::Registry`] the file may be active anyway, and
+    /// retrying is safe.
     pub async fn apply(&self, application: &Application) -> Result<u64, ApplyError> {
         let Application {
             base,
@@ -327,7 +333,8 @@ impl Registry {
         answer.into_result()
     }
 
-    /// Puts `config` with `components` in force in place of revision `base`, since that has a component which is worse; returns its revision.
+    /// Replaces revision `base`, which has a regressed component, with `config` and `components`.
+    /// Returns the new revision number.
     ///
     /// # Errors
     /// As for [`Registry::apply`].
@@ -354,7 +361,7 @@ impl Registry {
         answer.into_result()
     }
 
-    /// Asks for the turn of `host` to take `revision` up.
+    /// Requests the turn for `host` to switch to `revision`.
     ///
     /// # Errors
     /// See [`TurnError`].
@@ -364,7 +371,7 @@ impl Registry {
         answer.into_result()
     }
 
-    /// Says what came of `revision` on `host`. Returns whether that was noted.
+    /// Reports the outcome of `revision` on `host`. Returns whether the report was recorded.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -386,7 +393,7 @@ impl Registry {
         let slot = self.services.find(CONTROL).ok_or(RegistryError::Off)?;
         let clock = self.os.clock.as_ref();
         let deadline = clock.monotonic().saturating_add(WITHIN);
-        // A host that begins answers its operator before all its services are loaded.
+        // A starting host serves admin requests before all its services are loaded.
         let types = loop {
             match slot.types() {
                 Some(types) => break types,
@@ -402,17 +409,17 @@ impl Registry {
             interface: INTERFACE.into(),
             function: function.into(),
         };
-        // The cluster does not keep its state, and the file has a service of this name.
+        // `control` is disabled, and the cluster file defines an ordinary service with this name.
         let types = types.get(&name).cloned().ok_or(RegistryError::Off)?;
         let values = address::arguments(&types, &arguments.to_string());
         let values = values.map_err(RegistryError::Foreign)?;
         let entropy = self.os.entropy.as_ref();
         let mut envelope = Envelope::enter(entropy, &self.caller, deadline, self.hops_max);
-        // With a key the call is tried on other hosts also if one of them may have executed it.
+        // With a key, the call is retried on other hosts even if one of them may have executed it.
         let mut key = [0; 16];
         entropy.fill(&mut key);
         envelope.idempotency_key = Some(hex::encode(key).into());
-        // Hosts ask several times a second, which would be most of what is listed.
+        // Hosts poll several times a second, which would dominate the recorded traces.
         envelope.recording = Recording::Failure;
         let answer = Arc::clone(&self.dispatch).dispatch(Invocation {
             service: slot.service.id,

@@ -1,4 +1,5 @@
-//! How far one host is with the active revision. The rollout task publishes it; `status`, `/readyz` and `apply` read it.
+//! One host's progress with the active revision. The rollout task publishes it, and `status`,
+//! `/readyz` and `apply` read it.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -15,10 +16,12 @@ pub struct RolloutStatus {
     pub seen_at_s: u64,
     /// Why the host does not run the active revision, or cannot write the first one.
     pub obstacle: Option<String>,
-    /// Services whose component file is missing while there is no revision. `apply` delivers those components.
+    /// Services whose component file is missing while there is no revision. `apply` delivers those
+    /// components.
     #[serde(skip)]
     pub undelivered: Vec<String>,
-    /// The text of the file that the host was started with. It is not serialized, because it may contain secrets.
+    /// The text of the file that the host was started with. It is not serialized, because it may
+    /// contain secrets.
     #[serde(skip)]
     pub started_with: Option<Arc<str>>,
 }

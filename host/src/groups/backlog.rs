@@ -1,29 +1,32 @@
-//! What replicas want to be on the disk: in which order a save gets into the log, and what waits while there is no room.
+//! Pending writes of replicas: the order in which a save enters the log, and the queue used while
+//! the disk is full.
 
 use crate::replica::member::Save;
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// One thing that goes into the log.
+/// One write to the log.
 pub enum Piece<'a> {
-    /// Drop all entries; the next one follows this.
+    /// Drop all entries. The next entry follows this index.
     Restart(u64),
-    /// The replica's own record.
+    /// The replica's identity record.
     Identity(&'a Bytes),
-    /// An entry and its record.
+    /// An entry's index and record.
     Entry(u64, &'a Bytes),
 }
 
-/// Puts a save into the log with `put`, which says whether there was room. Returns what is left without any.
+/// Writes a save to the log with `put`, which returns whether the piece fit. Returns the unwritten
+/// remainder, if any.
 ///
 /// # Errors
-/// As `put`.
+/// The error from `put`.
 pub fn write<E>(
     mut save: Save,
     mut put: impl FnMut(Piece<'_>) -> Result<bool, E>,
 ) -> Result<Option<Save>, E> {
-    // The log begins anew before the record says so. If the host ends in between, the older record still has the state that was being put in place, and
-    // the next start does the rest.
+    // Restart the log before writing the record that reflects the restart. After a crash in
+    // between, the older record still refers to the state being installed, and the next start
+    // finishes the job.
     if let Some(through) = save.restart {
         if !put(Piece::Restart(through))? {
             return Ok(Some(save));
@@ -45,43 +48,46 @@ pub fn write<E>(
     Ok(None)
 }
 
-/// Saves of one replica that wait for room, in order.
+/// The saves of one replica that are waiting for disk space, in order.
 #[derive(Default)]
 pub struct Backlog(VecDeque<Save>);
 
 impl Backlog {
-    /// Whether nothing waits.
+    /// Returns whether no save is waiting.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Adds a save behind the others.
+    /// Appends a save.
     pub fn push(&mut self, save: Save) {
         if save.restart.is_some() {
-            // It drops all entries, and its record is newer: nothing before it is needed, and it must not wait for the room that those would take.
+            // A restart drops all entries and has a newer record. Earlier saves are obsolete, and
+            // it must not wait for the space that they would need.
             self.0.clear();
         }
         self.0.push_back(save);
     }
 
-    /// Takes the first save out, to be written.
+    /// Removes the first save for writing.
     pub fn pop(&mut self) -> Option<Save> {
         self.0.pop_front()
     }
 
-    /// Puts back what was left of the first one.
+    /// Requeues the unwritten remainder of the first save.
     pub fn put_back(&mut self, rest: Save) {
         self.0.push_front(rest);
     }
 
-    /// Whether the log is about to start over: until it does, it has nothing that a checkpoint could let go of.
+    /// Returns whether a log restart is pending. Until it is written, a checkpoint cannot compact
+    /// the log.
     #[must_use]
     pub fn begins_anew(&self) -> bool {
         self.0.iter().any(|save| save.restart.is_some())
     }
 
-    /// The log has a newer record than those that wait. Written after it, they would say that the log begins where it does no more.
+    /// Discards the queued identity records, because the log has a newer one. If written later,
+    /// they would record an outdated start of the log.
     pub fn outdate_records(&mut self) {
         for save in &mut self.0 {
             save.identity = None;
@@ -106,7 +112,7 @@ mod tests {
         }
     }
 
-    /// Writes as much as there is room for; returns what was written, and what is left.
+    /// Writes up to `room` pieces. Returns the pieces written and the remainder.
     fn write_some(save: Save, mut room: usize) -> (Vec<String>, Option<Save>) {
         let mut written = Vec::new();
         let left = write(save, |piece| {

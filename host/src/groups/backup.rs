@@ -1,4 +1,4 @@
-//! A backup: the state of replicated services, each as of one entry, in one file.
+//! The backup format: one file with the state of replicated services, each as of one log entry.
 //!
 //! ```text
 //! file:  "BSHBACK1", frames
@@ -7,11 +7,11 @@
 //!
 //! | kind | content |
 //! |---|---|
-//! | 1 | [`Header`] as JSON; the first |
-//! | 2 | [`Section`] as JSON: a service begins |
-//! | 3 | keys and values, each with its length before it |
-//! | 4 | [`Total`] as JSON: a service ends |
-//! | 5 | SHA-256 of everything before this frame; the last |
+//! | 1 | [`Header`] as JSON; the first frame |
+//! | 2 | [`Section`] as JSON: starts a service |
+//! | 3 | length-prefixed keys and values |
+//! | 4 | [`Total`] as JSON: ends a service |
+//! | 5 | SHA-256 of everything before this frame; the last frame |
 
 use crate::os::block::{BlockDisk, BlockFile};
 use crate::replica::bytes::{Reader as BytesReader, Writer as BytesWriter};
@@ -25,84 +25,85 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 const MAGIC: &[u8; 8] = b"BSHBACK1";
-/// The format that this program writes, and the only one that it reads.
+/// The format version that this binary writes, and the only one that it reads.
 pub const FORMAT: u32 = 1;
 const FRAME_BYTES: usize = 9;
-/// The longest content: a part of a state and one pair more, of which a value has at most some MiB.
+/// Maximum frame content: one chunk of state plus one more pair, whose value is at most a few MiB.
 const CONTENT_BYTES_MAX: usize = 64 << 20;
 const HASH_BYTES: usize = 32;
 
-/// What a backup is of.
+/// Metadata of a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     /// See [`FORMAT`].
     pub format: u32,
     /// The name of the cluster.
     pub cluster: String,
-    /// When it was begun, in milliseconds since 1970-01-01T00:00:00Z.
+    /// Start time of the backup, in milliseconds since the Unix epoch.
     pub begun_ms: u64,
-    /// The services, in their order.
+    /// The services, in file order.
     pub services: Vec<String>,
 }
 
-/// A service of a backup.
+/// The header of one service in a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Section {
-    /// Its name.
+    /// The service's name.
     pub service: String,
-    /// The entry as of which its state is.
+    /// Index of the last entry included in the state.
     pub index: u64,
-    /// The term in which that was known to be committed.
+    /// The term in which that entry was known to be committed.
     pub term: u64,
     /// The hosts that had replicas.
     pub members: Vec<String>,
 }
 
-/// What was written of a service.
+/// Totals for one service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Total {
-    /// Keys and values.
+    /// Number of key-value pairs.
     pub pairs: u64,
-    /// What they take.
+    /// Total size of the keys and values.
     pub bytes: u64,
-    /// SHA-256 of all but who the members are, in hexadecimal: the same before and after a restore.
+    /// Hexadecimal SHA-256 of all pairs except the membership record, so a restore does not change
+    /// it.
     pub hash: String,
 }
 
-/// Why a backup cannot be written or read.
+/// A failure to write or read a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// The disk.
+    /// An I/O operation failed.
     #[error("cannot work with {}", .path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// It is something else.
+    /// The file is not a backup.
     #[error("{} is no backup of this program", .path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
-    /// It is of a newer program.
+    /// The backup was written by a newer version.
     #[error("{} has format {format}, and this program reads {FORMAT}: use the version that wrote it", .path.display())]
     Version {
         /// The file.
         path: PathBuf,
-        /// Its format.
+        /// The file's format version.
         format: u32,
     },
-    /// It is not what was written.
+    /// The backup is corrupt.
     #[error("{} is damaged at byte {offset}: {what}", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// Where.
+        /// Byte offset at which the corruption was detected.
         offset: u64,
-        /// What is wrong.
+        /// Description of the corruption.
         what: &'static str,
     },
 }
@@ -110,20 +111,20 @@ pub enum BackupError {
 /// Keys and values.
 pub type Pairs = Vec<(Bytes, Bytes)>;
 
-/// The next thing in a backup.
+/// One item read from a backup.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Item {
-    /// A service begins.
+    /// The start of a service.
     Section(Section),
-    /// Some of what it has.
+    /// A chunk of the service's keys and values.
     Pairs(Pairs),
-    /// It ends.
+    /// The end of the service.
     Total(Total),
-    /// Nothing follows.
+    /// The end of the backup.
     End,
 }
 
-/// Adds up what a service has.
+/// Accumulates the totals of a service.
 #[derive(Default)]
 struct Adding {
     pairs: u64,
@@ -156,10 +157,10 @@ impl Adding {
     }
 }
 
-/// Where a backup goes.
+/// The destination of a backup.
 enum Target {
     File(Arc<dyn BlockFile>),
-    /// Each byte once: whoever reads them may be a program that packs or sends them.
+    /// Written strictly sequentially, because the reader may be a compressor or an uploader.
     Stream(Box<dyn io::Write>),
 }
 
@@ -173,7 +174,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Begins a file, of which there must be none.
+    /// Starts a backup in a new file, which must not exist yet.
     ///
     /// # Errors
     /// [`BackupError::Io`].
@@ -186,10 +187,10 @@ impl Writer {
         Self::begin(Target::File(file), path, header)
     }
 
-    /// Begins one that is written to a stream, which errors call `name`.
+    /// Starts a backup to a stream. Errors refer to the stream as `name`.
     ///
     /// # Errors
-    /// [`BackupError::Io`], also if nobody reads the stream to its end; so below.
+    /// [`BackupError::Io`]. This and later writes also fail if the reader closes the stream early.
     pub fn stream(
         stream: Box<dyn io::Write>,
         name: &str,
@@ -211,16 +212,16 @@ impl Writer {
         Ok(writer)
     }
 
-    /// Begins a service.
+    /// Starts a service.
     ///
     /// # Errors
-    /// [`BackupError::Io`]; so below.
+    /// [`BackupError::Io`].
     pub fn section(&mut self, section: &Section) -> Result<(), BackupError> {
         self.adding = Adding::default();
         self.json(2, section)
     }
 
-    /// Adds what it has, in the order of the keys.
+    /// Appends pairs to the current service, in key order.
     ///
     /// # Errors
     /// See [`section`](Self::section).
@@ -247,7 +248,7 @@ impl Writer {
         Ok(total)
     }
 
-    /// Ends the file, and makes sure that it is on the disk, or in the hands of whoever reads the stream. Returns its length.
+    /// Ends the backup, and fsyncs the file or flushes the stream. Returns the total length.
     ///
     /// # Errors
     /// See [`section`](Self::section).
@@ -302,7 +303,7 @@ fn frame_head(kind: u8, length: u32, content: &[u8]) -> [u8; FRAME_BYTES] {
     head
 }
 
-/// Reads a backup from its beginning.
+/// Reads a backup sequentially.
 pub struct Reader {
     path: PathBuf,
     file: Arc<dyn BlockFile>,
@@ -315,7 +316,7 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// Opens a file and reads what it is of.
+    /// Opens a backup and reads its header.
     ///
     /// # Errors
     /// See [`BackupError`].
@@ -351,7 +352,7 @@ impl Reader {
         if kind != 1 {
             return Err(reader.damaged("it does not say what it is of"));
         }
-        // Of another format only this may be as it is now.
+        // Read `format` first: it is the only field that other format versions must share.
         let format: serde_json::Value = reader.parse(&content)?;
         let format = format["format"]
             .as_u64()
@@ -370,13 +371,13 @@ impl Reader {
         Ok(reader)
     }
 
-    /// What it is of.
+    /// Returns the backup's header.
     #[must_use]
     pub fn header(&self) -> &Header {
         &self.header
     }
 
-    /// The next thing; whatever it returns has been compared with its checksum.
+    /// Reads the next item and verifies its checksum.
     ///
     /// # Errors
     /// See [`BackupError`].
@@ -414,7 +415,7 @@ impl Reader {
         }
     }
 
-    /// Reads all of it, to see whether it is whole.
+    /// Reads the entire backup to verify its integrity.
     ///
     /// # Errors
     /// See [`BackupError`].

@@ -1,4 +1,5 @@
-//! Brings a replica into its group before it runs: asks the other hosts, and carries out each [`Decision`].
+//! Bootstraps a replica into its group before it runs: surveys the other hosts and executes each
+//! [`Decision`].
 
 use super::discovery::{Question, Reply};
 use super::journal::Order;
@@ -24,53 +25,55 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// How often the other hosts are asked at first. A start of three hosts takes a few rounds.
+/// Initial interval between surveys. Starting three hosts takes a few rounds.
 const ROUND: Duration = Duration::from_millis(30);
-/// After this many rounds the replica logs what it waits for, and asks less often.
+/// After this many rounds, the replica logs why it is waiting and surveys less often.
 const QUICK_ROUNDS: u32 = 100;
 const SLOW_ROUND: Duration = Duration::from_millis(200);
-/// How often a removed replica asks to be added again.
+/// How often a removed replica requests to rejoin.
 const REMOVED_ROUND: Duration = Duration::from_secs(1);
-/// How long a member waits for other hosts at a start. An unreachable host must not delay a majority.
+/// How long an existing member waits for other hosts at startup. An unreachable host must not delay
+/// a quorum.
 const MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
-/// How long every other replica waits for them. A sole voter serves at once, so it needs their answers more than a member does.
+/// The survey timeout of all other replicas. A sole voter serves immediately, so it depends on the
+/// responses more than a member does.
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What a replica begins with, or whom it begins with.
+/// The initial state and the peers of a replica.
 pub struct Origin {
-    /// Its own record, if it has one.
+    /// The replica's identity record, if any.
     pub identity: Option<Identity>,
-    /// The members that it knew when it last ran.
+    /// The members that the replica knew when it last ran.
     pub roster: Roster,
-    /// The hosts that are to have replicas.
+    /// The hosts that should have replicas.
     pub hosts: Vec<HostName>,
     /// All other hosts of the cluster file.
     pub peers: Vec<HostName>,
     /// Hosts that have a replica of another founding. Their messages are dropped.
     pub foreign: BTreeSet<HostName>,
-    /// As of which entry the state store has its state.
+    /// Index of the last entry included in the state store.
     pub applied: u64,
-    /// What it has of the log.
+    /// The replica's log records.
     pub records: Vec<Record>,
-    /// Whether neither the log nor the state store has anything of it.
+    /// Whether neither the log nor the state store has data for the replica.
     pub is_empty: bool,
-    /// Whether the configuration has the service, and says where its replicas are to be.
+    /// Whether the configuration defines the service and the placement of its replicas.
     pub is_configured: bool,
     /// The service's options.
     pub options: group::Options,
-    /// How the group keeps time.
+    /// The group's timing parameters.
     pub timing: Timing,
 }
 
-/// The host stops.
+/// The host is stopping.
 struct Stopped;
 
-/// Brings a replica into being, however long that takes. None if the host stops meanwhile.
+/// Bootstraps a replica, without a timeout. Returns `None` if the host stops first.
 pub async fn boot(parts: &mut Parts) -> Result<Option<Boot>, MemberError> {
     let Ok(identity) = until_member(parts).await else {
         return Ok(None);
     };
-    // Not earlier: the store reuses no pages while a view of it exists.
+    // Create the view only now, because the store reuses no pages while a view exists.
     let view = View::new(parts.store.base(parts.id)?);
     let origin = &mut parts.origin;
     Ok(Some(Boot {
@@ -94,7 +97,8 @@ async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
         let situation = survey(parts).await;
         let is_removed = situation.own.birth == Some(Born::Removed);
         let decision = match situation.decide() {
-            // A replica that gave way to another founding must not take over while that host restarts.
+            // A replica that yielded to another founding must not take over while that founding's
+            // host restarts.
             Decision::Run => held_by(parts, &situation),
             decision => decision,
         };
@@ -159,7 +163,7 @@ async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
     }
 }
 
-/// Keeps a waiting replica from running while a host with another founding does not answer.
+/// Keeps a waiting replica from running while a host with another founding does not respond.
 fn held_by(parts: &Parts, situation: &Situation) -> Decision {
     let mut rivals = situation
         .peers
@@ -173,7 +177,7 @@ fn held_by(parts: &Parts, situation: &Situation) -> Decision {
     }
 }
 
-/// Asks all other hosts about the group.
+/// Queries all other hosts about the group.
 async fn survey(parts: &mut Parts) -> Situation {
     let origin = &parts.origin;
     let is_member = origin.identity.as_ref().is_some_and(|identity| {
@@ -234,7 +238,7 @@ pub(super) fn note_conflict(parts: &mut Parts, host: &HostName, is_foreign: bool
 async fn ask(parts: &Parts, host: &HostName) -> Option<Survey> {
     match question(parts, host, &Question::Survey(parts.name.to_string())).await? {
         Reply::Surveyed(survey) => Some(*survey),
-        // A host of an earlier version answers every unknown question with all of its replicas.
+        // An older host responds to every unknown request with all of its replicas.
         Reply::Known(mut known) => Some(Survey {
             replica: known.remove(&*parts.name).unwrap_or_default(),
             host: None,
@@ -243,7 +247,7 @@ async fn ask(parts: &Parts, host: &HostName) -> Option<Survey> {
     }
 }
 
-/// The ID that `leader` gives this host, or why it gives none.
+/// Requests a replica ID for this host from `leader`. The error describes why none was assigned.
 async fn join(parts: &Parts, leader: &HostName, founding: Founding) -> Result<u64, String> {
     match question(parts, leader, &Question::Join(parts.name.to_string())).await {
         Some(Reply::Joined(Ok(id))) if Founding::of(id).fits(founding) => {
@@ -287,7 +291,7 @@ async fn prepare(
     replace(parts, Identity { lineage, ..first }).await
 }
 
-/// Gives up the host's former replica, if it has one, and records a new one.
+/// Discards the host's previous replica, if any, and records a new one.
 async fn replace(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
     if let Some(former) = parts
         .origin
@@ -302,7 +306,7 @@ async fn replace(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
     record(parts, identity).await
 }
 
-/// Deletes the replica and frees its space. The host then has none.
+/// Deletes the host's replica and frees its space.
 async fn delete(parts: &mut Parts, reason: &str) -> Result<(), Stopped> {
     let known = parts.origin.identity.as_ref();
     let had_state = known.is_some_and(|it| it.birth != Birth::Prepared);
@@ -328,7 +332,7 @@ async fn erase(parts: &mut Parts, void: Identity) -> Result<(), Stopped> {
     let (reply, forgotten) = oneshot::channel();
     let (store, id) = (parts.store.clone(), parts.id);
     let thread = task::thread("forget", move || {
-        // Nobody waits any more if the host stops.
+        // The receiver is gone if the host is stopping.
         let _ = reply.send(store.forget(id));
     });
     let forgotten = match thread {
@@ -366,7 +370,7 @@ async fn record(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
     Ok(())
 }
 
-/// Sends this host's calls to the replicas on other hosts.
+/// Routes this host's calls to the replicas on other hosts.
 fn step_aside(parts: &Parts) {
     parts.standing.send_replace(Standing {
         role: Role::Removed,
@@ -375,7 +379,7 @@ fn step_aside(parts: &Parts) {
     });
 }
 
-/// Waits for the next round, and refuses the requests that arrive meanwhile.
+/// Waits for the next round, and rejects requests in the meantime.
 async fn pause(parts: &mut Parts, round: Duration) -> Result<(), Stopped> {
     let clock = std::sync::Arc::clone(&parts.os.clock);
     let is_removed = parts.standing.borrow().role == Role::Removed;
@@ -384,7 +388,7 @@ async fn pause(parts: &mut Parts, round: Duration) -> Result<(), Stopped> {
         tokio::select! {
             biased;
             () = &mut over => return Ok(()),
-            // Other hosts have the state, so these readers would wait for ever.
+            // Other hosts have the state, so these readers would wait forever.
             () = parts.readers.wait(), if is_removed => drop(parts.readers.take()),
             // Unread messages count against the sender's buffer, which all groups share.
             Some(_) = parts.incoming.recv() => {}
@@ -402,7 +406,7 @@ fn turn_away(parts: &mut Parts, request: Request) {
                 message: REASON.into(),
                 maybe_executed: false,
             };
-            // The caller may have gone; so below.
+            // The caller may be gone, here and below.
             let _ = command.reply.send(Err(error));
         }
         Request::Freeze(reply) => {

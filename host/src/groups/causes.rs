@@ -1,6 +1,7 @@
-//! Which calls messages came from, so that what they cause belongs to the same trace.
+//! Tracks which call sent each outbox message, so that the delivery joins the same trace.
 //!
-//! Known to the replica that executed the call, and only while it leads: another one that sends a message begins a trace of its own with it.
+//! Only the replica that executed the call has this information, and only while it leads. Any other
+//! replica starts a new trace when it sends the message.
 
 use crate::call::envelope::{Envelope, Recording};
 use crate::replica::event::Outcome;
@@ -8,14 +9,14 @@ use crate::replica::keyspace::MessageId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Entries whose cause is remembered. Most messages leave a few milliseconds after their entry was made.
+/// Maximum entries tracked. Most messages are sent a few milliseconds after their entry is created.
 const CAUSES_MAX: usize = 1_024;
 
-/// See the module.
+/// The originating calls of recent log entries, by index.
 #[derive(Default)]
 pub struct Causes(Mutex<BTreeMap<u64, Cause>>);
 
-/// A call of a trace that is recorded.
+/// A call in a recorded trace.
 #[derive(Debug, Clone)]
 struct Cause {
     trace_id: u128,
@@ -24,7 +25,8 @@ struct Cause {
 }
 
 impl Causes {
-    /// A call ended so, and will be the entry with this index.
+    /// Records the call that produced entry `index`, if it sends messages and its trace is
+    /// recorded.
     pub fn note(&self, index: u64, envelope: &Envelope, outcome: &Outcome) {
         let sends =
             matches!(outcome, Outcome::Done { effects, .. } if !effects.messages.is_empty());
@@ -43,7 +45,7 @@ impl Causes {
         }
     }
 
-    /// Lets the call by which a message is delivered go on with the trace that it came from.
+    /// Makes the call that delivers a message continue the originating trace.
     pub fn continue_trace(&self, message: MessageId, envelope: &mut Envelope) {
         let causes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(cause) = causes.get(&message.index) {
@@ -88,7 +90,7 @@ mod tests {
         }
     }
 
-    /// Whether the message of entry 7 belongs to the trace of the call that made it.
+    /// Checks whether the message of entry 7 joins the trace of the call that sent it.
     #[track_caller]
     fn check(recording: Recording, outcome: &Outcome, expected: bool) {
         let (causes, cause) = (Causes::default(), envelope(recording));

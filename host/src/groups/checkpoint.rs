@@ -1,4 +1,5 @@
-//! Folds what was applied into the state store from time to time, so that the log stays short and a start does not take long.
+//! Periodically writes applied entries to the state store, which keeps the log short and startup
+//! fast.
 
 use super::journal::{Journal, Order};
 use crate::os::Os;
@@ -12,32 +13,32 @@ use crate::values::error_chain::chain;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
-/// How often it is looked whether the log has grown enough.
+/// How often the log's growth is checked.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// What checkpoints are made of.
+/// Inputs of the checkpoint task.
 pub struct Checkpoints {
-    /// Where state goes.
+    /// The state store to write to.
     pub store: Store,
-    /// Where it comes from.
+    /// The log being checkpointed.
     pub journal: Journal,
     /// The groups.
     pub groups: Vec<(GroupId, mpsc::WeakSender<Request>)>,
-    /// Longest time between two, if anything changed.
+    /// Maximum time between checkpoints, if anything changed.
     pub interval: Duration,
-    /// A checkpoint is made when so many bytes were written to the log since the last one.
+    /// Log growth, in bytes, that triggers a checkpoint.
     pub log_bytes: u64,
-    /// Who wants one now.
+    /// Requests for an immediate checkpoint.
     pub asked: mpsc::Receiver<CheckpointAsked>,
-    /// Where to report.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// Where to say that the host must stop.
+    /// Reports errors that must stop the host.
     pub fatal: Fatal,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// Makes checkpoints until it is dropped.
+/// Runs checkpoints until the future is dropped.
 pub async fn run(mut checkpoints: Checkpoints) {
     let clock = std::sync::Arc::clone(&checkpoints.os.clock);
     let mut last = clock.monotonic();
@@ -58,7 +59,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
         last = clock.monotonic();
         let made = checkpoints.make().await;
         if let Some(asked) = asked {
-            // The caller may have gone.
+            // The caller may be gone.
             let _ = asked.send(match &made {
                 Ok(()) => Ok(()),
                 Err(Failed::Later(reason) | Failed::Broken(reason)) => Err(reason.clone()),
@@ -86,7 +87,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
 }
 
 enum Failed {
-    /// For a reason that passes, as a disk without room; what is in memory and in the log is enough.
+    /// A transient failure, such as a full disk. Memory and the log still hold all data.
     Later(String),
     /// The host must stop.
     Broken(String),
@@ -119,9 +120,9 @@ impl Checkpoints {
         let (reply, folded) = oneshot::channel();
         let store = self.store.clone();
         let thread = task::thread("checkpoint", move || {
-            // Nobody waits any more when the host stops; the next start folds again.
+            // The receiver is gone if the host is stopping. The next start repeats the fold.
             let _ = reply.send(store.fold(&folds));
-            // What was staged in vain or replaced is freed a piece at a time. An error comes again with the next fold.
+            // Free abandoned and replaced state incrementally. Any error recurs in the next fold.
             while let Ok(true) = store.sweep() {}
         });
         if let Err(error) = thread {
@@ -133,7 +134,8 @@ impl Checkpoints {
             .map_err(|_| Failed::Broken("the thread of the checkpoint panicked".into()))?;
         match folded {
             Ok(()) => {
-                // Also those in which nothing happened: as long as they see the state of an earlier checkpoint, the store uses none of the pages again that any group has given up since.
+                // Notify idle groups too. While any group holds the state of an earlier checkpoint,
+                // the store cannot reuse pages that any group has freed since.
                 for group in &groups {
                     let base = self
                         .store

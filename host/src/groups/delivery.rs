@@ -1,4 +1,5 @@
-//! Sends a group's messages to the services they are for, and brings the answers back.
+//! Delivers a group's outbox messages to their target services, and returns the results to the
+//! group.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Dispatch, Invocation, Reach};
@@ -20,32 +21,33 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use wasmtime::component::Val;
 
-/// How often messages leave. Those of one departure reach their service together, so that it writes them, and later their answers, to the disk with one sync;
-/// nobody waits for a message.
+/// Interval between message batches. A batch arrives together, so the target persists its messages,
+/// and later their results, with one fsync. No caller waits for a message.
 const DEPARTURE_EVERY: Duration = Duration::from_millis(5);
 
-/// Sends the messages of one group; those under way end with it, and are sent again by the next.
+/// Sends the messages of one group. Dropping it cancels messages in flight, and the next courier
+/// resends them.
 pub struct Courier {
     /// The services of this cluster.
     pub services: Arc<Services>,
-    /// Carries out the calls.
+    /// Dispatches the calls.
     pub dispatch: Arc<dyn Dispatch>,
-    /// The service that sends.
+    /// The sending service.
     pub sender: Arc<str>,
-    /// Where the answers go.
+    /// Channel that returns results to the group.
     pub requests: mpsc::WeakSender<Request>,
-    /// Calls below one of these.
+    /// Hop limit for each delivery.
     pub hops_max: u8,
-    /// Which calls they came from.
+    /// The calls that sent the messages.
     pub causes: Arc<Causes>,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
-    /// Messages under way.
+    /// Deliveries in flight.
     pub tasks: Tasks,
 }
 
 impl Courier {
-    /// Sends a message once.
+    /// Makes one attempt to deliver a message.
     pub fn send(&self, outgoing: Outgoing) {
         let id = outgoing.id;
         let requests = self.requests.clone();
@@ -73,22 +75,24 @@ impl Courier {
                 give_up(&services, &sender, &target, error);
             }
             if let Some(requests) = requests.upgrade() {
-                // The group has gone; whoever recovers it sends the message again.
+                // If the group is gone, the message is resent after recovery.
                 let _ = requests.send(Request::Delivered(id, reply)).await;
             }
         });
     }
 }
 
-/// When a message leaves that is ready `now`: at the same moment as all others of this host.
+/// Returns the send time for a message that is ready `now`. All messages on this host share the
+/// same schedule.
 fn departure(now: Duration) -> Duration {
     let past = now.as_nanos() % DEPARTURE_EVERY.as_nanos();
-    // Less than a departure, which fits.
+    // The remainder is less than one interval, so it fits.
     let past = Duration::from_nanos(u64::try_from(past).unwrap_or_default());
     now - past + DEPARTURE_EVERY
 }
 
-/// A message has an answer that it would get again, and which is none. Its sender is told, if it wants to know; so is whoever looks after it.
+/// Logs and counts a message that failed permanently, for the operator. The sender is notified
+/// separately if it requested a reply.
 fn give_up(services: &Services, sender: &str, target: &str, error: &CallError) {
     if let Some(slot) = services.find(sender) {
         let figures = &slot.service.figures;
@@ -98,7 +102,7 @@ fn give_up(services: &Services, sender: &str, target: &str, error: &CallError) {
     }
 }
 
-/// What came of one attempt; none if the message is to be sent again.
+/// Attempts one delivery. Returns `None` if the message should be retried.
 pub async fn attempt(
     services: Arc<Services>,
     dispatch: Arc<dyn Dispatch>,
@@ -113,7 +117,7 @@ pub async fn attempt(
         let error = gone(message, "no service of this cluster has that name any more");
         return Some(Err(error));
     };
-    // A service that could not be loaded has no types yet; it may have some later.
+    // A service that failed to load has no types yet, so retry later.
     let types = slot.types()?;
     let name = FunctionName {
         interface: message.interface.clone(),
@@ -152,7 +156,7 @@ pub async fn attempt(
     }
 }
 
-/// Whether the same call may succeed later.
+/// Returns whether the error is transient.
 fn is_passing(error: &CallError) -> bool {
     match error {
         CallError::Overloaded { .. }

@@ -1,4 +1,5 @@
-//! What hosts with replicas of the same services tell one another before these replicas can talk: who exists already, and which number a new one gets.
+//! Discovery between hosts before their replicas can communicate: which replicas already exist, and
+//! which ID a new one gets.
 
 use crate::config::builtin::CONTROL;
 use crate::config::{Config, GroupName, HostName};
@@ -19,37 +20,38 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
-/// How often other hosts are asked what they know: one small question a host.
+/// Interval between polls of the other hosts. Each poll is one small request per host.
 const ROUND: Duration = Duration::from_secs(1);
-/// Hashes that a host tells: those of some seconds under load, in an answer of bounded length.
+/// Maximum state hashes that a host reports. Covers a few seconds under load and bounds the
+/// response size.
 const HASHES_MAX: usize = 4;
 
-/// What one host asks another.
+/// A discovery request from one host to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Question {
-    /// What it knows of its replicas.
+    /// Requests a report on all of the host's replicas.
     Hello,
-    /// To be a member of a service's group: the host has no replica of it, or none any more.
+    /// Requests membership in a service's group, for a host that currently has no replica of it.
     Join(String),
-    /// What it knows of one group, and of the cluster file.
+    /// Requests a report on one group and on the host's cluster file.
     Survey(String),
 }
 
-/// What it answers.
+/// A discovery response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// To [`Question::Hello`]: by service.
+    /// Response to [`Question::Hello`], keyed by service.
     Known(BTreeMap<String, ReplicaReport>),
-    /// To [`Question::Join`]: the number of the new replica, or why there is none.
+    /// Response to [`Question::Join`]: the ID of the new replica, or the reason for refusal.
     Joined(Result<u64, String>),
-    /// To [`Question::Survey`].
+    /// Response to [`Question::Survey`].
     Surveyed(Box<Survey>),
 }
 
 /// The last response of the service `control`.
 #[derive(Debug, Clone)]
 pub struct ActiveRevision {
-    /// Its number, or 0 if there is none.
+    /// The revision number, or 0 before the first revision.
     pub revision: u64,
     /// Its cluster file.
     pub config: Arc<Config>,
@@ -57,16 +59,16 @@ pub struct ActiveRevision {
     pub removals: BTreeMap<String, u64>,
 }
 
-/// A replica of this host in the status, whether or not the cluster file has its service.
+/// The status of a local replica, whether or not its service is in the cluster file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalReplica {
     /// The group.
     pub group: String,
-    /// The identity of its founding; none if the group has not started on this host.
+    /// The ID of the replica's founding, or `None` if the group has not started on this host.
     pub founding: Option<String>,
     /// Whether it is a member that has the group's state.
     pub has_state: bool,
-    /// Why it does not run yet.
+    /// Why the replica is not running yet.
     pub waiting: Option<String>,
     /// Hosts that have a replica of another founding.
     pub conflicts: Vec<String>,
@@ -84,7 +86,8 @@ impl LocalReplica {
     }
 }
 
-/// What this host tells others, and where their questions go. Clones share it.
+/// The replica information that this host reports to its peers, and the handler for their requests.
+/// Shared by all clones.
 #[derive(Clone)]
 pub struct Registry {
     config: Arc<Config>,
@@ -97,7 +100,7 @@ pub struct Registry {
 struct Shared {
     entries: BTreeMap<String, Entry>,
     active: Option<ActiveRevision>,
-    /// The replicas of each host that answered in the last round.
+    /// The replicas of each host that responded in the last round.
     elsewhere: BTreeMap<String, Vec<LocalReplica>>,
 }
 
@@ -110,7 +113,8 @@ struct Entry {
 }
 
 impl Registry {
-    /// The registry of a host that runs `config` as `revision`. A new host started with an empty data directory.
+    /// Creates the registry of a host that runs `config` as `revision`. `is_new` means that the
+    /// host started with an empty data directory.
     #[must_use]
     pub fn new(config: Arc<Config>, revision: u64, is_new: bool) -> Self {
         Self {
@@ -121,12 +125,12 @@ impl Registry {
         }
     }
 
-    /// A service whose replica is asked by `requests`.
+    /// Registers the request channel of a service's replica.
     pub fn add(&self, service: &str, requests: mpsc::WeakSender<Request>) {
         self.with(service, |entry| entry.requests = Some(requests));
     }
 
-    /// Shows a replica that is not running, with the members that it last knew.
+    /// Publishes a replica that is not running, with the members that it last knew.
     pub fn show(&self, service: &str, identity: Option<&Identity>, roster: &Roster) {
         let report = identity.map(|identity| ReplicaReport {
             birth: Some(identity.birth.into()),
@@ -150,18 +154,18 @@ impl Registry {
         self.with(service, |entry| entry.conflicts = hosts);
     }
 
-    /// Records the answer of `control`. Replicas of removed services then delete themselves.
+    /// Records the response of `control`. Replicas of removed services then delete themselves.
     pub fn set_active(&self, active: ActiveRevision) {
         self.shared().active = Some(active);
     }
 
-    /// The last answer of `control`.
+    /// Returns the last response of `control`.
     #[must_use]
     pub fn active(&self) -> Option<ActiveRevision> {
         self.shared().active.clone()
     }
 
-    /// The state of a group according to `control`.
+    /// Returns the state of a group according to `control`.
     #[must_use]
     pub fn control(&self, group: &str) -> Control {
         if !self.config.cluster.control || group == CONTROL {
@@ -178,17 +182,18 @@ impl Registry {
             .map_or(Control::Unknown, known)
     }
 
-    /// Whether this host still has a replica of a founding that was removed.
+    /// Returns whether this host still has a replica of a founding that was removed.
     #[must_use]
     pub fn is_removed(&self, group: &str) -> bool {
         let service = GroupName::service_of(group);
         let is_listed = |active: &ActiveRevision| active.removals.contains_key(service);
-        // Every replica asks ten times a second, and few services were ever removed.
+        // Fast path: every replica calls this ten times a second, and few services are ever
+        // removed.
         let is_listed = self.shared().active.as_ref().is_some_and(is_listed);
         is_listed && self.control(group).has_removed(&self.describe(group).0)
     }
 
-    /// This host's replica of a group, and the layout in its cluster file.
+    /// Returns this host's replica of a group, and the layout in its cluster file.
     #[must_use]
     pub fn describe(&self, group: &str) -> (ReplicaReport, HostFacts) {
         let shared = self.shared();
@@ -202,7 +207,7 @@ impl Registry {
         (replica.unwrap_or_default(), facts)
     }
 
-    /// All replicas that this host has or waits for.
+    /// Returns all replicas that this host has or is waiting for.
     #[must_use]
     pub fn replicas(&self) -> Vec<LocalReplica> {
         let replica = |(group, entry): (&String, &Entry)| LocalReplica {
@@ -217,13 +222,13 @@ impl Registry {
             .collect()
     }
 
-    /// The replicas of the other hosts, as they reported them within the last second.
+    /// Returns the replicas of the other hosts, as reported within the last second.
     #[must_use]
     pub fn elsewhere(&self) -> BTreeMap<String, Vec<LocalReplica>> {
         self.shared().elsewhere.clone()
     }
 
-    /// Who its members are.
+    /// Records the members of a service's group.
     pub fn has_members(&self, service: &str, roster: &Roster) {
         self.with(service, |entry| {
             let members = roster.hosts.iter();
@@ -233,7 +238,7 @@ impl Registry {
         });
     }
 
-    /// What its state was as of an entry.
+    /// Records the hash of a replica's state as of entry `index`.
     pub fn has_hash(&self, service: &str, index: u64, hash: &str) {
         self.with(service, |entry| {
             entry.told.hashes.insert(index, hash.to_owned());
@@ -243,13 +248,13 @@ impl Registry {
         });
     }
 
-    /// Whoever is interested in what other hosts say of a service.
+    /// Returns the channel of the local replica that receives other hosts' reports about a service.
     fn interested(&self, service: &str) -> Option<mpsc::Sender<Request>> {
         let shared = self.shared();
         shared.entries.get(service)?.requests.as_ref()?.upgrade()
     }
 
-    /// Its part in its group.
+    /// Records a replica's current members and leader.
     pub fn stand(&self, service: &str, roster: &Roster, standing: &Standing) {
         self.with(service, |entry| {
             entry.told.hosts = names(roster);
@@ -289,7 +294,7 @@ impl Registry {
                 let host = Some(facts);
                 Reply::Surveyed(Box::new(Survey { replica, host }))
             }
-            // A question of a newer host is answered as well as this one can.
+            // An unknown request from a newer host gets the general report.
             Ok(Question::Hello) | Err(_) => Reply::Known(self.known()),
         };
         serde_json::to_vec(&reply).unwrap_or_default().into()
@@ -302,7 +307,7 @@ impl HelloSource for Registry {
     }
 }
 
-/// Asks the other hosts from time to time what they know, and tells the replicas here. Ends when it is dropped.
+/// Polls the other hosts and forwards their reports to the local replicas. Runs until dropped.
 pub async fn run(
     registry: Registry,
     others: Vec<HostName>,
@@ -322,7 +327,7 @@ pub async fn run(
     }
 }
 
-/// Asks one host, and passes its answer on.
+/// Polls one host and forwards its report.
 async fn listen(
     registry: &Registry,
     other: &HostName,
@@ -348,7 +353,7 @@ async fn listen(
         // An empty report ends a conflict with a host that has deleted its replica.
         let told = known.remove(&group).unwrap_or_default();
         if let Some(requests) = registry.interested(&group) {
-            // It may have ended.
+            // The replica may have stopped.
             let _ = requests.send(Request::Heard(other.clone(), told)).await;
         }
     }
@@ -365,7 +370,7 @@ mod tests {
     use crate::replica::identity::Birth;
     use crate::replica::network::HELLO_BYTES_MAX;
 
-    /// As many as the state store of a host takes.
+    /// The maximum number of groups in a host's state store.
     const GROUPS: usize = 4096;
 
     #[tokio::test]
@@ -393,7 +398,7 @@ mod tests {
         let question = serde_json::to_vec(&Question::Hello).expect("it is JSON");
         let answer = registry.hello(hosts[0].clone(), question.into()).await;
         assert!(answer.len() <= HELLO_BYTES_MAX, "{}", answer.len());
-        // No more than a few times as much is taken in either.
+        // The limit should be no more than a few times the largest response.
         assert!(answer.len() > HELLO_BYTES_MAX / 4, "{}", answer.len());
     }
 }

@@ -1,4 +1,4 @@
-//! The thread of the log: appends what all groups want appended, and syncs once for all that came meanwhile.
+//! The log thread. It appends the writes of all groups, and fsyncs once per batch.
 
 use super::backlog::{self, Backlog, Piece};
 use crate::os::task;
@@ -16,39 +16,44 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// Bytes of one write and sync, at most: a longer batch would make its first entries wait for its last.
+/// Maximum bytes per write and fsync. A longer batch would make its first entries wait for its
+/// last.
 const BATCH_BYTES_MAX: usize = 4 << 20;
 
-/// What a group begins with counts as its first entry, and is in no log.
+/// A group's initial state counts as its first entry, and is not in any log.
 const BEGINNING: u64 = 1;
 
-/// How far the log is with one group.
+/// The log's progress for one group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// The last save that is on the disk.
+    /// The token of the last durable save.
     pub durable: u64,
-    /// How often that was said: the numbers of saves begin anew when a replica does.
+    /// Number of durability notifications. Needed because tokens restart when a replica does.
     pub count: u64,
-    /// Whether a save waits for room.
+    /// Whether a save is waiting for disk space.
     pub is_full: bool,
 }
 
-/// What the thread is told. Not bounded: each group has at most so many bytes on their way as [`Group`](crate::replica::group::Group) and the window of a
-/// leader's messages allow.
+/// A command for the log thread. The channel is unbounded, but
+/// [`Group`](crate::replica::group::Group) and the leader's message window limit each group's bytes
+/// in flight.
 pub enum Order {
-    /// Put on the disk what a replica wants to be there.
+    /// Persist a replica's save.
     Save(GroupId, Save),
-    /// Put a replica's own record on the disk, and say so.
+    /// Persist a replica's identity record, then acknowledge.
     Record(GroupId, Bytes, oneshot::Sender<()>),
-    /// Drop all entries of a group, and what waits for room; its next entry is the first. Say so when that, and its replica's record, are on the disk.
+    /// Drop all entries and pending saves of a group, so that its next entry is the first.
+    /// Acknowledge once that and the replica's record are durable.
     Forget(GroupId, Bytes, oneshot::Sender<()>),
-    /// Make sure that the loss of the last batch would be noticed. Sent from time to time; costs nothing if that is so already.
+    /// Ensure that a loss of the last batch would be detected. Sent periodically, and free if
+    /// already ensured.
     Mark,
-    /// A group needs nothing up to and including this entry; its own record says so.
+    /// Drop a group's entries up to and including this index, with the identity record that
+    /// reflects that.
     Compact(GroupId, u64, Bytes),
 }
 
-/// A handle to the thread. The thread ends when the last one is dropped.
+/// A handle to the log thread. The thread exits when the last handle is dropped.
 #[derive(Clone)]
 pub struct Journal {
     orders: mpsc::UnboundedSender<Order>,
@@ -56,10 +61,11 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Starts the thread on an open log. Progress of each group goes to its sender, and what is written is counted.
+    /// Starts the thread on an open log. Each group's progress is published to its sender, and
+    /// writes are added to `counters`.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// The operating system cannot start the thread.
     pub fn start(
         log: Log,
         groups: BTreeMap<GroupId, watch::Sender<Progress>>,
@@ -93,12 +99,12 @@ impl Journal {
         Ok((journal, thread))
     }
 
-    /// Sends an order. After a failure nothing happens any more.
+    /// Sends an order. Orders are ignored after the thread has failed.
     pub fn order(&self, order: Order) {
         let _ = self.orders.send(order);
     }
 
-    /// Bytes that were written to the log since the host began, and those that it had then.
+    /// Returns the log's size at startup plus the bytes written since.
     #[must_use]
     pub fn written_bytes(&self) -> u64 {
         self.written_bytes.load(Ordering::Relaxed)
@@ -110,19 +116,20 @@ struct Keeper {
     groups: BTreeMap<GroupId, watch::Sender<Progress>>,
     /// The last save of each group in the batch.
     touched: BTreeMap<GroupId, u64>,
-    /// Who waits for the batch.
+    /// Acknowledgements to send once the batch is durable.
     waiting: Vec<oneshot::Sender<()>>,
-    /// What found no room. What follows of the same group waits behind it.
+    /// Saves waiting for disk space. Later saves of the same group queue behind them.
     stuck: BTreeMap<GroupId, Backlog>,
-    /// Records that found no room, or wait behind such saves.
+    /// Identity records waiting for disk space, or queued behind stuck saves.
     records: VecDeque<(GroupId, Bytes, oneshot::Sender<()>)>,
-    /// Groups that give up what they have, with their new records, for which there was no room.
+    /// `Forget` orders waiting for disk space, with the groups' new records.
     forgetting: Vec<(GroupId, Bytes, oneshot::Sender<()>)>,
-    /// Whether the batch waits for room. Nothing else is taken before it is written.
+    /// Whether the batch is waiting for disk space. No other writes are accepted until it is
+    /// written.
     is_stalled: bool,
     written_bytes: Arc<AtomicU64>,
     counters: Arc<LogCounters>,
-    /// Syncs and bytes of the log that are counted.
+    /// The log's sync and byte counts that have already been reported.
     counted: (u64, u64),
 }
 
@@ -136,14 +143,14 @@ impl Keeper {
                 bytes += self.take(order)?;
             }
             self.sync()?;
-            // Whoever waited has been told; now there is time to prepare the next segment.
+            // All waiters have been notified, so prepare the next segment now.
             self.log.maintain().map_err(|error| chain(&error))?;
             self.count();
         }
         Ok(())
     }
 
-    /// Says what was written since the last time.
+    /// Adds the writes since the last call to the counters.
     fn count(&mut self) {
         let (syncs, bytes) = (self.log.syncs(), self.log.written_bytes());
         self.counters
@@ -152,7 +159,7 @@ impl Keeper {
         self.written_bytes.store(bytes, Ordering::Relaxed);
     }
 
-    /// Makes the batch durable, and tells its groups.
+    /// Makes the batch durable, and notifies its groups.
     fn sync(&mut self) -> Result<(), String> {
         if !self.log.is_pending() {
             return Ok(());
@@ -161,7 +168,8 @@ impl Keeper {
         if !self.is_written(synced)? {
             return Ok(());
         }
-        // Before anybody is told, so that whoever was answered finds the counts of that.
+        // Count before notifying, so that a caller with a response also sees its write in the
+        // metrics.
         self.count();
         for (group, token) in std::mem::take(&mut self.touched) {
             if let Some(progress) = self.groups.get(&group) {
@@ -172,13 +180,14 @@ impl Keeper {
             }
         }
         for waiting in self.waiting.drain(..) {
-            // Nobody waits any more if the host stops.
+            // The receiver is gone if the host is stopping.
             let _ = waiting.send(());
         }
         Ok(())
     }
 
-    /// Whether the log could write. If it merely has no room, those who wait for it wait on, and everybody hears why.
+    /// Returns whether the write succeeded. If the disk is full, waiters keep waiting and all
+    /// groups are notified.
     fn is_written(&mut self, synced: Result<(), SyncError>) -> Result<bool, String> {
         let is_stalled = match synced {
             Ok(()) => false,
@@ -231,7 +240,7 @@ impl Keeper {
             }
             Order::Compact(group, through, record) => {
                 let begins_anew = self.stuck.get(&group).is_some_and(Backlog::begins_anew);
-                // Without room for the record the log keeps what it has until the next time.
+                // If the record does not fit, skip compaction until next time.
                 if !begins_anew && self.append(|log| log.set_state(group.0, &record))? {
                     if let Some(stuck) = self.stuck.get_mut(&group) {
                         stuck.outdate_records();
@@ -246,7 +255,7 @@ impl Keeper {
         }
     }
 
-    /// Appends what a save consists of. Returns what there was no room for.
+    /// Appends the pieces of a save. Returns the remainder that did not fit.
     fn save(&mut self, group: GroupId, save: Save) -> Result<Option<Save>, String> {
         let (token, wanted) = (save.token, save.entries.len());
         let rest = backlog::write(save, |piece| {
@@ -264,7 +273,7 @@ impl Keeper {
         Ok(rest)
     }
 
-    /// Appends one thing; false if there is no room for it.
+    /// Appends one piece. Returns `false` if it does not fit.
     fn append(
         &mut self,
         mut append: impl FnMut(&mut Log) -> Result<(), AppendError>,
@@ -285,7 +294,7 @@ impl Keeper {
         }
     }
 
-    /// Drops the entries of groups that give them up.
+    /// Executes pending `Forget` orders.
     fn forget(&mut self) -> Result<(), String> {
         for (group, record, done) in std::mem::take(&mut self.forgetting) {
             let is_noted = self.append(|log| log.restart(group.0, 0))?
@@ -299,7 +308,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Appends records of replicas, each after what its group has saved before.
+    /// Appends identity records, each after its group's earlier saves.
     fn note_records(&mut self) -> Result<(), String> {
         for (group, record, done) in std::mem::take(&mut self.records) {
             let is_next = !self.stuck.contains_key(&group);
@@ -312,7 +321,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Tries again what found no room.
+    /// Retries the writes that did not fit.
     fn retry(&mut self) -> Result<(), String> {
         for (group, mut saves) in std::mem::take(&mut self.stuck) {
             while let Some(save) = saves.pop() {
@@ -330,7 +339,7 @@ impl Keeper {
         self.note_records()
     }
 
-    /// Tells a group whether there is room for what it saves.
+    /// Notifies a group whether its saves are blocked by a full disk.
     fn tell_room(&self, group: GroupId) {
         let is_full = self.is_stalled || self.stuck.contains_key(&group);
         if let Some(progress) = self.groups.get(&group) {

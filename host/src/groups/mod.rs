@@ -1,14 +1,15 @@
-//! The groups of this host at work: each runs its commands one after another, always on the same one of a few [`threads`], beside one
-//! log and one state store that all of them share.
+//! Runs the groups on this host. Each group executes its commands sequentially, pinned to one of a
+//! few [`threads`]. All groups share one log and one state store.
 //!
-//! | thread | does |
+//! | thread | role |
 //! |---|---|
-//! | state, state-1 … | a task for each group ([`replica_task`]): carries out what [`Group::step`](crate::replica::group::Group::step) decides, and runs its guests; checkpoints' turns |
-//! | log | appends and syncs, for all groups at once ([`journal`]) |
-//! | checkpoint | for the time of a checkpoint: folds what was applied into the state store ([`checkpoint`]) |
+//! | state, state-1 … | one task per group ([`replica_task`]), which executes the decisions of [`Group::step`](crate::replica::group::Group::step) and runs the group's guests; also schedules checkpoints |
+//! | log | appends and fsyncs for all groups together ([`journal`]) |
+//! | checkpoint | exists during a checkpoint, and writes applied entries to the state store ([`checkpoint`]) |
 //!
-//! Calls come through [`GroupHandle`](crate::services::group::GroupHandle). Queries run elsewhere, on what was [published](crate::replica::published); where there are several replicas
-//! they ask here first how far they have to see.
+//! Calls arrive through [`GroupHandle`](crate::services::group::GroupHandle). Queries run on other
+//! threads, against [published](crate::replica::published) state. With several replicas, they first
+//! request a read index from the group.
 
 pub mod backlog;
 pub mod backup;

@@ -1,4 +1,5 @@
-//! What is done with what hosts keep while they do not run: going on with what one replica has, and beginning from a backup.
+//! Offline operations on the data of stopped hosts: continuing from a single surviving replica, and
+//! restoring a backup.
 
 use super::backup::{Item, Pairs, Reader, Section, Total};
 use super::recovery::opening::Files;
@@ -18,15 +19,15 @@ use crate::storage::wal;
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
 
-/// Why it is not done.
+/// A failed offline operation.
 #[derive(Debug, thiserror::Error)]
 pub enum OfflineError {
-    /// What the host keeps cannot be used.
+    /// The host's data is unusable.
     #[error("what host {host} keeps cannot be used")]
     Recovery {
         /// The host.
         host: HostName,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: RecoveryError,
     },
@@ -37,59 +38,60 @@ pub enum OfflineError {
         host: HostName,
         /// The service.
         service: String,
-        /// What it has.
+        /// Why the host has no data for the service.
         what: &'static str,
     },
-    /// The host keeps something already.
+    /// The host already has data.
     #[error("{} is not empty: move away what host {host} keeps there first (`log` and `state`)", .folder.display())]
     NotEmpty {
         /// The host.
         host: HostName,
-        /// Its folder.
+        /// The host's directory.
         folder: PathBuf,
     },
-    /// A state cannot be read.
+    /// The state cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// A state cannot be written.
+    /// The state cannot be written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A state cannot be understood.
+    /// The state cannot be decoded.
     #[error(transparent)]
     Group(#[from] GroupError),
-    /// Its members cannot be understood.
+    /// The membership cannot be decoded.
     #[error(transparent)]
     Member(#[from] MemberError),
-    /// An entry cannot be understood.
+    /// A log entry cannot be decoded.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The log takes nothing.
+    /// The log cannot be written.
     #[error("the log of host {host} cannot be written: {reason}")]
     Log {
         /// The host.
         host: HostName,
-        /// Why.
+        /// The underlying error.
         reason: String,
     },
-    /// The backup.
+    /// The backup cannot be read.
     #[error(transparent)]
     Backup(#[from] super::backup::BackupError),
 }
 
-/// How a replica became the only one of its group.
+/// The result of making a replica the only member of its group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Forced {
-    /// The number that it had.
+    /// The replica's previous number.
     pub was: u64,
-    /// The number that it has now.
+    /// The replica's new number.
     pub id: u64,
-    /// The entry up to which it knew that a majority has it.
+    /// The last entry that the replica knew to be committed.
     pub known: u64,
-    /// Its last entry. What is between may be of commands that nobody was answered.
+    /// The replica's last entry. Entries after `known` may belong to commands that were never
+    /// acknowledged.
     pub last: u64,
     /// The term of its last entry.
     pub term: u64,
-    /// The hosts that had replicas, as far as it knows.
+    /// The hosts that had replicas, as far as this replica knows.
     pub hosts: Vec<HostName>,
 }
 
@@ -102,7 +104,7 @@ fn files<'a>(folder: &Path, os: &'a Os) -> Files<'a> {
     }
 }
 
-/// What one host has of a service, and what can be made of it.
+/// One host's replica of a service, opened for forced recovery.
 pub struct Survivor {
     store: crate::storage::state::Store,
     log: wal::Log,
@@ -115,7 +117,7 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Looks at what a host has, which must not run.
+    /// Opens a host's replica. The host must not be running.
     ///
     /// # Errors
     /// See [`OfflineError`].
@@ -150,7 +152,7 @@ impl Survivor {
         let roster = member::roster(&view, &identity)?;
         let mut applied = found.applied;
         if applied == 0 && !identity.first.hosts.is_empty() {
-            // Nothing was folded yet, so the state is the one that the group began with.
+            // No checkpoint exists yet, so the state is the group's initial state.
             applied = 1;
             view.apply([(Bytes::from_static(ROSTER), Some(identity.first.to_bytes()))]);
         }
@@ -159,7 +161,7 @@ impl Survivor {
         }
         let options = group::Options {
             name: service.to_owned(),
-            // Only used by commands, of which there are none.
+            // Only commands use these bounds, and none run here.
             sessions: Bounds {
                 age_ms: u64::MAX,
                 bytes: u64::MAX,
@@ -192,7 +194,7 @@ impl Survivor {
         })
     }
 
-    /// The hosts of those that voted, as far as this replica knows.
+    /// Returns the hosts of the voters, as far as this replica knows.
     #[must_use]
     pub fn voters(&self) -> Vec<HostName> {
         let voters = self.roster.members.voters.iter();
@@ -201,7 +203,8 @@ impl Survivor {
             .collect()
     }
 
-    /// Makes it the only member of a new founding, with all that it has. After a crash amid this it can be done again.
+    /// Makes the replica the only member of a new founding, with all its data. Safe to repeat after
+    /// a crash.
     ///
     /// # Errors
     /// See [`OfflineError`].
@@ -228,7 +231,8 @@ impl Survivor {
         let roster = Roster::from_number(id, [&self.host]);
         self.state
             .set(Bytes::from_static(ROSTER), &roster.to_bytes());
-        // Under this number it is no member as long as the state does not say so, and then it is the only one.
+        // Under the new ID, the replica is not a member until the new roster is stored. After that
+        // it is the only one.
         let log_error = |reason: String| OfflineError::Log {
             host: self.host.clone(),
             reason,
@@ -261,7 +265,8 @@ impl Survivor {
     }
 }
 
-/// Deletes the replicas of a service, or of one partition, on a host that is not running. Returns the names of their groups.
+/// Deletes the replicas of a service, or of one partition, on a host that is not running. Returns
+/// the names of their groups.
 ///
 /// # Errors
 /// See [`OfflineError`].
@@ -305,18 +310,18 @@ pub fn discard(
     Ok(discarded)
 }
 
-/// A host that begins from a backup.
+/// A host to be restored from a backup.
 pub struct Beginner {
-    /// Its name.
+    /// The host's name.
     pub host: HostName,
-    /// Its folder.
+    /// The host's directory.
     pub folder: PathBuf,
-    /// The services of the backup that it is to have.
+    /// The services in the backup that the host should get.
     pub services: Vec<String>,
 }
 
 impl Beginner {
-    /// Whether it keeps nothing yet.
+    /// Checks that the host has no data yet.
     ///
     /// # Errors
     /// [`OfflineError::NotEmpty`].
@@ -336,17 +341,18 @@ impl Beginner {
     }
 }
 
-/// A host that is being filled.
+/// A host that is being restored.
 struct Filling<'a> {
     beginner: &'a Beginner,
     store: crate::storage::state::Store,
     log: wal::Log,
 }
 
-/// Gives all of them what the backup has for them, so that they begin as the members of new groups with the same state. Reports each service when it is there.
+/// Restores a backup into `beginners`, which become members of new groups with identical state.
+/// Reports each restored service to the callback.
 ///
 /// # Errors
-/// See [`OfflineError`]. What was written has to be removed before it is tried again.
+/// See [`OfflineError`]. Partially written data must be removed before a retry.
 pub fn restore(
     mut backup: Reader,
     beginners: &[Beginner],
@@ -379,7 +385,7 @@ pub fn restore(
                 }
             }
             Item::End => return Ok(()),
-            // They are in sections.
+            // These occur only inside sections.
             Item::Pairs(_) | Item::Total(_) => {}
         }
     }
@@ -419,7 +425,7 @@ fn restore_service(
                 }
             }
             Item::Total(total) => break total,
-            // Not amid a section: the reader has checked the order.
+            // Impossible inside a section: the reader has checked the order.
             Item::Section(_) | Item::End => {}
         }
     };
@@ -454,7 +460,7 @@ fn restore_service(
     Ok(total)
 }
 
-/// Puts who the members are now in the place of who they were.
+/// Replaces the backup's roster with the new one.
 fn give_roster(pairs: &mut Pairs, roster: &Roster) {
     for (key, value) in pairs {
         if key == ROSTER {

@@ -1,4 +1,4 @@
-//! Brings all replicas of a host back to what they were; [`running`] starts them.
+//! Recovers all replicas of a host from disk. [`running`] starts them.
 
 use super::bootstrap::Origin;
 use super::discovery::Registry;
@@ -30,72 +30,75 @@ pub use error::RecoveryError;
 use opening::{Files, Opened};
 pub use running::{Network, Receive, Running, Surroundings};
 
-/// Folders below that of the host.
+/// Directory of the log, relative to the host's directory.
 pub const LOG_FOLDER: &str = "log";
-/// See [`LOG_FOLDER`].
+/// Directory of the state store, relative to the host's directory.
 pub const STATE_FOLDER: &str = "state";
 
-/// Checkpoints that are asked for at once, and wait for the one that is being made.
+/// Maximum checkpoint requests queued behind the running checkpoint.
 const CHECKPOINTS_ASKED_MAX: usize = 16;
 
-/// What the groups of a host are made with.
+/// Inputs for recovering the groups of a host.
 pub struct Options {
-    /// The whole configuration.
+    /// The cluster configuration.
     pub config: Arc<Config>,
-    /// The host this is.
+    /// This host.
     pub host: HostName,
     /// The revision that the host runs, or 0.
     pub revision: u64,
     /// Whether the host starts with an empty data directory.
     pub is_new: bool,
-    /// Where to report.
+    /// The host's diagnostic log.
     pub log: telemetry::Log,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// The replicas as they were left, before anything runs.
+/// The recovered replicas, before they start.
 pub struct Recovered {
-    /// None if the host keeps nothing.
+    /// `None` if the host stores no data.
     kept: Option<(Store, Log)>,
     replicas: Vec<Found>,
     options: Options,
-    /// Who wants a checkpoint.
+    /// Channel for checkpoint requests.
     asking: mpsc::Sender<CheckpointAsked>,
     asked: mpsc::Receiver<CheckpointAsked>,
-    /// Those of services with several groups, by their names.
+    /// The combined published state of each partitioned service, by name.
     wholes: BTreeMap<String, Published>,
-    /// Handles to the replicas, by the names of their groups.
+    /// Handles to the replicas, by group name.
     pub handles: BTreeMap<String, GroupHandle>,
-    /// Other hosts that have replicas of the same groups although the configuration does not say so, or not any more.
+    /// Other hosts that have replicas of the same groups, even if the configuration does not place
+    /// them there.
     pub partners: BTreeSet<HostName>,
-    /// What other hosts may fetch.
+    /// Snapshots that other hosts may fetch.
     pub pins: Pins,
-    /// What other hosts are told.
+    /// The replica information reported to other hosts.
     pub registry: Registry,
-    /// What is written to the log.
+    /// Counters for writes to the log.
     pub log_counters: Arc<LogCounters>,
-    /// Says when the host must stop.
+    /// Signals that the host must stop.
     pub fatal: Fatal,
-    /// Threads on which the groups will run.
+    /// Number of threads on which the groups will run.
     pub threads: usize,
 }
 
 struct Found {
     id: GroupId,
     name: String,
-    /// The service whose state it has, or a part of it.
+    /// The service that the group belongs to.
     service: String,
-    /// The place of its thread among those of the groups.
+    /// Index of the group's state thread.
     thread: usize,
     origin: Origin,
     ends: Ends,
 }
 
-/// Reads everything that the host keeps. A host that keeps nothing, and has no service that would, takes no room on the disk.
+/// Reads all of the host's stored data. A host without data and without replicated services creates
+/// no files.
 ///
 /// # Errors
-/// See [`RecoveryError`]; nothing was changed, apart from the cut of a log's torn end.
+/// See [`RecoveryError`]. Nothing has been changed, except that a torn end of the log may have been
+/// truncated.
 pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
     let folder = options.config.cluster.data.join(options.host.as_str());
     let placed: Vec<String> = options
@@ -147,7 +150,7 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
 }
 
 impl Recovered {
-    /// Of a host that keeps nothing.
+    /// Creates the result for a host that stores no data.
     fn nothing(options: Options) -> Self {
         let (asking, asked) = mpsc::channel(CHECKPOINTS_ASKED_MAX);
         Self {
@@ -171,7 +174,7 @@ impl Recovered {
         }
     }
 
-    /// All other hosts of the cluster file.
+    /// Returns all other hosts of the cluster file.
     fn peers(&self) -> Vec<HostName> {
         let hosts = self.options.config.hosts.iter().map(|host| &host.name);
         hosts
@@ -195,7 +198,8 @@ impl Recovered {
         let service = group.as_ref().and_then(|group| {
             let service = config.service(group.service.as_str())?;
             let replicated = service.replicated.as_ref();
-            // What is left of another number of partitions has nothing, and is of no service.
+            // A group left over from a different partition count is empty and belongs to no
+            // service.
             let is_divided_so = replicated.is_none() || service.groups().any(|it| it == *group);
             is_divided_so.then_some(service)
         });
@@ -214,7 +218,8 @@ impl Recovered {
                 service: name.clone(),
                 source: Box::new(error),
             })?;
-        // Who was added since the checkpoint the engine finds out; until then it may be anybody.
+        // Raft finds out later who was added since the checkpoint. Until then, any host may be a
+        // member.
         let is_change = |record: &member::Record| {
             let entry = member::decode_record(record.clone());
             entry.is_ok_and(|entry| entry.kind == EntryKind::Change)
@@ -237,7 +242,8 @@ impl Recovered {
             .collect();
         self.partners.extend(partners);
         let roster = members.unwrap_or_else(Roster::empty);
-        // Other hosts may ask before the replica's task runs, and must not hear that there is no replica.
+        // Other hosts may query before the replica's task runs, and must not conclude that there is
+        // no replica.
         self.registry.show(&name, identity.as_ref(), &roster);
         let origin = Origin {
             is_empty: is_void || identity.is_none(),

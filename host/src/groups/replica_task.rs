@@ -1,7 +1,8 @@
-//! The task of one replica: tells it what happened, carries out what it says in order, and runs its guests, one at a time.
+//! The task of one replica. It feeds events to the replica, executes its outputs in order, and runs
+//! its guests one at a time.
 //!
-//! Everything that is ready is told to the replica first, then comes one turn of its engine for all of it: so proposals, messages and what became durable
-//! share one crossing.
+//! All ready events are fed to the replica before a single Raft step handles them. Proposals,
+//! messages and durability notifications thus share one call into the Raft component.
 
 use super::bootstrap;
 use super::journal::{Order, Progress};
@@ -48,33 +49,33 @@ pub use jobs::refused;
 pub use members::BEHIND_MAX;
 pub use parts::Parts;
 
-/// How soon the newest state is shown although nobody asked for it.
+/// Maximum delay before the newest state is published without a reader requesting it.
 const PUBLISHED_WITHIN: Duration = Duration::from_millis(100);
 
-/// A command that waits, runs, or waits for the disk.
+/// A command that is queued, running or waiting for the disk.
 struct Waiting {
     command: Command,
     types: Option<Arc<Signature>>,
-    /// What it answers once everything is on the disk.
+    /// The results to return once the command is durable.
     results: Option<Vec<Val>>,
-    /// Room that it takes among those that ran and have no permit any more.
+    /// Bytes reserved in the result budget, for a command that has run and released its permit.
     room: usize,
 }
 
 type Running = Pin<Box<dyn Future<Output = Ran> + Send>>;
 
-/// How a job ended, and for whom.
+/// The outcome of a job, and the command that it belongs to.
 struct Ran {
     command: Option<CommandId>,
-    /// What it was called with: a command whose state was dropped meanwhile runs again.
+    /// The job's arguments, needed to rerun a command whose state was dropped while it ran.
     arguments: Vec<Val>,
     ended: Result<(Vec<Val>, Outcome), CallError>,
 }
 
-/// Where an answer goes, or why there is none.
+/// Channel for a result or an error message.
 type Reply<T> = oneshot::Sender<Result<T, String>>;
 
-/// The task.
+/// The state of a replica's task.
 pub struct ReplicaTask {
     parts: Parts,
     member: Member<Engine>,
@@ -83,38 +84,38 @@ pub struct ReplicaTask {
     queue: queue::Queue,
     next_command: u64,
     answer_budget: answer_budget::AnswerBudget,
-    /// Answers of messages, until their handler has taken effect.
+    /// Results of outbox messages, held until their handler has run.
     replies: BTreeMap<MessageId, Result<String, CallError>>,
     running: Option<Running>,
     seen: Progress,
     reads: reads::PendingReads,
     handover: Option<handover::Handover>,
-    /// Changes of the members that are not done.
+    /// Pending membership changes.
     changing: Vec<members::Changing>,
-    /// Hosts that are being added, with their numbers, and who waits for that.
+    /// Hosts being added, each with its replica ID and the waiting requester.
     joining: Vec<(HostName, u64, Reply<u64>)>,
-    /// The entry as of which a checkpoint is being made.
+    /// The entry index of the checkpoint in progress.
     folding: Option<u64>,
     snapshot: IncomingSnapshot,
     hashing: hashing::Hashing,
     comparing: comparing::Comparing,
-    /// Who others were told belongs to the group.
+    /// The membership last reported to other hosts.
     shown: Option<Roster>,
-    /// It takes part no more, as soon as nothing of it is being written.
+    /// The replica leaves the group as soon as it has no writes in progress.
     is_leaving: bool,
-    /// When the newest state is shown at the latest, if it is not.
+    /// Deadline for publishing the newest state, if it is unpublished.
     publish_at: Option<Duration>,
     was_asked_to_hand_over: bool,
     next_upkeep: Duration,
 }
 
-/// Why the task ends although the host goes on.
+/// Why the task's loop ended.
 enum Ended {
-    /// Nobody can reach the group any more.
+    /// The group is no longer reachable.
     Alone,
-    /// The replica takes part no more; the host may get another one.
+    /// The replica has left the group. The host may get a new one.
     Removed,
-    /// What it has must not be relied on.
+    /// The replica's data cannot be trusted.
     Failed(MemberError),
 }
 
@@ -124,7 +125,7 @@ impl From<MemberError> for Ended {
     }
 }
 
-/// Runs the task of a replica until nobody can reach it any more, or the host must stop.
+/// Runs the task of a replica until it is no longer reachable or the host must stop.
 pub async fn run(mut parts: Parts) {
     let fatal = parts.fatal.clone();
     let failed = |error: &MemberError| {
@@ -155,7 +156,7 @@ pub async fn run(mut parts: Parts) {
 
 impl ReplicaTask {
     fn new(mut parts: Parts, member: Member<Engine>, outputs: Vec<Output>) -> Self {
-        // What was saved for a replica that was here before is none of this one's.
+        // Ignore the progress of a previous replica on this host.
         let seen = *parts.progress.borrow_and_update();
         parts.fetching.send_replace(None);
         Self {
@@ -204,7 +205,7 @@ impl ReplicaTask {
             self.member.turn(now, &mut self.outputs)?;
             self.count_steps();
             self.carry_out()?;
-            // What was just sent leaves, and other groups have their turn, however much there is to do here.
+            // Let outgoing messages leave and other groups run, however busy this one is.
             task::yield_now().await;
             if self.member.is_waiting() {
                 continue;
@@ -212,7 +213,7 @@ impl ReplicaTask {
             if self.is_leaving && self.folding.is_none() && self.has_let_go()? {
                 return Err(self.leave().await);
             }
-            // Not while a checkpoint folds the old state.
+            // Do not install while a checkpoint is writing the old state.
             if self.folding.is_none()
                 && let Some((at, staging)) = self.snapshot.take_due(now.monotonic)
             {
@@ -223,7 +224,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Waits until there is something to take, or time has come.
+    /// Waits for the next event or timer.
     async fn wait(&mut self) -> Result<(), Ended> {
         let now = self.now();
         let tick = self.member.next_tick(now).min(self.next_upkeep);
@@ -258,7 +259,7 @@ impl ReplicaTask {
     }
 
     fn log_ended(&self) -> Ended {
-        // If it failed it has said so, and the first reason counts.
+        // If the log thread failed, it has already reported why, and the first report wins.
         self.parts.fatal.report("the thread of the log has ended");
         Ended::Alone
     }
@@ -267,7 +268,7 @@ impl ReplicaTask {
         now(self.parts.os.clock.as_ref())
     }
 
-    /// Tells the replica what happened, and does what it says at once.
+    /// Feeds an input to the replica and immediately executes its outputs.
     fn step(&mut self, input: Input) -> Result<(), MemberError> {
         let now = self.now();
         self.member.take(now, input, &mut self.outputs)?;
@@ -275,7 +276,7 @@ impl ReplicaTask {
     }
 
     fn carry_out(&mut self) -> Result<(), MemberError> {
-        // Each in turn; running a job may fail at once, which is one more event.
+        // Process outputs in order. A job may fail immediately, which produces another event.
         while !self.outputs.is_empty() {
             let outputs = VecDeque::from(std::mem::take(&mut self.outputs));
             for output in outputs {
@@ -289,7 +290,7 @@ impl ReplicaTask {
         Ok(())
     }
 
-    /// Does one thing. Returns what came of it, if that is known at once.
+    /// Executes one output. Returns the resulting event if it is known immediately.
     fn perform(&mut self, output: Output) -> Option<Event> {
         match output {
             Output::Group(action) => return self.act(action),
@@ -330,7 +331,7 @@ impl ReplicaTask {
                 meta,
                 time_ms,
             } => return self.begin(job, view, meta, time_ms),
-            // Taken by the replica.
+            // The replica handles these itself.
             Action::Append { .. } | Action::Confirm(_) => {}
             Action::Abandon => self.running = None,
             Action::Answer { id, answer } => self.answer(id, answer),
@@ -352,7 +353,7 @@ impl ReplicaTask {
         Ok(())
     }
 
-    /// Whether the disk has no room for what the replica is to keep, also for those who look at it.
+    /// Reports a change in the disk-full condition to the replica and to status observers.
     fn set_disk_full(&mut self, is_full: bool) -> Result<(), MemberError> {
         let compared = &self.parts.compared;
         compared.send_modify(|it| it.is_disk_full = is_full);
@@ -361,18 +362,18 @@ impl ReplicaTask {
 
     fn on_role_change(&mut self, standing: Standing) {
         if self.publish_at.is_some() {
-            // Whoever knows that it is the only replica does not ask.
+            // Readers of a sole replica do not request a read index, so publish now.
             self.publish();
         }
         if standing.role != Role::Leader {
-            // They are answers to calls of a leader that leads no more.
+            // These results belong to calls made while this replica was the leader.
             self.replies.clear();
         }
         self.parts
             .discovery
             .stand(&self.parts.name, self.member.roster(), &standing);
         if standing.leader.is_some() {
-            // There is somebody to ask for those who wait.
+            // Waiting readers can now be served through the leader.
             self.next_upkeep = Duration::ZERO;
         }
         if standing.serves && standing.has_others && !self.parts.standing.borrow().serves {
@@ -388,8 +389,9 @@ impl ReplicaTask {
         self.parts.published.publish(self.member.group().snapshot());
     }
 
-    /// There is a newer state. It is shown at once if somebody would see it without asking, and otherwise to the next one who asks: while a state is shown, each
-    /// change copies what it touches.
+    /// Handles a new committed state. Publishes immediately if a reader could see the state without
+    /// requesting it, and otherwise on the next request. Publishing is deferred because each change
+    /// copies the data that it touches in a published state.
     fn publish_lazily(&mut self) {
         let is_seen = self.member.roster().is_alone(self.member.id())
             || self.parts.published.is_watched()
@@ -406,7 +408,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Whether its component has handlers, which see what is shown.
+    /// Returns whether the component has an HTTP handler, which reads the published state.
     fn serves_http(&self) -> bool {
         let running = self.slot().and_then(Slot::running);
         running.is_some_and(|version| version.http.is_some())
@@ -421,7 +423,7 @@ impl ReplicaTask {
     }
 }
 
-/// The clocks now.
+/// Reads the monotonic and cluster clocks.
 #[must_use]
 pub fn now(clock: &dyn clock::Clock) -> Now {
     let cluster = clock::cluster::now(clock);

@@ -1,4 +1,5 @@
-//! Runs one job of a group on its service's component, and says what came of it. The same in production and in the simulator.
+//! Runs one job of a group on its service's component and returns the outcome. Shared by production
+//! and the simulator.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::Dispatch;
@@ -15,29 +16,30 @@ use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use wasmtime::component::Val;
 
-/// The interfaces that the host calls on a group's component.
+/// The interface that the host calls when a timer fires.
 pub const TIMER_HANDLER: &str = "bookshop:platform/timer-handler@0.1";
 const ON_TIMER: &str = "on-timer";
-/// See [`TIMER_HANDLER`].
+/// The interface that the host calls with the result of an outbox message.
 pub const OUTBOX_HANDLER: &str = "bookshop:platform/outbox-handler@0.1";
 const ON_REPLY: &str = "on-reply";
 
-/// A call of a function with everything that it needs.
+/// A function call with all its inputs.
 pub struct Call {
-    /// What is called.
+    /// The function to call.
     pub function: Arc<FunctionName>,
-    /// Its arguments.
+    /// The arguments.
     pub arguments: Vec<Val>,
-    /// Its identity and bounds.
+    /// Identity and limits of the call.
     pub envelope: Envelope,
-    /// The function as the caller knows it; none of handlers.
+    /// The signature that the caller uses, or `None` for handlers.
     pub types: Option<Arc<Signature>>,
-    /// Whether its answer is kept, as the caller reads it: with these types it is found again, whichever version runs then.
+    /// Whether to store the result for retries. It is encoded with the caller's types, so it stays
+    /// readable whichever version runs later.
     pub keeps_answer: bool,
 }
 
 impl Call {
-    /// The handler of a timer.
+    /// Builds the call to a timer handler.
     #[must_use]
     pub fn timer(key: String, payload: &[u8], envelope: Envelope) -> Self {
         let payload = payload.iter().copied().map(Val::U8).collect();
@@ -49,7 +51,7 @@ impl Call {
         )
     }
 
-    /// The handler of a message's answer.
+    /// Builds the call that passes a message's result to the outbox handler.
     #[must_use]
     pub fn reply(tag: String, reply: &Result<String, CallError>, envelope: Envelope) -> Self {
         let reply = match reply {
@@ -78,10 +80,10 @@ impl Call {
     }
 }
 
-/// Runs a call on a state. Returns its results, and what it changes.
+/// Runs a call against a state. Returns its results and its changes.
 ///
 /// # Errors
-/// As of any call; it has no effect then.
+/// Any call error. A failed call has no effect.
 pub async fn run(
     version: &Arc<Version>,
     call: &Call,
@@ -135,7 +137,7 @@ pub async fn run(
     Ok((results, outcome))
 }
 
-/// The outcome of a job that has nothing to run: it changes nothing of the service's own.
+/// Returns the outcome of a job that has nothing to run and leaves the service's data unchanged.
 #[must_use]
 pub fn unchanged(meta: Meta) -> Outcome {
     Outcome::Done {
@@ -148,10 +150,10 @@ pub fn unchanged(meta: Meta) -> Outcome {
     }
 }
 
-/// What a call with an idempotency key is known by.
+/// Derives the deduplication key of a call from its idempotency key, function and arguments.
 ///
 /// # Errors
-/// The arguments do not have the function's types.
+/// The arguments do not match the function's types.
 pub fn session_key(key: &str, types: &Signature, arguments: &[Val]) -> Result<SessionKey, String> {
     let encoded = types
         .types
@@ -160,7 +162,7 @@ pub fn session_key(key: &str, types: &Signature, arguments: &[Val]) -> Result<Se
         .map_err(|error| error.to_string())?;
     let mut call = Sha256::new();
     let name = types.name.to_string();
-    // The length first: no two different pairs hash the same bytes.
+    // The length prefix keeps different name and argument pairs from hashing the same bytes.
     call.update((name.len() as u64).to_be_bytes());
     call.update(name);
     call.update(encoded);

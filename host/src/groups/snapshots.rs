@@ -1,6 +1,7 @@
-//! States that other hosts may get: what is kept for those that need one. [`fetch`](mod@fetch) gets one from there.
+//! Snapshots pinned for other hosts to fetch. [`fetch`](mod@fetch) is the receiving side.
 //!
-//! A state that was offered is kept as a view, which costs nothing but what changes meanwhile. It is fetched in parts, each of which begins after a key, so a broken transfer goes on where it was.
+//! An offered snapshot is held as a view, which costs only the data that changes while it is held.
+//! It is fetched in chunks that each start after a key, so an interrupted transfer can resume.
 
 use crate::os::Os;
 use crate::replica::network::{Chunk, ChunkError, ChunkRequest, SnapshotSource};
@@ -15,25 +16,26 @@ mod fetch;
 
 pub use fetch::{Fetch, Staged, fetch};
 
-/// States of one service that were offered and not asked for yet: one for each of two that lag behind at different entries. A leader offers again and again, and the
-/// others are as good as gone.
+/// Maximum snapshots per service that were offered but not yet requested: one each for two replicas
+/// that lag at different entries. A leader repeats its offers, so older ones are obsolete.
 const OFFERED_MAX: usize = 2;
-/// States of one service that are being fetched. A group has fewer other replicas, so nobody who fetches one loses it to the offers that follow.
+/// Maximum snapshots per service that are being fetched. A group has fewer other replicas than
+/// this, so later offers never evict a snapshot in use.
 const FETCHED_MAX: usize = 8;
-/// How long one is kept after it was last asked for.
+/// How long a snapshot stays pinned after its last use.
 pub const PIN_TIME: Duration = Duration::from_secs(60);
 
 struct Pin {
     index: u64,
     view: View,
     used: Duration,
-    /// Whether anybody has asked for a part of it.
+    /// Whether any chunk has been requested.
     is_fetched: bool,
 }
 
 type Kept = BTreeMap<String, Vec<Pin>>;
 
-/// The states that others may fetch. Clones share them.
+/// The snapshots that other hosts may fetch. Shared by all clones.
 #[derive(Clone)]
 pub struct Pins {
     pins: Arc<Mutex<Kept>>,
@@ -41,7 +43,7 @@ pub struct Pins {
 }
 
 impl Pins {
-    /// None so far.
+    /// Creates an empty set.
     #[must_use]
     pub fn new(os: Os) -> Self {
         Self {
@@ -54,7 +56,7 @@ impl Pins {
         self.pins.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps a state. Of those that nobody has asked for the oldest makes room.
+    /// Pins a snapshot. At the limit, evicts the oldest snapshot that has not been requested.
     pub fn pin(&self, service: &str, index: u64, view: View, now: Duration) {
         let mut kept = self.kept();
         let pins = kept.entry(service.to_owned()).or_default();
@@ -71,19 +73,20 @@ impl Pins {
         let_go(pins, false, OFFERED_MAX);
     }
 
-    /// Drops all states of a service.
+    /// Drops all snapshots of a service.
     pub fn clear(&self, service: &str) {
         self.kept().remove(service);
     }
 
-    /// Lets go of what nobody has asked for lately.
+    /// Drops the snapshots that have not been used recently.
     pub fn expire(&self, now: Duration) {
         for pins in self.kept().values_mut() {
             pins.retain(|pin| now.saturating_sub(pin.used) < PIN_TIME);
         }
     }
 
-    /// Whether somebody fetches a state of a service, or did a moment ago and catches up with what came meanwhile.
+    /// Returns whether a replica is fetching a snapshot of the service, or did so recently and may
+    /// still be catching up.
     #[must_use]
     pub fn is_fetched(&self, service: &str) -> bool {
         let kept = self.kept();
@@ -91,10 +94,10 @@ impl Pins {
         pins.any(|pin| pin.is_fetched)
     }
 
-    /// A state that is kept.
+    /// Returns a pinned snapshot.
     ///
     /// # Errors
-    /// [`ChunkError`]: it is not, or not any more.
+    /// [`ChunkError`] if the snapshot is not pinned.
     pub fn view(&self, service: &str, index: u64) -> Result<View, ChunkError> {
         let now = self.os.clock.monotonic();
         let mut kept = self.kept();
@@ -107,13 +110,13 @@ impl Pins {
         Ok(view)
     }
 
-    /// A part of a state that is kept, as it is sent.
+    /// Returns an encoded chunk of a pinned snapshot.
     ///
     /// # Errors
-    /// As [`view`](Self::view).
+    /// As for [`view`](Self::view).
     pub fn part(&self, service: &str, request: &ChunkRequest) -> Result<Bytes, ChunkError> {
         let view = self.view(service, request.index)?;
-        // A state that cannot be read is nothing to be sent; this host notices on its own.
+        // Unreadable state cannot be served. This host detects the read error separately.
         part::read(&view, request).map_err(|_| ChunkError::NotServing)
     }
 }
@@ -124,7 +127,7 @@ impl SnapshotSource for Pins {
     }
 }
 
-/// Lets go of what was not used for the longest time, if there is more of a kind than may be.
+/// Evicts the least recently used snapshot of a kind if that kind exceeds `max`.
 fn let_go(pins: &mut Vec<Pin>, is_fetched: bool, max: usize) {
     let of_kind = |(_, pin): &(usize, &Pin)| pin.is_fetched == is_fetched;
     if pins.iter().enumerate().filter(of_kind).count() > max {
@@ -150,7 +153,7 @@ mod tests {
         offer(1);
         offer(2);
         assert!(!pins.is_fetched("orders"));
-        // Two of them fetch, each another one.
+        // Two replicas fetch different snapshots.
         assert_eq!((has(1), has(2)), (Ok(()), Ok(())));
         assert!(pins.is_fetched("orders") && !pins.is_fetched("queue"));
         for index in 3..100 {

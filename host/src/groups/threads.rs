@@ -1,17 +1,19 @@
-//! The threads on which groups run their commands: each group always on the same one, so that a host with many cores carries out commands of
-//! many groups beside each other. The first of them has the connections to other replicas too. Knows nothing of what runs on them.
+//! The threads on which groups run their commands. Each group is pinned to one thread, so a host
+//! with many cores runs many groups in parallel. The first thread also owns the connections to
+//! other replicas. This module is independent of what runs on the threads.
 
 use crate::os::task::{self, Lane};
 use std::io;
 use std::thread::JoinHandle;
 use tokio::sync::oneshot;
 
-/// Threads at most, unless the configuration says more: all of them wait for one log.
+/// Maximum threads unless configured otherwise. All of them wait for the same log.
 const THREADS_MAX: usize = 16;
-/// With fewer cores a second thread has no core of its own, and waking it costs more than it does.
+/// With fewer cores, a second thread has no dedicated core, and waking it costs more than it gains.
 const CORES_MIN: usize = 4;
 
-/// How many there are for so many `groups` on so many `cores`; `configured` is what `cluster.state-threads` says.
+/// Returns the number of threads for `groups` groups on `cores` cores. `configured` is
+/// `cluster.state-threads`.
 #[must_use]
 pub fn count(configured: u32, cores: usize, groups: usize) -> usize {
     let wanted = match configured {
@@ -22,7 +24,7 @@ pub fn count(configured: u32, cores: usize, groups: usize) -> usize {
     wanted.min(groups).max(1)
 }
 
-/// The threads beside the first. They end when this is dropped, whatever runs on them.
+/// All state threads except the first. Dropping this stops them, whatever they are running.
 #[derive(Default)]
 pub struct Others {
     stops: Vec<oneshot::Sender<()>>,
@@ -30,10 +32,10 @@ pub struct Others {
 }
 
 impl Others {
-    /// Starts so many. Returns the ways to them, too.
+    /// Starts `count` threads, and returns them with their lanes.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// The operating system cannot start a thread or runtime.
     pub fn start(count: usize) -> io::Result<(Self, Vec<Lane>)> {
         let (mut others, mut lanes) = (Self::default(), Vec::new());
         for number in 0..count {
@@ -43,18 +45,18 @@ impl Others {
             others.stops.push(stop);
             let name = format!("state-{}", number + 1);
             others.threads.push(task::thread(&name, move || {
-                // An error means that the sender was dropped, which is how it is said.
+                // The stop signal is the sender being dropped, so an error is expected.
                 let _ = runtime.block_on(stopped);
             })?);
         }
         Ok((others, lanes))
     }
 
-    /// Ends them, and waits until they have.
+    /// Stops the threads and waits for them to exit.
     pub fn join(self) {
         drop(self.stops);
         for thread in self.threads {
-            // A thread that panicked has printed why.
+            // A panicked thread has already printed its message.
             let _ = thread.join();
         }
     }

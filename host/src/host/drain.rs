@@ -1,4 +1,5 @@
-//! The end of a host: what it leads goes to others, what is under way is finished, and the rest is ended.
+//! Graceful shutdown: a host transfers leadership, finishes the work in flight, and aborts the
+//! rest.
 
 use super::Host;
 use crate::os::clock::{sleep, timeout};
@@ -9,19 +10,22 @@ use crate::transport::probe::{self, Intention};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-/// How often a drain looks whether the last call is done.
+/// How often a drain checks whether the last call has finished.
 const DRAIN_POLL: Duration = Duration::from_millis(5);
-/// How long a stopping host waits until others lead what it led.
+/// How long a stopping host waits for its leadership transfers.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a stopping host waits for its peers to hear of it. One that does not finds out at its next call.
+/// How long a stopping host waits to notify its peers. A peer that misses the notice finds out on
+/// its next call.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_millis(100);
-/// How much later than `cluster.drain-timeout` a daemon that does not finish may be ended: the turns that its thread takes.
+/// Extra time after `cluster.drain-timeout` to abort an unfinished daemon, which covers scheduling
+/// on its thread.
 const DAEMONS_MARGIN: Duration = Duration::from_secs(1);
-/// How long a stopping host waits for the collector to take its last traces.
+/// How long a stopping host waits for the collector to accept its last traces.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Host {
-    /// Tells the others what comes after it, lets all finish within `cluster.drain-timeout`, then ends the rest. Returns how many calls were cut off.
+    /// Announces `intention` to the peers, lets work finish within `cluster.drain-timeout`, then
+    /// aborts the rest. Returns the number of aborted calls.
     pub(super) async fn drain(&mut self, intention: Intention) -> u32 {
         let _ = self.intention.send(intention);
         for slot in self.services.iter() {
@@ -30,7 +34,8 @@ impl Host {
         self.services.waits.close();
         probe::announce(&self.peers, &self.wire, &self.introducer, ANNOUNCE_TIMEOUT).await;
         self.hand_over().await;
-        // The listening sockets close here, unless they are held; connections end with the request they are in.
+        // This closes the listeners unless they are held for a restart. Connections close after
+        // their current request.
         let _ = self.stop.send(true);
         let clock = self.os.clock.as_ref();
         let drained = async {
@@ -46,7 +51,8 @@ impl Host {
             Ok(()) => 0,
             Err(_elapsed) => self.services.calls_under_way(),
         };
-        // Keepers end what does not finish by the same time, and say so; this only lets them.
+        // Each daemon's keeper aborts it at the same deadline and logs that. This only waits for
+        // the keepers.
         let ended = async {
             for slot in self.services.iter() {
                 slot.daemon.ended().await;
@@ -56,9 +62,9 @@ impl Host {
         for slot in self.services.iter() {
             slot.set(State::Stopping);
         }
-        // A thread that is not done has a client that does not let go; it ends with the process.
+        // An unfinished thread has a client that is still connected. It ends with the process.
         for thread in self.threads.drain(..).filter(JoinHandle::is_finished) {
-            // A thread that panicked has printed why.
+            // A panicked thread has already printed its message.
             let _ = thread.join();
         }
         if cut_off > 0 {
@@ -84,7 +90,7 @@ impl Host {
         cut_off
     }
 
-    /// Lets other hosts lead what this one leads, so that nobody has to wait for an election.
+    /// Transfers leadership of this host's groups, so that callers need not wait for an election.
     async fn hand_over(&self) {
         let groups = self.services.iter().flat_map(|slot| slot.groups.clone());
         let handing: Vec<Task<()>> = groups
@@ -104,11 +110,11 @@ impl Host {
         let clock = self.os.clock.as_ref();
         let handed = async {
             for handing in handing {
-                // A task that panicked has printed why; the election comes all the same.
+                // A panicked task has already printed its message, and an election follows anyway.
                 let _ = handing.await;
             }
         };
-        // When all stop together there is nobody to take over.
+        // If all hosts stop together, no host can take over.
         let alone = async {
             let is_there = |index| self.peers.get(index).view().health == Health::Up;
             while self.peers.indexes().any(is_there) {
@@ -119,7 +125,7 @@ impl Host {
             biased;
             () = handed => {}
             () = alone => {}
-            // Who does not take over in that time is elected or not without us.
+            // After this timeout, any remaining groups are left to an election.
             () = sleep(clock, HAND_OVER_TIMEOUT) => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Why a host does not start.
+//! Host startup errors.
 
 use crate::control::code::CodeError;
 use crate::control::host_revision::RevisionError;
@@ -8,82 +8,82 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// Why a host does not start.
+/// A failure to start a host.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The configuration has no such host.
     #[error("no host {name} in the configuration; it has {known}")]
     UnknownHost {
-        /// What was asked for.
+        /// The requested name.
         name: String,
-        /// What there is.
+        /// The configured host names.
         known: String,
     },
     /// Another process runs this host.
     #[error("the data folder {} is in use by another process; stop that host, or give this one another --data", .path.display())]
     DataInUse {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
-    /// The data folder cannot be used.
+    /// The data directory cannot be used.
     #[error("cannot use the data folder {}", .path.display())]
     Data {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// It has another name than before.
+    /// The host appears to have been renamed.
     #[error(
         "host {host} keeps nothing yet, and {} has what it kept under the name {before}; write name = \"{before}\" to go on with that, or move that folder out of the data folder to begin with nothing", .folder.display()
     )]
     Renamed {
         /// The host.
         host: String,
-        /// Its name before.
+        /// The host's previous name.
         before: String,
-        /// What it kept.
+        /// The directory with its previous data.
         folder: PathBuf,
     },
-    /// What is part of this program cannot be put where hosts load it from.
+    /// A built-in component cannot be written to disk.
     #[error(transparent)]
     Code(#[from] CodeError),
-    /// What it has taken up of the cluster's state cannot be read.
+    /// The host's adopted revision cannot be read.
     #[error(transparent)]
     Taken(#[from] RevisionError),
-    /// A port is taken.
+    /// A port is already in use.
     #[error(
         "host {host} cannot listen on {address} (its {key}): the port is in use; stop the other program, or change {key} in the configuration"
     )]
     PortInUse {
         /// The host.
         host: String,
-        /// The key of the configuration.
+        /// The configuration key.
         key: &'static str,
         /// The address.
         address: SocketAddr,
     },
-    /// An address cannot be listened on.
+    /// Listening on an address failed.
     #[error("host {host} cannot listen on {address} (its {key})")]
     Listen {
         /// The host.
         host: String,
-        /// The key of the configuration.
+        /// The configuration key.
         key: &'static str,
         /// The address.
         address: SocketAddr,
-        /// The reason.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// It has no certificate that its peers would accept.
+    /// The host has no certificate that its peers would accept.
     #[error(transparent)]
     Certificates(#[from] CertificateError),
-    /// What its services keep cannot be used.
+    /// The stored data of its services is unusable.
     #[error(transparent)]
     State(#[from] RecoveryError),
-    /// The engine does not run here.
+    /// wasmtime cannot run on this machine.
     #[error("cannot start the engine: {0}")]
     Engine(String),
     /// The machine has no threads left.

@@ -1,6 +1,8 @@
-//! Exports recorded traces to an OpenTelemetry collector over OTLP, if the cluster file or the environment names one.
+//! Exports recorded traces to an OpenTelemetry collector over OTLP, if the cluster file or the
+//! environment names one.
 //!
-//! Calls never wait for the exporter. Spans wait in a bounded queue; those that do not fit are dropped and counted.
+//! Calls never wait for the exporter. Spans wait in a bounded queue; those that do not fit are
+//! dropped and counted.
 
 use crate::config::{Config, HostName};
 use crate::os::clock::{Elapsed, sleep, timeout};
@@ -20,29 +22,30 @@ mod message;
 mod send;
 mod settings;
 
-/// The pause after the first failure; it doubles up to the second value.
+/// Initial and maximum retry backoff. The delay doubles after each failure.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
-/// A batch is dropped after failing for this long, so that no single batch blocks the queue for good.
+/// A batch is dropped after failing for this long, so that no single batch blocks the queue
+/// forever.
 const RETRY_FOR: Duration = Duration::from_secs(300);
 /// The same warning is logged at most this often.
 const WARN_EVERY: Duration = Duration::from_secs(300);
 
-/// See the module.
+/// The task that exports a host's traces.
 pub struct Exporter {
     settings: Settings,
     resource: message::Resource,
     client: Client,
     traces: Arc<Traces>,
-    /// Becomes true when the host stops. Dropping it tells the host that the flush is done.
+    /// Becomes true when the host stops. Dropping it signals the host that the flush is done.
     stopping: watch::Receiver<bool>,
-    /// The kind of the last warning and its time, until a batch is accepted whole.
+    /// The kind and time of the last warning. Cleared when a batch is fully accepted.
     warned: Option<(&'static str, Duration)>,
     log: Log,
     os: Os,
 }
 
 impl Exporter {
-    /// None if no collector is named, or if the environment turns export off.
+    /// Returns `None` if no collector is configured, or if the environment disables export.
     #[must_use]
     pub fn new(
         config: &Config,
@@ -121,7 +124,8 @@ impl Exporter {
         let _ = timeout(self.os.clock.as_ref(), duration, stopping).await;
     }
 
-    /// Sends a batch, with retries. Returns how many of its spans the collector rejected, or none if the collector never decided.
+    /// Sends a batch, with retries. Returns the number of rejected spans, or `None` if the
+    /// collector never gave a final response.
     async fn deliver(&mut self, message: Bytes) -> Option<usize> {
         let clock = Arc::clone(&self.os.clock);
         let give_up = clock.monotonic().saturating_add(RETRY_FOR);
@@ -146,10 +150,11 @@ impl Exporter {
             if self.is_stopping() {
                 return None;
             }
-            // Up to a quarter more, so that hosts do not retry in step.
+            // Add up to 25% jitter, so that hosts do not retry in lockstep.
             let jitter = pause / 1024 * u32::from(self.os.entropy.next().to_le_bytes()[0]);
             match asked.filter(|asked| !asked.is_zero()) {
-                // Also holds for a host that stops, and for the next batch.
+                // A delay requested by the collector also applies during shutdown and to the next
+                // batch.
                 Some(asked) => sleep(clock.as_ref(), asked.min(RETRY_FOR) + jitter).await,
                 None => self.pause(pause + jitter).await,
             }

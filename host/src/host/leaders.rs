@@ -1,6 +1,8 @@
-//! Spreads the leaders of groups over the hosts. Elections favour the same host for every group, and a host that restarts leads nothing.
+//! Balances group leaders across hosts. Elections favour the same host for every group, and a
+//! restarted host leads nothing.
 //!
-//! A partition returns to its home host. Any other group moves to a host that leads at least two fewer such groups. Each host moves only what it leads itself.
+//! A partition returns to its home host. Any other group moves to a host that leads at least two
+//! fewer such groups. Each host moves only the groups that it leads.
 
 use crate::config::builtin::CONTROL;
 use crate::config::{GroupName, HostName};
@@ -17,33 +19,35 @@ use std::time::Duration;
 
 /// How often the leaders are checked.
 const LOOK: Duration = Duration::from_secs(1);
-/// How long a host must be up before it gets a group, and a leader in office before it moves. Neither a flapping host nor a fresh election causes a transfer.
+/// How long a host must be up before it gets a group, and how long a leader must lead before it
+/// moves. Neither a flapping host nor a recent election causes a transfer.
 const STEADY: Duration = Duration::from_secs(10);
 
-/// The task's means.
+/// Dependencies of the leader balancing task.
 pub struct Leaders {
-    /// What runs here.
+    /// The services of this host.
     pub services: Arc<Services>,
-    /// What is known of the other hosts.
+    /// The known state of the other hosts.
     pub peers: Arc<Peers>,
-    /// Where to report.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// What the task remembers between two checks.
+/// State carried between checks.
 #[derive(Default)]
 struct Seen {
     now: Duration,
-    /// Since when each peer has been up.
+    /// The time since which each peer has been up.
     up: BTreeMap<usize, Duration>,
-    /// For each group that this host has led: the term, and when the term began or a transfer was last tried.
+    /// For each group that this host has led: the term, and when the term began or a transfer was
+    /// last tried.
     led: BTreeMap<GroupName, (u64, Duration)>,
 }
 
 impl Leaders {
-    /// Balances for as long as the host runs.
+    /// Balances leaders for as long as the host runs.
     pub async fn run(self) {
         let clock = self.os.clock.as_ref();
         let mut seen = Seen::default();
@@ -68,7 +72,7 @@ impl Leaders {
         }
     }
 
-    /// Hands one group to a better host, if this host leads it and there is one.
+    /// Transfers a group that this host leads to a better host, if one exists.
     async fn balance(&self, slot: &Slot, name: GroupName, group: &GroupHandle, seen: &mut Seen) {
         if !group.serves() {
             return;
@@ -80,7 +84,7 @@ impl Leaders {
         }
         let is_steady = |since: &Duration| now.saturating_sub(*since) >= STEADY;
         let is_chosen = self.services.chosen.contains(&name.to_string(), term);
-        // A swap relies on the leaders staying where it has put them.
+        // A hot swap relies on the leaders staying where it has put them.
         if !is_steady(since) || is_chosen || slot.is_swapping() {
             return;
         }
@@ -100,7 +104,7 @@ impl Leaders {
         }
     }
 
-    /// The hosts that should lead a group instead of this one, the best first.
+    /// Returns the hosts that should lead a group instead of this one, best first.
     fn better_hosts(&self, slot: &Slot, name: &GroupName) -> Vec<HostName> {
         let config = &slot.service.config;
         if slot.partitions() > 1 {
@@ -115,7 +119,7 @@ impl Leaders {
         )
     }
 
-    /// The leader of a service with one group.
+    /// Returns the leader of an unpartitioned service.
     fn leader(&self, slot: &Slot) -> Option<HostName> {
         let own = slot
             .group(0)
@@ -127,7 +131,8 @@ impl Leaders {
     }
 }
 
-/// Those `hosts` that appear at least twice less often in `leaders` than `own` does, the least loaded first. A smaller difference would only change sides.
+/// Returns the `hosts` that lead at least two fewer groups than `own`, least loaded first. With a
+/// smaller difference, a transfer would only reverse the imbalance.
 fn less_loaded(own: &HostName, hosts: &[HostName], leaders: &[HostName]) -> Vec<HostName> {
     let load = |host: &HostName| leaders.iter().filter(|it| *it == host).count();
     let own = load(own);
@@ -140,7 +145,8 @@ fn less_loaded(own: &HostName, hosts: &[HostName], leaders: &[HostName]) -> Vec<
     hosts
 }
 
-/// Whether the replica on `host` can take over at once. Commands wait during a transfer, so none goes to a replica that has to catch up.
+/// Returns whether the replica on `host` can take over immediately. Commands wait during a
+/// transfer, so a lagging replica is never chosen.
 async fn is_current(group: &GroupHandle, host: &HostName) -> bool {
     let members = group.members().await.into_iter().flat_map(|it| it.members);
     members.filter(|it| it.host == host.as_str()).any(|it| {

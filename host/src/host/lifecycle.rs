@@ -1,6 +1,8 @@
-//! Passes the active revision and the list of removed services from `control` to this host's replicas.
+//! Passes the active revision and the list of removed services from `control` to this host's
+//! replicas.
 //!
-//! Replicas found a group or delete their state only on this basis, never because of the local cluster file.
+//! Replicas found a group or delete their state only on this basis, never because of the local
+//! cluster file.
 
 use crate::config::{Config, HostName};
 use crate::control::registry::{Registry, RegistryError};
@@ -11,11 +13,11 @@ use crate::transport::peers::Peers;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often the registry is asked while the active revision is settled.
+/// Polling interval while the active revision is settled.
 const SETTLED_POLL: Duration = Duration::from_secs(1);
-/// How often it is asked while hosts switch to a revision, because `apply` waits for the deletion.
+/// Polling interval during a rollout. Shorter, because `apply` waits for the deletion.
 const ROLLOUT_POLL: Duration = Duration::from_millis(250);
-/// How often it is asked until it answers, because replicas wait for that.
+/// Polling interval until the first response, which replicas are waiting for.
 const FIRST_POLL: Duration = Duration::from_millis(50);
 
 /// Follows the registry for one host.
@@ -25,13 +27,13 @@ pub struct Follower {
     pub config: Arc<Config>,
     /// The host.
     pub host: HostName,
-    /// The cluster's state.
+    /// The client of the `control` registry.
     pub registry: Registry,
     /// The host's replicas.
     pub replicas: discovery::Registry,
     /// The other hosts.
     pub peers: Arc<Peers>,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
@@ -39,7 +41,7 @@ impl Follower {
     /// Runs as long as the host does.
     pub async fn run(self) {
         loop {
-            // The rollout task reports a registry that does not answer.
+            // The rollout task reports an unresponsive registry.
             let pause = match self.refresh().await {
                 Ok(true) => SETTLED_POLL,
                 Err(_) if self.replicas.active().is_none() => FIRST_POLL,
@@ -49,7 +51,8 @@ impl Follower {
         }
     }
 
-    /// Waits until this host has deleted the replicas of all removed services. A later revision may reuse their names in another layout.
+    /// Waits until this host has deleted the replicas of all removed services. A later revision may
+    /// reuse their names in another layout.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -66,7 +69,8 @@ impl Follower {
         Ok(())
     }
 
-    /// Passes the registry's answer on to the replicas. Returns whether the active revision is settled.
+    /// Forwards the registry's response to the replicas. Returns whether the active revision is
+    /// settled.
     async fn refresh(&self) -> Result<bool, RegistryError> {
         let (registry, path) = (&self.registry, &self.config.path);
         let is_down = |host: &HostName| self.peers.is_down(host);

@@ -1,4 +1,4 @@
-//! A host's addresses, listened on and held for a restart in place.
+//! Opens a host's listeners and holds them for a restart in place.
 
 use super::StartError;
 use crate::os::Os;
@@ -7,7 +7,8 @@ use crate::os::network::TcpListener;
 use std::io;
 use std::net::SocketAddr;
 
-/// Listens, and says where: a port 0 of the configuration is some other one. `held` has the socket too.
+/// Listens on `address`, and returns the listener with its actual address, which differs for
+/// port 0. Also adds the socket to `held`.
 pub(super) fn listen(
     os: &Os,
     host: &str,
@@ -17,7 +18,8 @@ pub(super) fn listen(
 ) -> Result<(TcpListener, SocketAddr), StartError> {
     let listening = os.network.listen(address).and_then(|listener| {
         let own = listener.local_addr()?;
-        // `serving::accept` drops connections to other addresses. The other ports trust clients on loopback, so they must not be wider.
+        // For HTTP, `serving::accept` drops connections to other addresses. The other ports trust
+        // loopback clients, so they must not listen more widely than configured.
         if key != "http" && is_wider(own, address) {
             return Err(io::Error::other(format!(
                 "the service manager holds that port on all addresses; write ListenStream={address} in the socket unit"
@@ -45,7 +47,8 @@ pub(super) fn listen(
     Ok((listener, address))
 }
 
-/// Whether a socket on `own` also gets connections to other addresses than the `configured` one.
+/// Returns whether a socket bound to `own` also receives connections to addresses other than
+/// `configured`.
 pub(super) fn is_wider(own: SocketAddr, configured: SocketAddr) -> bool {
     own.ip().to_canonical().is_unspecified() && !configured.ip().is_unspecified()
 }

@@ -1,4 +1,5 @@
-//! State that another version wrote is made its own by the version that leads, before somebody asks it for something.
+//! Background state migration. The leader migrates state written by another version of the service,
+//! without waiting for a call.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::ServiceId;
@@ -19,26 +20,28 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
-/// How often services are looked at: what queries wait at most where nothing reads the state as it is, besides the migration itself. Commands do not wait.
+/// Polling interval. If no version can read the unmigrated state, queries wait at most this long
+/// plus the migration itself. Commands do not wait.
 const LOOK: Duration = Duration::from_millis(50);
-/// How often at most a replica that cannot go on with the state lets another one lead. Where none can, they must not do nothing else.
+/// Minimum interval between leadership transfers by a replica that cannot use the state. If no
+/// replica can, they must not spend all their time on transfers.
 const HAND_OVER: Duration = Duration::from_secs(1);
-/// Who calls, as the component sees it.
+/// The caller name that the component sees.
 const CALLER: &str = "host";
 
-/// The task's means.
+/// Dependencies of the migration task.
 pub struct Migrator {
-    /// Bounds its commands.
+    /// The configuration, for the hop limit of migration commands.
     pub config: Arc<Config>,
-    /// What runs here.
+    /// The services of this host.
     pub services: Arc<Services>,
-    /// Where to report.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// Whether all that is kept of a service here is in one form.
+/// Returns whether all of a service's local state is in the format `form`.
 fn has_form(slot: &Slot, form: u64) -> bool {
     let shown = slot.groups.iter().filter_map(|it| it.published().asked());
     let states = shown.flat_map(|shown| shown.states());
@@ -55,7 +58,8 @@ fn has_form(slot: &Slot, form: u64) -> bool {
 }
 
 impl Migrator {
-    /// Looks at replicated services for as long as the host runs. What fails is tried again with the next look, and with each command.
+    /// Polls the replicated services for as long as the host runs. A failed migration is retried on
+    /// the next poll and on each command.
     pub async fn run(self) {
         let clock = self.os.clock.as_ref();
         let mut hands_over_at: BTreeMap<(ServiceId, usize), Duration> = BTreeMap::new();
@@ -78,7 +82,8 @@ impl Migrator {
                         *at = now.saturating_add(HAND_OVER);
                         let line = format!("{stuck}; another replica is to lead");
                         self.log.warn(Some(&slot.service.name), &line);
-                        // Another one's version may go on with it. One that has no other to hand over to waits for its own to be replaced.
+                        // Another replica's version may be able to use the state. Without another
+                        // replica, this one waits for its component to be replaced.
                         let _ = group.hand_over().await;
                     }
                 }
@@ -87,7 +92,8 @@ impl Migrator {
         }
     }
 
-    /// Why the replica here cannot go on with what it leads, if that is so.
+    /// Migrates a group that this host leads. The error describes why this replica cannot use the
+    /// state.
     async fn look(
         &self,
         slot: &Slot,
@@ -125,7 +131,7 @@ impl Migrator {
         Ok(())
     }
 
-    /// Whether it was done.
+    /// Runs the migration for one slice. Returns whether it completed.
     async fn migrate(
         &self,
         slot: &Slot,
@@ -159,7 +165,7 @@ impl Migrator {
             ))) => Err(format!(
                 "what an older version wrote could not be migrated: {error}"
             )),
-            // Another host leads now, or this one stops, or its disk is full.
+            // Another host is now the leader, this host is stopping, or its disk is full.
             Ok(Ok(Err(_)) | Err(_)) | Err(_) => Ok(false),
         }
     }

@@ -1,4 +1,5 @@
-//! One host: its services, its serving threads, its ways to other hosts, its admin interface, from start to drained stop.
+//! The lifecycle of one host from start to drained stop, with its services, serving threads, peer
+//! connections and admin interface.
 
 use crate::admin::parent::Parent;
 use crate::call::dispatch::Dispatch;
@@ -45,42 +46,43 @@ pub use crate::admin::restart_request::{Ending, Restart, RestartError};
 pub use error::StartError;
 pub use start::start;
 
-/// Folder of the compiled code, below the data root: shared by its hosts.
+/// Directory of the compiled code, relative to the data root. Shared by all hosts that use that
+/// root.
 pub const COMPILED_FOLDER: &str = "compiled";
 
-/// What a host is started with.
+/// Options for starting a host.
 pub struct Options {
-    /// The whole configuration.
+    /// The cluster configuration.
     pub config: Arc<Config>,
-    /// The host to be.
+    /// The name of the host to run.
     pub name: String,
-    /// A `bookshop-host`, to compile components with.
+    /// The `bookshop-host` binary used to compile components.
     pub program: PathBuf,
     /// The process that started this one.
     pub parent: Parent,
-    /// How code inside the host asks for a restart in place.
+    /// Lets code inside the host request a restart in place.
     pub restart: Restart,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
 /// A running host.
 pub struct Host {
-    /// Where HTTP is served.
+    /// The HTTP address.
     pub http: SocketAddr,
-    /// Where other hosts connect.
+    /// The address for other hosts.
     pub peer: SocketAddr,
-    /// Where programs outside the cluster call services.
+    /// The address for calls from external clients.
     pub api: SocketAddr,
-    /// Where the admin interface is.
+    /// The address of the admin interface.
     pub admin: SocketAddr,
-    /// Its log.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// Its services.
+    /// The host's services.
     pub services: Arc<Services>,
-    /// Carries out calls.
+    /// Dispatches calls.
     pub dispatch: Arc<dyn Dispatch>,
-    /// What it knows of the other hosts.
+    /// The known state of the other hosts.
     pub peers: Arc<Peers>,
     /// Stops and starts services.
     pub supervisor: Supervisor,
@@ -89,7 +91,7 @@ pub struct Host {
     stop: watch::Sender<bool>,
     intention: watch::Sender<Intention>,
     restart: Restart,
-    /// The listening sockets once more, so that a restart in place may keep them open.
+    /// Duplicates of the listening sockets, so that a restart in place can keep them open.
     listeners: Listeners,
     wire: Arc<Wire>,
     introducer: Arc<Introducer>,
@@ -104,12 +106,14 @@ pub struct Host {
 }
 
 impl Host {
-    /// Waits until this host must not go on, because what it keeps is not safe any more, and says why. Stop it then without draining.
+    /// Waits for a fatal error that makes the host's stored data unsafe, and returns the reason.
+    /// The caller must then stop the host without draining.
     pub async fn failed(&self) -> String {
         self.fatal.wait().await
     }
 
-    /// Waits for what ends this host's serving, and says what that is; `told_to_stop` is what does so from outside. The caller ends the host.
+    /// Waits for a fatal error, the external stop signal or a restart request, and returns which
+    /// occurred. The caller then shuts the host down.
     pub async fn ending(&self, told_to_stop: impl Future<Output = ()>) -> Ending {
         tokio::select! {
             biased;
@@ -119,14 +123,17 @@ impl Host {
         }
     }
 
-    /// Tells its peers and its daemons, takes no more connections, lets the calls under way and the daemons finish within `cluster.drain-timeout`, then ends the rest.
-    /// Returns how many calls were cut off.
+    /// Stops the host gracefully, and returns the number of aborted calls.
+    ///
+    /// Notifies peers and daemons, stops accepting connections, lets calls in flight and daemons
+    /// finish within `cluster.drain-timeout`, then aborts the rest.
     pub async fn stop(mut self) -> u32 {
         self.listeners = Listeners::default();
         self.drain(Intention::Stop).await
     }
 
-    /// The same, but the sockets go on listening: connections that come from now on wait in the kernel for whoever accepts from them.
+    /// Like [`stop`](Self::stop), but keeps the sockets listening. New connections queue in the
+    /// kernel until the next process image accepts them.
     pub async fn stop_listening_on(mut self) -> Listeners {
         let listeners = std::mem::take(&mut self.listeners);
         self.drain(Intention::Restart).await;

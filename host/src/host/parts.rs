@@ -1,4 +1,5 @@
-//! What a host is made of, from its configuration: engine, table of services, routes.
+//! Builds the parts of a host from its configuration: the wasmtime engine, the service table and
+//! the routes.
 
 use crate::call::dispatch::ServiceId;
 use crate::component::compile::Compiler;
@@ -26,10 +27,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use wasmtime::Engine;
 
-/// Instances beyond those of all services' concurrency: retiring ones overlap with their successors for a moment.
+/// Spare instances beyond the total concurrency of all services, because retiring instances briefly
+/// overlap with their successors.
 const SPARE_CALLS: u32 = 32;
 
-/// The host called `name`.
+/// Returns the host called `name`.
 pub fn host<'a>(config: &'a Config, name: &str) -> Result<&'a Host, StartError> {
     config.host(name).ok_or_else(|| {
         let known: Vec<&str> = config.hosts.iter().map(|host| host.name.as_str()).collect();
@@ -40,18 +42,19 @@ pub fn host<'a>(config: &'a Config, name: &str) -> Result<&'a Host, StartError> 
     })
 }
 
-/// Instances that a service may have at once.
+/// Returns the maximum number of concurrent instances of a service.
 fn instances(service: &ServiceConfig) -> u32 {
     let calls = service.limits.concurrency;
     match service.instance {
-        // Requests keep as many as serve calls.
+        // Requests can hold as many idle instances as there are running calls.
         InstanceMode::PerRequest => 2 * calls + 1,
-        // One more than its calls, since it may be a daemon.
+        // One extra, because the service may be a daemon.
         InstanceMode::PerCall | InstanceMode::Pooled { .. } => calls + 1,
     }
 }
 
-/// Everything that the supervisor needs to load the services of `config`. A start and the rehearsal of a revision both use this, so they cannot disagree.
+/// Builds everything that the supervisor needs to load the services of `config`. Both startup and
+/// the rehearsal of a revision use this, so they cannot disagree.
 pub fn assemble(
     config: &Arc<Config>,
     host: &HostName,
@@ -76,7 +79,7 @@ pub fn assemble(
     Ok((options, ticker))
 }
 
-/// An engine with room for the calls of all services placed on `host`, and what makes its guests yield.
+/// Creates a wasmtime engine with capacity for all services placed on `host`, and its epoch ticker.
 fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker), StartError> {
     let placed = || {
         config
@@ -86,7 +89,8 @@ fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker
     };
     let room = Room {
         calls: placed().map(instances).sum::<u32>() + SPARE_CALLS,
-        // Also of services that run elsewhere: their code is mapped here for its types, and the engine maps nothing that could not run.
+        // Include remote services too: their code is mapped here for its types, and wasmtime
+        // refuses to map code that could not run.
         memory_bytes: config
             .services
             .iter()
@@ -108,7 +112,8 @@ fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker
     Ok((engine, ticker))
 }
 
-/// A slot for each service, in the order of the configuration. No grant leads to what is `closed`.
+/// Creates a slot for each service, in configuration order. No grant can open the `closed`
+/// addresses.
 fn slots(
     config: &Config,
     host: &HostName,
@@ -124,7 +129,7 @@ fn slots(
         } else {
             State::Elsewhere
         };
-        // The state of a service that was moved to another host stays here, but nobody is to see it.
+        // The state of a service that moved to another host stays on disk, but must not be served.
         let placed = service.groups().filter(|_| service.is_placed_on(host));
         let groups: Vec<GroupHandle> = placed
             .filter_map(|group| groups.get(&group.to_string()).cloned())
@@ -163,7 +168,7 @@ fn slots(
     config.services.iter().enumerate().map(slot).collect()
 }
 
-/// The stores that a service uses.
+/// Resolves the stores that a service uses.
 fn stores(config: &Config, service: &ServiceConfig) -> BTreeMap<String, ServiceId> {
     let id = |(bucket, name): (&String, &ServiceName)| {
         let mut services = config.services.iter();
@@ -173,13 +178,14 @@ fn stores(config: &Config, service: &ServiceConfig) -> BTreeMap<String, ServiceI
     service.stores.iter().filter_map(id).collect()
 }
 
-/// The admin interfaces of the cluster. That of `host` is at `admin`, where its port was any.
+/// Returns the admin addresses of the cluster. `admin` is the actual address of `host`, which may
+/// be configured with port 0.
 fn admins(config: &Config, host: &HostName, admin: SocketAddr) -> Arc<[SocketAddr]> {
     let others = config.hosts.iter().filter(|other| other.name != *host);
     others.map(|other| other.admin).chain([admin]).collect()
 }
 
-/// What `host` records of calls.
+/// Returns the trace recording options of `host`.
 pub fn traces(config: &Config, host: &HostName) -> traces::Options {
     let hosts = || config.hosts.iter().map(|it| &it.name);
     traces::Options {
@@ -192,7 +198,8 @@ pub fn traces(config: &Config, host: &HostName) -> traces::Options {
     }
 }
 
-/// Which service answers which paths at `host`: its own, and those of other hosts under prefixes that none of its own has.
+/// Returns the HTTP routes of `host`: its local services, plus remote services whose prefix no
+/// local service uses.
 pub fn routes(config: &Config, host: &HostName) -> Vec<Route> {
     let route = |(index, service): (usize, &ServiceConfig)| {
         let http = service.http.as_ref()?;

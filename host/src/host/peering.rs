@@ -1,8 +1,9 @@
-//! Connections of other hosts, sorted by what they are for.
+//! Accepts connections from other hosts and routes them by purpose.
 //!
-//! Probes are answered on the host's own runtime, calls on the serving threads: a host that is busy is not one that is gone, and it must
-//! not look like one because a probe waits behind calls. Messages between replicas go to the thread where the replicas are. Which is which
-//! is in the first message of the handshake, which is looked at without being taken.
+//! Probes are served on the host's own runtime and calls on the serving threads. A probe must not
+//! queue behind calls, or a busy host would appear to be down. Replica messages go to the replicas'
+//! thread. The purpose is in the first message of the handshake, which is peeked without being
+//! consumed.
 
 use crate::host::serving::{Entrance, Handovers, hand_over};
 use crate::os::Os;
@@ -18,18 +19,21 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
-/// Connections for probes, of which hosts have one each, and such that have not said yet what they are for, which have places of their own
-/// ([`Greetings`](crate::transport::greetings::Greetings)): twice as many as those.
+/// Limit for probe connections (one per host) plus connections whose purpose is not known yet. It
+/// is twice the separate limit for the latter
+/// ([`Greetings`](crate::transport::greetings::Greetings)).
 const CONNECTIONS_MAX: usize = 2048;
-/// A peer's first message is there at once; who says nothing is left to the threads, which end the handshake in time.
+/// A peer's first message arrives immediately. A silent connection goes to the serving threads,
+/// which time out its handshake.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long to wait for the rest of a first message that came in pieces. Each further wait is twice as long: the rest of a real one is there
-/// in a moment, and one that never comes should not keep the thread busy.
+/// Initial wait for the rest of a fragmented first message. The wait doubles each time: the rest of
+/// a real message arrives quickly, and one that never does should not keep the thread busy.
 const HELLO_POLL: Duration = Duration::from_millis(2);
 /// First messages of our own hosts take less than a quarter of this.
 const HELLO_BYTES_MAX: usize = 4 << 10;
 
-/// Takes connections until `stopped`: for probes to `control`, for replicas to `replicas`, all others to the threads behind `handovers`.
+/// Accepts connections until `stopped`. Probe connections go to `control`, replica connections to
+/// `replicas`, and all others to the threads behind `handovers`.
 pub async fn accept(
     listener: TcpListener,
     handovers: Handovers,
@@ -73,7 +77,8 @@ pub async fn accept(
             match purpose.unwrap_or(Purpose::Calls) {
                 Purpose::Calls => hand_over(&handovers, turn, Entrance::Peer, stream, None).await,
                 Purpose::Control => control.connection(stream, stopped).await,
-                // Without replicas here, or with more connections than they take, it is closed; the peer comes again.
+                // If this host has no replicas or their queue is full, close the connection. The
+                // peer reconnects.
                 Purpose::Replica => {
                     if let Ok(stream) = stream.into_std() {
                         let _ = replicas.try_send(stream);
@@ -83,12 +88,13 @@ pub async fn accept(
         }));
     }
     for task in open {
-        // A connection that panicked is as closed as any other.
+        // A connection task that panicked is closed like any other.
         let _ = task.await;
     }
 }
 
-/// What the first message of a handshake says that the connection is for. Waits for the rest of one that is not complete.
+/// Reads a connection's purpose from the first message of its handshake. Waits if the message is
+/// incomplete.
 async fn purpose(stream: &TcpStream, os: &Os) -> Purpose {
     let mut hello = vec![0; HELLO_BYTES_MAX];
     let mut pause = HELLO_POLL;
@@ -98,7 +104,8 @@ async fn purpose(stream: &TcpStream, os: &Os) -> Purpose {
             Ok(length) => match certificates::purpose(&hello[..length]) {
                 Some(purpose) => return purpose,
                 None if length == hello.len() => return Purpose::Calls,
-                // What was looked at stays there, so the socket does not say when there is more.
+                // Peeked data stays in the socket, so readiness does not signal new data. Poll
+                // instead.
                 None => {
                     sleep(os.clock.as_ref(), pause).await;
                     pause *= 2;

@@ -1,5 +1,5 @@
-//! Closes the folders of a host to other users, also those that an earlier version made: they hold the cluster file, what services keep, and code that
-//! runs as it is.
+//! Restricts a host's directories to their owner, including those created by older versions. They
+//! hold the cluster file, service data, and compiled code that runs unchecked.
 
 use super::COMPILED_FOLDER;
 use crate::config::{Config, builtin};
@@ -7,12 +7,14 @@ use crate::os::Os;
 use crate::os::disk::Others;
 use crate::telemetry::Log;
 
-/// Of the host called `name`. One that cannot be closed is said, and no reason not to serve.
+/// Restricts the directories of the host called `name`. A failure is logged and does not prevent
+/// serving.
 pub(super) fn close_folders(config: &Config, name: &str, log: &Log, os: &Os) {
     let data = &config.cluster.data;
     let own =
         [name, COMPILED_FOLDER, builtin::FOLDER].map(|name| (data.join(name), Others::Nothing));
-    // Other things may lie in there that others read; but who could rename a folder could put another in its place.
+    // The data root may hold other files that other users read. They must not write to it, or they
+    // could replace a subdirectory.
     for (folder, others) in own.into_iter().chain([(data.clone(), Others::Read)]) {
         if let Err(error) = os.disk.restrict(&folder, others) {
             let folder = folder.display();

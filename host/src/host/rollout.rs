@@ -1,9 +1,15 @@
-//! Moves this host to the active revision: one task of each host, which compares what the host runs with what the cluster's state says.
+//! Moves this host to the active revision. Each host runs one task that compares its own revision
+//! with the cluster's.
 //!
-//! For a new value it fetches the components, compiles, loads and links them without running any, asks for the turn of its host, and writes the value down as [on trial](crate::control::host_revision). If one component is all that changed, it takes the place of the other at once; for anything else the task
-//! has the host restart in place. The next process settles on it once its services run and its groups know their leaders, and says so, which
-//! gives the turn to the next host; or it goes back, and says why, and the other hosts stay as they are. Where the state cannot be asked, the host runs on
-//! with what it has.
+//! For a new revision, the task fetches, compiles, loads and links the components without running
+//! them. It then requests its host's turn and records the revision as [on
+//! trial](crate::control::host_revision). If only one component changed, the task hot swaps it. Any
+//! other change restarts the host in place.
+//!
+//! The new process adopts the revision once its services run and its groups know their leaders. It
+//! reports that, which passes the turn to the next host. Otherwise it rolls back and reports the
+//! reason, and the other hosts stay unchanged. If the registry is unreachable, the host keeps
+//! running its current revision.
 
 use crate::component::Digest;
 use crate::component::compile::Compiler;
@@ -43,55 +49,57 @@ use comparison::Comparison;
 use error::{RolloutError, Unfit};
 use step::Step;
 
-/// How often the state is asked whether it is newer: what a person waits who applies a file.
+/// Polling interval for a new revision, which is the delay that an operator sees after applying a
+/// file.
 const POLL: Duration = Duration::from_millis(500);
-/// Elections take less than this, so only what lasts longer is worth a line in the log.
+/// Elections take less than this, so only longer outages are logged.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Components that nothing names are kept so long: somebody may be about to name them.
+/// Unreferenced components are kept this long, because a new revision may be about to refer to
+/// them.
 const UNNAMED_AGE_MIN: Duration = Duration::from_secs(3600);
-/// All revisions that the registry remembers.
+/// Covers all revisions that the registry stores.
 const HISTORY_MAX: u32 = 50;
 
-/// What the task works with.
+/// Dependencies of the rollout task.
 pub struct Rollout {
     /// The file that the host was started with.
     pub file: Arc<Config>,
-    /// What it runs.
+    /// The configuration that the host runs.
     pub config: Arc<Config>,
     /// The host.
     pub host: HostName,
-    /// What it has taken up.
+    /// The host's adopted revision.
     pub taken: RevisionFile,
-    /// The cluster's state.
+    /// The client of the `control` registry.
     pub registry: Registry,
     /// Deletes the replicas of removed services.
     pub lifecycle: Follower,
-    /// The components of all hosts.
+    /// Distributes components between hosts.
     pub spread: Spread,
-    /// Makes compiled code.
+    /// Compiles components.
     pub compiler: Compiler,
-    /// What runs here.
+    /// The services of this host.
     pub services: Arc<Services>,
-    /// Which other hosts are there.
+    /// The known state of the other hosts.
     pub peers: Arc<Peers>,
     /// Replaces components.
     pub supervisor: Supervisor,
     /// Restarts this host in place.
     pub restart: Restart,
-    /// The folder in which cargo leaves the components it builds.
+    /// Cargo's target directory.
     pub target: PathBuf,
-    /// Tells the admin interface how far this host is.
+    /// Publishes this host's progress to the admin interface.
     pub status: Sender<RolloutStatus>,
     /// When the host started, on its monotonic clock.
     pub started: Duration,
-    /// Where to report.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
 impl Rollout {
-    /// Follows for as long as the host runs.
+    /// Follows the active revision for as long as the host runs.
     pub async fn run(mut self) {
         self.compare_with_file();
         self.publish_running();
@@ -114,7 +122,7 @@ impl Rollout {
                 }
                 Err(error) => {
                     let problem = chain(&error);
-                    // No election brings a missing component, so that is reported at once.
+                    // An election cannot fix a missing component, so report that immediately.
                     let lasts = matches!(error, RolloutError::Components(_))
                         || clock.monotonic().saturating_sub(well_since) >= PATIENCE;
                     if lasts && problem != said {
@@ -132,7 +140,7 @@ impl Rollout {
         }
     }
 
-    /// Says so if the host runs something else than the file it was started with.
+    /// Logs a notice if the host's revision differs from the file that it was started with.
     fn compare_with_file(&self) {
         let Some(running) = self.taken.taken.running() else {
             return;
@@ -147,7 +155,7 @@ impl Rollout {
         }
     }
 
-    /// One look at what is active, and all that follows from it.
+    /// Polls the active revision once and acts on it.
     async fn follow(&mut self, progress: &mut Progress) -> Result<(), RolloutError> {
         self.report(progress).await?;
         if !progress.is_complete {
@@ -189,11 +197,12 @@ impl Rollout {
         }
     }
 
-    /// Hands every group that this host leads to one of `successors`: once they run a revision without this host, they take no messages from it.
+    /// Transfers every group that this host leads to one of `successors`. Once they run a revision
+    /// without this host, they ignore its messages.
     async fn resign(&self, successors: &[HostName]) {
         for group in self.services.iter().flat_map(|slot| &slot.groups) {
             for host in successors {
-                // Refused where the host has no vote. The next look tries again.
+                // The transfer fails if the target is not a voter. The next poll retries.
                 if group.serves() && self.is_reachable(host) {
                     let _ = group.transfer(host.clone()).await;
                 }
@@ -201,7 +210,8 @@ impl Rollout {
         }
     }
 
-    /// Fetches again what is missing or damaged of what this host runs; the supervisor finds it when it tries again.
+    /// Refetches missing or corrupt components of the running revision. The supervisor finds them
+    /// on its next retry.
     async fn complete(&self) -> Result<(), RolloutError> {
         if let Some(running) = self.taken.taken.running() {
             for component in running.named() {
@@ -211,7 +221,7 @@ impl Rollout {
         Ok(())
     }
 
-    /// Says how this host is with what it has taken up, once.
+    /// Reports the outcome of this host's latest revision, once.
     async fn report(&self, progress: &mut Progress) -> Result<(), RolloutError> {
         let taken = &self.taken.taken;
         let (revision, outcome) = match (&taken.failed, &taken.value) {
@@ -237,7 +247,7 @@ impl Rollout {
         });
     }
 
-    /// Publishes the revision that this host has settled on.
+    /// Publishes the revision that this host has adopted.
     fn publish_running(&self) {
         let settled = self.taken.taken.value.as_ref();
         let running = settled.map_or(0, |value| value.revision);
@@ -249,7 +259,7 @@ impl Rollout {
         self.status.send_modify(|status| status.obstacle = obstacle);
     }
 
-    /// Switches to a new revision, which ends this process if the host has to run something else then.
+    /// Switches to a new revision. If that needs a restart, this process ends.
     async fn switch_to(
         &mut self,
         value: Value,
@@ -286,11 +296,11 @@ impl Rollout {
             return self.refuse(value, chain(&unfit)).await;
         }
         self.switch_in_turn(step, value, &hosts, progress).await?;
-        // The next host waits for it.
+        // The next host is waiting for this report.
         self.report(progress).await
     }
 
-    /// Waits for this host's turn, performs the step, and notes how that went.
+    /// Waits for this host's turn, performs the step, and records the outcome.
     async fn switch_in_turn(
         &mut self,
         step: Step,
@@ -326,7 +336,7 @@ impl Rollout {
         if !has_turn.await.inspect_err(|_| expect(0))? {
             expect(0);
             progress.left_out = Some(revision);
-            // It is ready for nothing any more.
+            // Report again, to replace the `Ready` outcome.
             progress.reported = None;
             return Ok(());
         }
@@ -340,7 +350,8 @@ impl Rollout {
         };
         let reason = chain(&unfit);
         self.refuse(value, reason.clone()).await?;
-        // What it did while it served, others are about to do.
+        // The step failed while the host was serving, and other hosts are about to try it, so roll
+        // back for all.
         if !is_restart && let Some(failed) = &mut self.taken.taken.failed {
             failed.goes_back = true;
             self.taken.write()?;
@@ -349,14 +360,14 @@ impl Rollout {
         Ok(())
     }
 
-    /// This host runs a revision, also after its next start.
+    /// Adopts a revision durably.
     fn settle(&mut self, value: Value) -> Result<(), RolloutError> {
         self.taken.taken.settle(value);
         self.publish_running();
         Ok(self.taken.write()?)
     }
 
-    /// This host cannot run a value; the next report says so.
+    /// Records that this host cannot run a revision. The next report includes the failure.
     async fn refuse(&mut self, value: Value, reason: String) -> Result<(), RolloutError> {
         let line = format!(
             "cannot run revision {} of the cluster file: {reason}",
@@ -368,7 +379,7 @@ impl Rollout {
         Ok(self.taken.write()?)
     }
 
-    /// Removes components that no revision names which can be gone back to.
+    /// Removes components that no revision available for rollback refers to.
     async fn tidy(&self) -> Result<(), RolloutError> {
         let mut wanted: BTreeSet<Digest> = BTreeSet::new();
         let mut add = |value: &Value| {
@@ -384,7 +395,7 @@ impl Rollout {
             }
         }
         let removed = self.spread.depot().keep_only(wanted, UNNAMED_AGE_MIN).await;
-        // What could not be removed takes room and nothing else.
+        // A failed removal only wastes disk space.
         if let Err(error) = removed {
             self.log.warn(None, &chain(&error));
         }
@@ -399,24 +410,25 @@ impl Rollout {
     }
 }
 
-/// What one process remembers of following.
+/// The rollout state of one process.
 #[derive(Default)]
 struct Progress {
-    /// The revision that it reported on.
+    /// The last revision reported on.
     reported: Option<u64>,
-    /// The newest revision, if this host is not to take it up.
+    /// The newest revision, if this host should not adopt it.
     left_out: Option<u64>,
     /// The hosts of that revision, if this one is not among them.
     successors: Vec<HostName>,
-    /// Whether all components of what this host runs were here.
+    /// Whether all components of the running revision have been obtained.
     is_complete: bool,
-    /// Whether components that nothing names were removed.
+    /// Whether unreferenced components have been removed.
     is_tidy: bool,
-    /// The revision whose canaries hold their share, and since when.
+    /// The revision of the current canary step, and when the step started.
     holds: Option<(u64, Duration)>,
-    /// Canaries that this host has withdrawn, and why: by their digests, until the others know.
+    /// Canaries that this host has withdrawn, by digest and with the reason. Kept until the cluster
+    /// records the withdrawal.
     is_withdrawn: BTreeMap<String, String>,
-    /// What calls say of canaries: by their digests.
+    /// The comparison of each canary with its stable version, by digest.
     compared: BTreeMap<String, Comparison>,
 }
 

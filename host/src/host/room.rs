@@ -1,36 +1,40 @@
-//! How many connections of customers a host has room for: what its own work leaves of the files that it may open.
+//! The file descriptor budget: how many client connections a host can accept after reserving
+//! descriptors for its own work.
 //!
-//! A host without files for its log ends, and one without files for its peers is cut off, so those come first.
+//! Without descriptors for its log a host exits, and without descriptors for its peers it is cut
+//! off, so those come first.
 
 use crate::config::Config;
 use crate::telemetry::Log;
 
-/// Files that every host needs: log and state store, listening sockets, threads, the admin interface with all its connections, components that are loaded, and what
-/// services connect to.
+/// Descriptors that every host needs: log, state store, listeners, threads, the admin interface
+/// with all its connections, loaded components, and the outgoing connections of services.
 const OWN_FILES: u64 = 192;
-/// Connections from one thread to one peer, and from it: one for each lane.
+/// Connections between one thread and one peer: one per lane in each direction.
 const PER_THREAD_AND_PEER: u64 = 6;
-/// Threads that call other hosts besides those that serve: groups, daemons, and the host's own.
+/// Non-serving threads that call other hosts: groups, daemons, and the host's own.
 const OTHER_THREADS: u64 = 3;
-/// More than this for peers would leave too little of a small limit.
+/// At most 1/`RESERVED_SHARE_MAX` of the limit is reserved, so that a small limit leaves enough for
+/// clients.
 const RESERVED_SHARE_MAX: u64 = 2;
-/// Programs outside that use `api` get one in so many of the places.
+/// Clients of `api` get 1/`API_SHARE` of the connection slots.
 const API_SHARE: u64 = 4;
-/// With fewer places than this an operator should know of it.
+/// Below this many HTTP slots, the host logs a warning.
 const FEW: u64 = 1_000;
 
-/// Places for connections.
+/// Connection limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Room {
-    /// Of HTTP clients.
+    /// Maximum connections of HTTP clients.
     pub http: usize,
-    /// Of programs that use `api`.
+    /// Maximum connections of `api` clients.
     pub api: usize,
     open_files: u64,
 }
 
 impl Room {
-    /// What a host with so many serving `threads` has that may open `open_files`.
+    /// Computes the limits for a host with `threads` serving threads and a limit of `open_files`
+    /// descriptors.
     #[must_use]
     pub fn of(config: &Config, threads: usize, open_files: u64) -> Self {
         let peers = config.hosts.len().saturating_sub(1) as u64;
@@ -45,7 +49,7 @@ impl Room {
         }
     }
 
-    /// Says so if there is little.
+    /// Logs a warning if the HTTP limit is low.
     pub fn warn(&self, log: &Log) {
         if (self.http as u64) < FEW {
             log.warn(

@@ -1,4 +1,5 @@
-//! The serving threads: each runs connections of all kinds on a runtime of its own, and a request never leaves its thread.
+//! The serving threads. Each runs connections of all kinds on a dedicated runtime, and a request
+//! never leaves its thread.
 
 use crate::os::Os;
 use crate::os::clock::sleep;
@@ -19,57 +20,59 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
-/// Connections handed to a thread that it has not yet begun to serve.
+/// Maximum connections queued for a thread.
 const HANDOVER_MAX: usize = 64;
-/// Connections that one thread serves at once; more are closed at once, which their owners see. A connection takes some ten kilobytes.
+/// Maximum concurrent connections per thread. Further ones are closed immediately, which their
+/// clients see. A connection takes on the order of ten kilobytes.
 const CONNECTIONS_MAX: usize = 16 << 10;
-/// How often a stopping thread looks whether the last call that goes on after its answer is done.
+/// How often a stopping thread checks for calls that are still running after their response.
 const REST_POLL: Duration = Duration::from_millis(5);
 
-/// Which of a host's addresses a connection came to.
+/// The host address on which a connection arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Entrance {
     /// Requests to services that have `http`.
     Http,
     /// Other hosts.
     Peer,
-    /// Programs outside, on this machine.
+    /// External clients on this machine, without TLS.
     ApiInTheClear,
-    /// Programs outside, with a certificate.
+    /// External clients with a certificate.
     ApiCertified,
 }
 
-/// A connection on its way to its thread.
+/// A connection being passed to a serving thread.
 pub struct Handover {
     entrance: Entrance,
     stream: Accepted,
-    /// Its place among those of customers; `None` for peers, who always have one.
+    /// The client's connection slot. `None` for peers, which are always admitted.
     seat: Option<Seat>,
 }
 
-/// What one thread serves.
+/// The request handlers of one thread.
 pub struct Doors {
-    /// Answers HTTP.
+    /// Serves HTTP.
     pub front: Arc<Front>,
-    /// Answers other hosts.
+    /// Serves other hosts.
     pub incoming: Arc<Incoming>,
-    /// Answers programs outside.
+    /// Serves external clients.
     pub api: Arc<Api>,
-    /// How programs outside prove who they are.
+    /// Authenticates external clients.
     pub credentials: Credentials,
-    /// Where those that cannot are reported.
+    /// Reports clients that fail authentication.
     pub refusals: Arc<Refusals>,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// The ways to the serving threads.
+/// Channels to the serving threads.
 pub type Handovers = Vec<mpsc::Sender<Handover>>;
 
-/// Starts one thread for each of `doors`. They end once `stopped` is true and their connections are done.
+/// Starts one thread for each of `doors`. The threads exit once `stopped` is true and their
+/// connections have closed.
 ///
 /// # Errors
-/// The machine has no threads left.
+/// The operating system cannot start a thread or runtime.
 pub fn start(
     doors: Vec<Doors>,
     stopped: &watch::Receiver<bool>,
@@ -93,14 +96,16 @@ async fn serve(
     stop: watch::Receiver<bool>,
 ) {
     let mut open: Vec<Task<()>> = Vec::new();
-    // Finished connections are forgotten whenever their number has doubled, which costs nothing per connection on average.
+    // Sweep finished connections whenever the list has doubled, which is amortized constant time
+    // per connection.
     let mut sweep_at = 64;
     while let Some(handover) = connections.recv().await {
         if open.len() >= sweep_at {
             open.retain(|task| !task.is_finished());
             sweep_at = (open.len() * 2).clamp(64, CONNECTIONS_MAX);
         }
-        // The conversion only fails when the process has no file descriptors left; the client sees a closed connection.
+        // The conversion only fails when the process has no file descriptors left; the client sees
+        // a closed connection.
         if open.len() < CONNECTIONS_MAX
             && let Ok(stream) = TcpStream::from_std(handover.stream)
         {
@@ -110,10 +115,11 @@ async fn serve(
         }
     }
     for task in open {
-        // A connection that panicked is as closed as any other.
+        // A connection task that panicked is closed like any other.
         let _ = task.await;
     }
-    // What calls still do after their answers has no connection any more, and would end with the runtime of this thread.
+    // Calls can keep running after their response, without a connection. Wait for them, because
+    // they would end with this thread's runtime.
     while doors.incoming.services.calls_under_way() > 0 {
         sleep(doors.os.clock.as_ref(), REST_POLL).await;
     }
@@ -142,7 +148,8 @@ impl Doors {
         }
     }
 
-    /// Until it ends, this host stops, or the certificates change: the client then comes again, if it still may.
+    /// Serves a TLS client until it disconnects, this host stops, or the certificates change. The
+    /// client then reconnects if it is still authorized.
     async fn certified(&self, stream: TcpStream, mut stop: watch::Receiver<bool>) {
         let Ok(address) = stream.peer_addr() else {
             return;
@@ -177,8 +184,8 @@ impl Doors {
     }
 }
 
-/// Gives the connections of one address to the serving threads in turn: with few connections the kernel's own spreading would leave cores idle. As many as
-/// `crowd` has room for.
+/// Accepts connections on one address, up to the limit of `crowd`, and distributes them round-robin
+/// to the serving threads. With few connections, the kernel's own balancing would leave cores idle.
 pub async fn accept(
     entrance: Entrance,
     (listener, address): (TcpListener, std::net::SocketAddr),
@@ -189,7 +196,7 @@ pub async fn accept(
     log: Log,
 ) {
     let mut turn = 0;
-    // The socket of a service manager may listen on more addresses than the cluster file allows.
+    // A socket from a service manager may listen on more addresses than the cluster file allows.
     let is_wider = listener
         .local_addr()
         .is_ok_and(|own| super::listening::is_wider(own, address));
@@ -213,7 +220,7 @@ pub async fn accept(
                 hand_over(&handovers, turn, entrance, stream, Some(seat)).await;
             }
             None if entrance == Entrance::Http => {
-                // As far as it gets without waiting: whoever has no place gets no time either.
+                // Best effort: a rejected connection is not worth waiting for.
                 let _ = stream.try_write(refusal::NO_ROOM.as_bytes());
             }
             None => {}
@@ -221,7 +228,8 @@ pub async fn accept(
     }
 }
 
-/// Gives a connection to the thread whose turn it is. One that is far behind is passed over.
+/// Passes a connection to the thread selected by `turn`, or to the next one if that thread's queue
+/// is full.
 pub async fn hand_over(
     handovers: &Handovers,
     turn: usize,
@@ -230,7 +238,8 @@ pub async fn hand_over(
     seat: Option<Seat>,
 ) {
     let (turn, next) = (turn % handovers.len(), (turn + 1) % handovers.len());
-    // Only fails when the process has no file descriptors left; the client sees a closed connection.
+    // Only fails when the process has no file descriptors left; the client sees a closed
+    // connection.
     let Ok(stream) = stream.into_std() else {
         return;
     };

@@ -1,4 +1,4 @@
-//! What every thread of a host that makes or takes calls is made with.
+//! Builds the per-thread parts of a host that make or serve calls.
 
 use super::parts;
 use super::serving::Doors;
@@ -28,7 +28,7 @@ use crate::values::interface::FunctionName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::mpsc;
-/// What every thread that makes or takes calls shares with the others.
+/// State shared by all threads that make or serve calls.
 pub(super) struct Shared {
     pub(super) config: Arc<Config>,
     pub(super) host: HostName,
@@ -49,7 +49,7 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    /// A router with connections of its own, for one thread.
+    /// Creates a router with dedicated connections for one thread.
     pub(super) fn router(&self) -> (Arc<Wire>, Arc<dyn Dispatch>) {
         let wire = Arc::new(Wire::new(
             Arc::clone(&self.peers),
@@ -63,7 +63,7 @@ impl Shared {
         (wire, Arc::new(router))
     }
 
-    /// What connections of other hosts need on one thread, whose router is behind `dispatch`.
+    /// Creates the handler for peer connections on the thread whose router is `dispatch`.
     pub(super) fn incoming(&self, dispatch: Arc<dyn Dispatch>) -> Arc<Incoming> {
         Arc::new(Incoming {
             services: Arc::clone(&self.services),
@@ -81,7 +81,8 @@ impl Shared {
         })
     }
 
-    /// What the ways to other replicas are made with, on the thread of the groups, whose connections are `wire`.
+    /// Builds the parts of the replica transport for the groups' thread, whose connections are
+    /// `wire`.
     pub(super) fn replicas(
         &self,
         wire: Arc<Wire>,
@@ -103,7 +104,7 @@ impl Shared {
         }
     }
 
-    /// What one serving thread needs.
+    /// Creates the handlers of one serving thread.
     pub(super) fn doors(&self) -> Doors {
         let (_, dispatch) = self.router();
         let deduplicating = self.services.iter().filter(|slot| {

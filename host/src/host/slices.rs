@@ -1,4 +1,5 @@
-//! Shows the partitions that this host leads how far the others are, until the slices of their service are divided among all of them.
+//! Drives slice rebalancing. Sends the progress of all partitions to those that this host leads,
+//! until the service's slices are spread across all of them.
 
 use crate::call::dispatch::ServiceId;
 use crate::control::registry::{Outcome, Registry, RegistryError};
@@ -15,32 +16,33 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-/// What one entry copies: commands of its partition wait a millisecond or two for it.
+/// Bytes copied per log entry. Commands of the partition wait a millisecond or two for each.
 const STEP_BYTES: usize = 256 << 10;
-/// Between two steps.
+/// Pause between two steps.
 const STEP_PAUSE: Duration = Duration::from_millis(4);
-/// While a partition has no leader, or a host is not certain to keep it.
+/// Pause while a partition has no leader, or a host might still roll it back.
 const WAIT_PAUSE: Duration = Duration::from_millis(100);
-/// While nothing is to be moved. Only `group recover` changes that.
+/// Pause while nothing needs to move. Only `group recover` changes that.
 const SETTLED_PAUSE: Duration = Duration::from_secs(5);
 
-/// The task's means.
+/// Dependencies of the slice rebalancing task.
 pub struct Mover {
-    /// What runs here.
+    /// The services of this host.
     pub services: Arc<Services>,
-    /// The cluster's state, if it keeps one.
+    /// The client of the `control` registry, if enabled.
     pub registry: Option<Registry>,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
 impl Mover {
-    /// Looks after one service for as long as the host runs.
+    /// Rebalances one service for as long as the host runs.
     pub async fn run(self, service: ServiceId) {
         let Some(slot) = self.services.get(service) else {
             return;
         };
-        // Until then no move begins. Those under way end all the same: calls wait for them.
+        // No new move starts until all hosts have adopted the partitions. Moves in progress still
+        // finish, because calls wait for them.
         let count = AtomicU32::new(1);
         let adopted = async {
             while !self.is_adopted(slot).await {
@@ -61,7 +63,7 @@ impl Mover {
     }
 
     async fn settle(&self, slot: &Slot, count: &AtomicU32) -> Result<(), DraftError> {
-        // Replicas show each entry at once while their position is watched.
+        // While their position is watched, replicas publish each entry immediately.
         let _watch = slot.service.published.as_ref().map(Published::position);
         loop {
             let shown = slot.groups.iter().map(|group| group.published().asked());
@@ -79,9 +81,10 @@ impl Mover {
         }
     }
 
-    /// Whether all hosts of the service have all partitions for good. A host with a revision on trial may still go back to fewer.
+    /// Returns whether all hosts of the service have permanently adopted all partitions. A host
+    /// with a revision on trial may still roll back to fewer.
     async fn is_adopted(&self, slot: &Slot) -> bool {
-        // A group begins only when all of its hosts have it.
+        // A group starts only once all its hosts have it.
         let has_begun = |group: &GroupHandle| group.knows_leader() || group.is_removed();
         if !slot.groups.iter().all(has_begun) {
             return false;
@@ -98,7 +101,8 @@ impl Mover {
             if !own.all(|standing| standing.outcome == Outcome::Running) {
                 return Ok(false);
             }
-            // A newer revision may have lowered the number again, while the new partitions were not founded.
+            // A newer revision may have lowered the count again before the new partitions were
+            // founded.
             let active = registry
                 .config_at(registry.lifecycle().await?.revision, Path::new(""))
                 .await?;

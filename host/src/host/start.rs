@@ -1,4 +1,5 @@
-//! How a host starts, in stages that each rest on those before: files, addresses, services, ways to other hosts, doors.
+//! Host startup, in stages that each depend on the previous ones: files, addresses, services, peer
+//! connections, accept loops.
 
 use super::room::Room;
 use super::serving::{self, Entrance};
@@ -20,7 +21,8 @@ mod opened;
 mod tended;
 mod wired;
 
-/// Starts a host. When this returns it serves; services that could not be loaded are in its status and its log.
+/// Starts a host, which is serving when this returns. Services that failed to load are reported in
+/// its status and its log.
 ///
 /// # Errors
 /// See [`StartError`].
@@ -34,7 +36,8 @@ pub async fn start(options: Options) -> Result<Host, StartError> {
         os,
     } = options;
     let (opened, operation) = Opened::open(&config, &name, &os)?;
-    // Bound before anything is loaded, so that a taken port is known at once; clients that come early wait in the kernel's queue.
+    // Bind before loading, so that a port in use is detected immediately. Early clients wait in the
+    // kernel's backlog.
     let (bound, sockets) = Bound::bind(&opened)?;
     let (loaded, recovered) = Loaded::load(&opened, &bound, program).await?;
     let (replicas, accepted) = mpsc::channel(replicas::ACCEPTED_MAX);
@@ -94,7 +97,7 @@ pub async fn start(options: Options) -> Result<Host, StartError> {
     })
 }
 
-/// Opens the doors for customers and programs.
+/// Starts accepting HTTP and `api` connections.
 fn accept(
     opened: &Opened,
     bound: &Bound,

@@ -1,7 +1,8 @@
-//! Whose a data folder is. A host finds what it keeps by its name: one that got another name would begin with nothing beside what it kept, and say nothing.
+//! Detects renamed hosts. A host finds its data by name, so a renamed host would silently start
+//! empty next to its old data.
 //!
-//! So each host notes in its folder where its cluster reaches it. One that keeps nothing yet looks whether another folder, whose host is not in the
-//! cluster file, has its own addresses.
+//! Each host therefore records its addresses in its directory. A host without data checks whether
+//! another directory, whose host is not in the cluster file, has recorded the same addresses.
 
 use super::StartError;
 use crate::config::{Config, Host};
@@ -12,21 +13,21 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::Path;
 
-/// The note, below the folder of the host.
+/// File name of the record, relative to the host's directory.
 const FILE: &str = "host.json";
 
-/// A host, whatever its name is.
+/// The identity of a host, independent of its name.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Whose {
-    /// The name of its cluster.
+    /// The cluster's name.
     cluster: String,
-    /// Where it listens.
+    /// The host's listen addresses.
     addresses: Vec<SocketAddr>,
 }
 
 impl Whose {
     fn of(config: &Config, host: &Host) -> Self {
-        // A port that the system chooses says nothing.
+        // Port 0 does not identify a host.
         let is_chosen = |address: &SocketAddr| address.port() != 0;
         let addresses = [host.http, host.peer, host.api, host.admin];
         Self {
@@ -35,7 +36,8 @@ impl Whose {
         }
     }
 
-    /// What was noted in a folder; versions that noted nothing have written down what they took up of the cluster's state.
+    /// Reads the record in a directory. For older versions that wrote none, derives it from the
+    /// adopted revision.
     fn noted(folder: &Path, name: &str, os: &Os) -> Option<Self> {
         if let Ok(bytes) = os.disk.read(&folder.join(FILE)) {
             return serde_json::from_slice(&bytes).ok();
@@ -51,7 +53,7 @@ impl Whose {
     }
 }
 
-/// Notes whose the folder of a host is.
+/// Records the owner of a host's directory.
 ///
 /// # Errors
 /// [`StartError::Data`].
@@ -65,7 +67,7 @@ pub(super) fn note(config: &Config, host: &Host, os: &Os) -> Result<(), StartErr
     written.map_err(|source| StartError::Data { path, source })
 }
 
-/// Refuses a host that would begin with nothing although it kept something, under another name.
+/// Rejects a host that would start empty although it has data under another name.
 ///
 /// # Errors
 /// [`StartError::Renamed`].
@@ -77,7 +79,7 @@ pub(super) fn check(config: &Config, host: &Host, os: &Os) -> Result<(), StartEr
         return Ok(());
     }
     let own = Whose::of(config, host);
-    // Without a data root there is nothing at all.
+    // A missing data root has no directories to check.
     for folder in os.disk.list(data).unwrap_or_default() {
         let Some(name) = folder.file_name().and_then(|name| name.to_str()) else {
             continue;
@@ -96,7 +98,7 @@ pub(super) fn check(config: &Config, host: &Host, os: &Os) -> Result<(), StartEr
     Ok(())
 }
 
-/// Whether no host has run in this folder before.
+/// Returns whether no host has run in this directory before.
 pub(super) fn is_new(folder: &Path, os: &Os) -> bool {
     os.disk.read(&folder.join(FILE)).is_err() && !keeps_something(folder, os)
 }

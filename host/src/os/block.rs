@@ -1,7 +1,8 @@
-//! Files that are written in place and synced: what the log and the state store are made of.
+//! Files that are written in place and fsynced, used by the log and the state store.
 //!
-//! Unlike [`Disk`](super::Disk), whose files are replaced as a whole, these promise nothing until they are synced: what was written since the last
-//! [`BlockFile::sync`] may be there after a crash, or not, or in part.
+//! Unlike the files of [`Disk`](super::Disk), which are replaced atomically, these guarantee
+//! nothing until they are synced. After a crash, data written since the last [`BlockFile::sync`]
+//! may be present, missing or partial.
 
 use rustix::io::Errno;
 use std::fs;
@@ -12,9 +13,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-/// Whether an operation failed for a reason that passes and says nothing of the disk: it has no room, or the system has no memory or no descriptor to spare.
+/// Returns whether an error is transient and does not indicate a faulty disk: the disk is full, or
+/// the system is out of memory or file descriptors.
 ///
-/// Not to be asked of a sync: whatever it says, what it should have made durable may be lost.
+/// Do not use this for a failed sync. Whatever the error, the unsynced data may be lost.
 #[must_use]
 pub fn is_passing(error: &io::Error) -> bool {
     matches!(
@@ -23,7 +25,7 @@ pub fn is_passing(error: &io::Error) -> bool {
     ) || is_shortage(error)
 }
 
-/// Whether the system merely was too busy.
+/// Returns whether the error is a temporary resource shortage.
 fn is_shortage(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -34,119 +36,126 @@ fn is_shortage(error: &io::Error) -> bool {
     )
 }
 
-/// A folder's files, written in place.
+/// A file system whose files are written in place.
 pub trait BlockDisk: Send + Sync {
     /// Opens a file for reading and writing.
     ///
     /// # Errors
-    /// `NotFound`: there is none. Others as the operating system says.
+    /// `NotFound` if the file does not exist, or any other OS error.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn BlockFile>>;
 
-    /// Opens a file that is only read, which this user need not be allowed to change.
+    /// Opens a file read-only, which needs no write permission.
     ///
     /// # Errors
-    /// As [`open`](Self::open).
+    /// As for [`open`](Self::open).
     fn open_to_read(&self, path: &Path) -> io::Result<Arc<dyn BlockFile>> {
         self.open(path)
     }
 
-    /// Makes an empty file and opens it. The file itself is durable only once [`sync_folder`](Self::sync_folder) returned.
+    /// Creates an empty file and opens it. Its directory entry is durable only after
+    /// [`sync_folder`](Self::sync_folder).
     ///
     /// # Errors
-    /// `AlreadyExists`: there is one. `StorageFull`. Others as the operating system says.
+    /// `AlreadyExists`, `StorageFull`, or any other OS error.
     fn create(&self, path: &Path) -> io::Result<Arc<dyn BlockFile>>;
 
-    /// Gives a file another name, in the same folder, replacing what had it. Durable only once [`sync_folder`](Self::sync_folder) returned.
+    /// Renames a file within its directory, replacing any existing target. Durable only after
+    /// [`sync_folder`](Self::sync_folder).
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
-    /// Removes a file. Durable only once [`sync_folder`](Self::sync_folder) returned.
+    /// Removes a file. Durable only after [`sync_folder`](Self::sync_folder).
     ///
     /// # Errors
-    /// `NotFound`: there is none. Others as the operating system says.
+    /// `NotFound` if the file does not exist, or any other OS error.
     fn remove(&self, path: &Path) -> io::Result<()>;
 
-    /// The files directly below `folder`, sorted; none if there is no such folder.
+    /// Lists the files directly in `folder`, sorted. A missing directory counts as empty.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn list(&self, folder: &Path) -> io::Result<Vec<PathBuf>>;
 
-    /// Makes a folder and its parents, durably and for this user alone; one that exists is fine.
+    /// Durably creates a directory and its parents, accessible only to this user. Succeeds if it
+    /// already exists.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn create_folder(&self, folder: &Path) -> io::Result<()>;
 
-    /// Makes names made, changed and removed in `folder` durable.
+    /// Makes the creations, renames and removals in `folder` durable.
     ///
     /// # Errors
-    /// As the operating system says. What is durable is then unknown.
+    /// Any OS error. It is then unknown which changes are durable.
     fn sync_folder(&self, folder: &Path) -> io::Result<()>;
 }
 
-/// A file that is written in place. Its handle may be used by several threads.
+/// A file that is written in place. Several threads may share its handle.
 pub trait BlockFile: Send + Sync {
-    /// Its length in bytes.
+    /// Returns the length in bytes.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn len(&self) -> io::Result<u64>;
 
-    /// Whether it has no bytes.
+    /// Returns whether the file is empty.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn is_empty(&self) -> io::Result<bool> {
         self.len().map(|length| length == 0)
     }
 
-    /// Makes it longer, by zeros, or shorter. Room for a longer one is taken when it is written.
+    /// Truncates the file or extends it with zeros. Disk space for an extension is allocated only
+    /// when it is written.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn set_len(&self, length: u64) -> io::Result<()>;
 
-    /// Takes room on the disk for the first `length` bytes, so that writing them later cannot fail for want of it. The file becomes at
-    /// least as long; new bytes are zeros.
+    /// Allocates disk space for the first `length` bytes, so that later writes to them cannot fail
+    /// for lack of space. Extends the file with zeros if necessary.
     ///
     /// # Errors
-    /// `StorageFull`: the disk has no room; nothing was lost. Others as the operating system says.
+    /// `StorageFull`, in which case no data was lost, or any other OS error.
     fn allocate(&self, length: u64) -> io::Result<()>;
 
-    /// Reads bytes that are all there.
+    /// Fills `bytes` from `offset`.
     ///
     /// # Errors
-    /// `UnexpectedEof`: the file is shorter. Others as the operating system says.
+    /// `UnexpectedEof` if the file is too short, or any other OS error.
     fn read_at(&self, offset: u64, bytes: &mut [u8]) -> io::Result<()>;
 
-    /// Writes bytes, making the file longer if need be.
+    /// Writes `bytes` at `offset`, extending the file if necessary.
     ///
     /// # Errors
-    /// `StorageFull`: the disk has no room; part may have been written. Others as the operating system says.
+    /// `StorageFull`, possibly after a partial write, or any other OS error.
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Returns once everything written so far, and the length, is on the disk.
+    /// Returns once all writes so far and the file's length are on disk.
     ///
     /// # Errors
-    /// As the operating system says. What was written since the last sync may be lost, even if a later sync succeeds: never try again. Also if it says `StorageFull`, as network file systems and thin
-    /// volumes do.
+    /// Any OS error. Data written since the last sync may be lost even if a later sync succeeds, so
+    /// never retry. This includes `StorageFull`, which network file systems and thin volumes can
+    /// return.
     fn sync(&self) -> io::Result<()>;
 }
 
 /// The file system of the machine.
 pub struct RealBlockDisk;
 
-/// Zeros are written this many at a time.
+/// Chunk size for writing zeros.
 const ZEROS_BYTES: usize = 1 << 20;
 
-/// What fails because the system is too busy is tried again so often, after such a pause. A second in all: the log waits meanwhile.
+/// Retry count and delay after a resource shortage. They total one second, during which the log is
+/// blocked.
 const TRIES_MAX: u32 = 50;
 const TRY_PAUSE: Duration = Duration::from_millis(20);
 
-/// A descriptor that is let go when the process has no other one: a log that cannot open a file must not end a host whose customers have taken them all.
+/// A spare file descriptor, released when the process runs out. Clients that use up all descriptors
+/// must not crash the host by keeping its log from opening a file.
 static RESERVE: Mutex<Option<fs::File>> = Mutex::new(None);
 
 fn patiently<T>(mut work: impl FnMut() -> io::Result<T>) -> io::Result<T> {
@@ -162,12 +171,12 @@ fn patiently<T>(mut work: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     work()
 }
 
-/// The same for what takes a descriptor.
+/// Like `patiently`, for operations that open a descriptor. Restores the spare afterwards.
 fn opening<T>(work: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     let opened = patiently(work);
     let mut reserve = reserve();
     if reserve.is_none() {
-        // If there is none left, the next time.
+        // If no descriptor is free, try again next time.
         *reserve = fs::File::open("/dev/null").ok();
     }
     opened
@@ -188,7 +197,7 @@ impl BlockDisk for RealBlockDisk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Arc<dyn BlockFile>> {
-        // What services keep is for the user who runs them.
+        // Service data is readable only by the user who runs the host.
         let mut options = fs::File::options();
         options.read(true).write(true).create_new(true).mode(0o600);
         Ok(Arc::new(RealBlockFile(opening(|| options.open(path))?)))
@@ -257,8 +266,8 @@ impl BlockFile for RealBlockFile {
         self.0.set_len(length)
     }
 
-    /// Written as zeros, not merely reserved: syncing a first write to reserved room takes twice as long, since the file system
-    /// has to note that it now has content.
+    /// Writes zeros instead of only reserving space. Syncing the first write to reserved space
+    /// takes twice as long, because the file system must also update its metadata.
     fn allocate(&self, length: u64) -> io::Result<()> {
         let zeros = vec![0; ZEROS_BYTES];
         let mut offset = self.len()?;

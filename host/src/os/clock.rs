@@ -1,4 +1,4 @@
-//! Time: a monotonic clock, a wall clock, and sleeping until a moment of the monotonic one.
+//! Time: a monotonic clock, a wall clock, and sleeping until a monotonic deadline.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -8,21 +8,23 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 pub mod cluster;
 
-/// A future that resolves at a moment.
+/// A future that resolves at a deadline.
 pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// Monotonic and wall time of one host.
 pub trait Clock: Send + Sync {
-    /// Time since an arbitrary moment before this host started; never goes back.
+    /// Returns the time since an arbitrary point before this host started. Never decreases.
     fn monotonic(&self) -> Duration;
 
-    /// Time since 1970-01-01T00:00:00Z, as this host believes; may jump.
+    /// Returns this host's time since the Unix epoch. May jump.
     fn wall(&self) -> Duration;
 
-    /// Resolves once [`monotonic`](Clock::monotonic) has reached `moment`; at once if it has.
+    /// Resolves once [`monotonic`](Clock::monotonic) reaches `moment`, or immediately if it already
+    /// has.
     fn sleep_until(&self, moment: Duration) -> Sleep;
 
-    /// The readings of the other hosts' clocks, if this is the clock of a running host. Read the time with [`cluster::now`].
+    /// Returns the readings of the other hosts' clocks, if this is the clock of a running host.
+    /// Read the time with [`cluster::now`].
     fn cluster(&self) -> Option<&cluster::ClusterTime> {
         None
     }
@@ -49,14 +51,14 @@ impl Clock for RealClock {
     }
 
     fn wall(&self) -> Duration {
-        // A machine set before 1970 reads as 1970: callers only ever compare or print this.
+        // A clock set before 1970 reads as 1970. Callers only compare or print this value.
         SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .unwrap_or_default()
     }
 
     fn sleep_until(&self, moment: Duration) -> Sleep {
-        // A moment too far to represent is the same as one nobody lives to see.
+        // A deadline too distant to represent is effectively never.
         let moment = self
             .started
             .checked_add(moment)
@@ -65,7 +67,7 @@ impl Clock for RealClock {
     }
 }
 
-/// A clock whose wall time is wrong, for drills; its monotonic time is right.
+/// A clock with skewed wall time and correct monotonic time, for fault drills.
 pub struct SkewedClock {
     clock: Arc<dyn Clock>,
     ahead: Duration,
@@ -73,7 +75,7 @@ pub struct SkewedClock {
 }
 
 impl SkewedClock {
-    /// `clock`, but `ahead` and `behind` of the right time.
+    /// Wraps `clock`, adding `ahead` to its wall time and subtracting `behind`.
     #[must_use]
     pub fn new(clock: Arc<dyn Clock>, ahead: Duration, behind: Duration) -> Self {
         Self {
@@ -98,13 +100,14 @@ impl Clock for SkewedClock {
     }
 }
 
-/// `moment` passed before `future` was done.
+/// The deadline passed before the future completed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the deadline passed")]
 pub struct Elapsed;
 
 pin_project_lite::pin_project! {
-    /// A future that ends at a moment, done or not. A type of its own: an `async` function would have room for `future` twice.
+    /// A future with a deadline. It is a named type because an `async` function would store
+    /// `future` twice.
     pub struct Timeout<F> {
         #[pin]
         future: F,
@@ -117,7 +120,7 @@ impl<F: Future> Future for Timeout<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let this = self.project();
-        // The result wins a tie: work that is done is not thrown away.
+        // The result wins a tie, so that completed work is not discarded.
         if let Poll::Ready(output) = this.future.poll(context) {
             return Poll::Ready(Ok(output));
         }
@@ -125,7 +128,7 @@ impl<F: Future> Future for Timeout<F> {
     }
 }
 
-/// Runs `future` until `moment` of `clock`, then gives up on it with [`Elapsed`].
+/// Runs `future` until `clock` reaches `moment`, then fails with [`Elapsed`].
 pub fn timeout_at<F: Future>(clock: &dyn Clock, moment: Duration, future: F) -> Timeout<F> {
     Timeout {
         future,
@@ -133,7 +136,7 @@ pub fn timeout_at<F: Future>(clock: &dyn Clock, moment: Duration, future: F) -> 
     }
 }
 
-/// [`timeout_at`] counted from now.
+/// Like [`timeout_at`], with a duration from now.
 pub fn timeout<F: Future>(clock: &dyn Clock, duration: Duration, future: F) -> Timeout<F> {
     timeout_at(clock, clock.monotonic().saturating_add(duration), future)
 }
@@ -145,14 +148,14 @@ pub async fn sleep(clock: &dyn Clock, duration: Duration) {
         .await;
 }
 
-/// A clock for tests that stands still until it is moved, and then wakes whoever waited for that moment.
+/// A test clock that moves only when advanced, and then wakes the sleepers that are due.
 #[cfg(test)]
 #[derive(Default)]
 pub struct ManualClock(tokio::sync::watch::Sender<Duration>);
 
 #[cfg(test)]
 impl ManualClock {
-    /// Moves it forward.
+    /// Advances the clock.
     pub fn advance(&self, by: Duration) {
         self.0.send_modify(|now| *now += by);
     }
@@ -171,7 +174,7 @@ impl Clock for ManualClock {
     fn sleep_until(&self, moment: Duration) -> Sleep {
         let mut now = self.0.subscribe();
         Box::pin(async move {
-            // The end of the clock is the end of its test.
+            // The clock is dropped only when its test ends.
             let _ = now.wait_for(|now| *now >= moment).await;
         })
     }

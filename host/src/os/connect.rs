@@ -1,21 +1,23 @@
-//! TCP connections to a server by name, with the check that keeps components away from admin interfaces.
+//! TCP connections to a server by name, with the check that keeps components away from admin
+//! interfaces.
 
 use super::network::{Network, TcpStream};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 
-/// Why there is no connection.
+/// A failure to connect.
 #[derive(Debug, thiserror::Error)]
 pub enum NotConnected {
-    /// The name leads to the admin interface of a host, which is closed to components.
+    /// The name resolves to a host's admin interface, which is closed to components.
     #[error("{0} is the admin interface of a host")]
     Closed(SocketAddr),
-    /// No address of the name can be reached; this is what the last one said.
+    /// No address of the name is reachable. Holds the last error.
     #[error(transparent)]
     Failed(#[from] io::Error),
 }
 
-/// Connects to the first address of `host` that can be reached. `host` is a name, or an address without brackets.
+/// Connects to the first address of `host` that can be reached. `host` is a name, or an address
+/// without brackets.
 ///
 /// # Errors
 /// See [`NotConnected`].
@@ -28,7 +30,7 @@ pub async fn connect(
     let mut failed = io::Error::from(io::ErrorKind::NotFound);
     for address in addresses(network, host).await? {
         let address = SocketAddr::new(address, port);
-        // A name may lead there though the configuration does not.
+        // A name may resolve to an admin address even if the configuration does not mention it.
         if is_closed(closed, address) {
             return Err(NotConnected::Closed(address));
         }
@@ -40,7 +42,7 @@ pub async fn connect(
     Err(failed.into())
 }
 
-/// The addresses of `host`, which is a name or an address without brackets.
+/// Resolves `host`, which is a name or an address without brackets.
 pub(super) async fn addresses(network: &dyn Network, host: &str) -> io::Result<Vec<IpAddr>> {
     match host.parse::<IpAddr>() {
         Ok(address) => Ok(vec![address]),
@@ -48,7 +50,7 @@ pub(super) async fn addresses(network: &dyn Network, host: &str) -> io::Result<V
     }
 }
 
-/// Whether a connection to `address` would reach one of `closed`.
+/// Returns whether a connection to `address` would reach one of `closed`.
 pub(super) fn is_closed(closed: &[SocketAddr], address: SocketAddr) -> bool {
     let ip = address.ip().to_canonical();
     // The kernel connects 0.0.0.0 and :: to loopback.

@@ -1,15 +1,15 @@
-//! The terminal, or whatever standard error and output are connected to.
+//! Console I/O, with escaping of characters that could control a terminal.
 
 use super::structured;
 use std::borrow::Cow;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 
-/// What stays as it is in a text of several lines.
+/// Control characters left unescaped in multi-line text.
 pub const IN_TEXT: &[char] = &['\n', '\t'];
-/// What stays as it is in one line.
+/// Control characters left unescaped in a single line.
 pub const IN_LINE: &[char] = &['\t'];
 
-/// The looks that this program gives to text, as a terminal is told of them; the first ends the others.
+/// The ANSI styles that the binary uses. The first resets the others.
 pub const LOOKS: [&str; 6] = [
     "\u{1b}[0m",
     "\u{1b}[1m",
@@ -19,8 +19,9 @@ pub const LOOKS: [&str; 6] = [
     "\u{1b}[33m",
 ];
 
-/// Whether a terminal does something else with a character than to show it: control characters of both sets, marks that turn the direction of what
-/// comes after them, ends of lines that are none. Texts of customers and components have them by mistake or to deceive.
+/// Returns whether a terminal would act on a character instead of displaying it: C0 and C1
+/// controls, bidirectional marks, and Unicode line separators. Text from clients and components can
+/// contain these by mistake or to deceive.
 fn is_unseen(character: char) -> bool {
     character.is_control()
         || matches!(
@@ -44,7 +45,8 @@ fn written_out<'a>(text: &'a str, kept: &[char], write: impl Fn(char) -> String)
     Cow::Owned(seen)
 }
 
-/// `text` as people may be shown it: what a terminal would not show is written out, as `\u{9b}`, but for `kept`.
+/// Makes `text` safe to display. Escapes invisible characters other than `kept`, for example as
+/// `\u{9b}`.
 #[must_use]
 pub fn visible<'a>(text: &'a str, kept: &[char]) -> Cow<'a, str> {
     written_out(text, kept, |character| {
@@ -52,16 +54,16 @@ pub fn visible<'a>(text: &'a str, kept: &[char]) -> Cow<'a, str> {
     })
 }
 
-/// The same of a JSON text, which stays the same value.
+/// Like [`visible`] for JSON. The result parses to the same value.
 #[must_use]
 pub fn visible_json(text: &str) -> Cow<'_, str> {
-    // All of them have four digits, and stand only within texts.
+    // All these characters fit in four hex digits, and occur only inside strings.
     written_out(text, IN_TEXT, |character| {
         format!("\\u{:04x}", u32::from(character))
     })
 }
 
-/// The same of lines in which some text has one of the [`LOOKS`].
+/// Like [`visible`], but preserves the styles in [`LOOKS`].
 #[must_use]
 pub fn visible_with_looks(text: &str) -> Cow<'_, str> {
     let Some(first) = text.find('\u{1b}') else {
@@ -88,7 +90,7 @@ pub fn visible_with_looks(text: &str) -> Cow<'_, str> {
     Cow::Owned(seen)
 }
 
-/// Writes one line to standard error. A closed standard error loses the line and nothing else.
+/// Writes one line to standard error. If standard error is closed, the line is silently lost.
 pub fn line(text: &str) {
     if structured::is_on() {
         return structured::say(text);
@@ -98,23 +100,24 @@ pub fn line(text: &str) {
         false => visible(text, IN_TEXT),
     };
     let mut stderr = std::io::stderr().lock();
-    // One write, so that lines of several processes do not mix.
+    // A single write, so that lines from several processes do not interleave.
     let _ = stderr.write_all(format!("{text}\n").as_bytes());
 }
 
-/// Whether a person watches standard error.
+/// Returns whether standard error is a terminal.
 #[must_use]
 pub fn is_watched() -> bool {
     std::io::stderr().is_terminal()
 }
 
-/// Whether a person can be asked something.
+/// Returns whether the session is interactive, so that the user can be prompted.
 #[must_use]
 pub fn is_answered() -> bool {
     io::stdin().is_terminal() && is_watched()
 }
 
-/// Asks a person, who says yes by `y` or `yes`. Blocks this thread until there is an answer, so only for a command that does nothing else.
+/// Prompts for confirmation, and accepts `y` or `yes`. Blocks the thread, so use it only in a
+/// command that does nothing else.
 ///
 /// # Errors
 /// Standard input cannot be read.
@@ -123,15 +126,16 @@ pub fn confirm(question: &str) -> io::Result<bool> {
     Ok(matches!(answer.to_ascii_lowercase().as_str(), "y" | "yes"))
 }
 
-/// Asks a person for one line, and returns it without the space around it; nothing at the end of standard input. Blocks as [`confirm`] does.
+/// Prompts for one line and returns it trimmed, or empty at the end of standard input. Blocks like
+/// [`confirm`].
 ///
 /// # Errors
 /// Standard input cannot be read.
 pub fn ask(question: &str) -> io::Result<String> {
-    /// Whoever types more than this means no answer that there is.
+    /// Longer than any valid reply.
     const ANSWER_BYTES_MAX: u64 = 64;
     let mut stderr = io::stderr().lock();
-    // A closed standard error loses the question, and an answer to nothing is a no.
+    // If standard error is closed, the prompt is lost and an empty reply counts as no.
     let _ = stderr.write_all(format!("{question} ").as_bytes());
     let _ = stderr.flush();
     drop(stderr);

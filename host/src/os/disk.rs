@@ -1,4 +1,4 @@
-//! Files: whole reads, atomic writes, and a lock on a folder.
+//! Files: whole-file reads, atomic writes and directory locks.
 
 use std::fs;
 use std::io::{self, Write};
@@ -10,121 +10,127 @@ pub mod bulk;
 
 /// Files of one host.
 pub trait Disk: Send + Sync {
-    /// The whole content of a file.
+    /// Reads an entire file.
     ///
     /// # Errors
-    /// As the operating system says; no content is lost.
+    /// Any OS error. No content is lost.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
 
-    /// Replaces a file by `content` so that a reader, or a restart after a crash, sees the old or the new content and nothing else.
-    /// Missing parent folders are made. In a folder that only this user may enter, only this user may read it.
+    /// Atomically replaces a file, so that a reader or a restart after a crash sees either the old
+    /// or the new content.
+    ///
+    /// Creates missing parent directories. In a directory that only this user may enter, the file
+    /// is readable only by this user.
     ///
     /// # Errors
-    /// As the operating system says; the old content is still there.
+    /// Any OS error. The old content remains.
     fn write_atomic(&self, path: &Path, content: &[u8]) -> io::Result<()>;
 
-    /// The same, for a file that only this user may read from its first moment on.
+    /// Like [`write_atomic`](Self::write_atomic), but the file is readable only by this user from
+    /// its creation.
     ///
     /// # Errors
-    /// As the operating system says; the old content is still there.
+    /// Any OS error. The old content remains.
     fn write_private(&self, path: &Path, content: &[u8]) -> io::Result<()>;
 
-    /// Makes a folder and its parents, for this user alone; one that exists is fine, and stays as it is.
+    /// Creates a directory and its parents, accessible only to this user. An existing directory is
+    /// left unchanged.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn create_folder(&self, path: &Path) -> io::Result<()>;
 
-    /// Takes from other users what they may do with a folder beyond `others`. One that is missing is made, for this user alone.
+    /// Reduces other users' permissions on a directory to `others`. Creates a missing directory,
+    /// accessible only to this user.
     ///
     /// # Errors
-    /// As the operating system says, `PermissionDenied` if it belongs to another user.
+    /// `PermissionDenied` if another user owns the directory, or any other OS error.
     fn restrict(&self, folder: &Path, others: Others) -> io::Result<()>;
 
-    /// The number of the user to whom a file belongs.
+    /// Returns the user ID of a file's owner.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn owner(&self, path: &Path) -> io::Result<u32>;
 
-    /// When the file was last changed.
+    /// Returns a file's modification time.
     ///
     /// # Errors
-    /// As the operating system says, `NotFound` for a missing file.
+    /// `NotFound` if the file does not exist, or any other OS error.
     fn modified(&self, path: &Path) -> io::Result<SystemTime>;
 
-    /// Makes a file look as if it was last changed at `moment`.
+    /// Sets a file's modification time.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn set_modified(&self, path: &Path, moment: SystemTime) -> io::Result<()>;
 
     /// Removes a file.
     ///
     /// # Errors
-    /// As the operating system says, `NotFound` for a missing file.
+    /// `NotFound` if the file does not exist, or any other OS error.
     fn remove(&self, path: &Path) -> io::Result<()>;
 
-    /// Files and folders directly below `path`, sorted.
+    /// Lists the files and directories directly in `path`, sorted.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>>;
 
-    /// What is at `path` itself: links are not followed.
+    /// Returns the type of `path`, without following symlinks.
     ///
     /// # Errors
-    /// As the operating system says, `NotFound` if nothing is there.
+    /// `NotFound` if the path does not exist, or any other OS error.
     fn entry(&self, path: &Path) -> io::Result<Entry>;
 
-    /// Takes a folder for this process until the lock is dropped or the process ends, however it ends.
-    /// The folder is made if it is missing.
+    /// Locks a directory until the lock is dropped or the process exits for any reason. Creates the
+    /// directory if it is missing.
     ///
     /// # Errors
-    /// `WouldBlock`: another process holds it. Others as the operating system says.
+    /// `WouldBlock` if another process holds the lock, or any other OS error.
     fn lock(&self, folder: &Path) -> io::Result<FolderLock>;
 
-    /// The same, but waits, and blocks this thread, while another process holds the folder. Only for folders that nobody
-    /// holds for longer than it takes to write a few files.
+    /// Like [`lock`](Self::lock), but blocks the thread while another process holds the lock. Use
+    /// it only for locks that are held just long enough to write a few files.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Any OS error.
     fn lock_waiting(&self, folder: &Path) -> io::Result<FolderLock>;
 }
 
-/// The same file or folder by the one name that all its names lead to; by its whole name if it is not there.
+/// Returns the canonical path, or the absolute path if `path` does not exist.
 #[must_use]
 pub fn resolved(path: &Path) -> PathBuf {
     let whole = || std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     fs::canonicalize(path).unwrap_or_else(|_| whole())
 }
 
-/// What users other than this one may do with a folder.
+/// The access that other users may have to a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Others {
-    /// Not even look into it.
+    /// No access.
     Nothing,
-    /// What they could do before, but change nothing in it.
+    /// Their existing access, except for writing.
     Read,
 }
 
-/// What a path can be.
+/// The type of a directory entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Entry {
-    /// A file with so many bytes.
+    /// A regular file.
     File {
-        /// Now; it may grow.
+        /// The current size. The file may grow.
         bytes: u64,
     },
-    /// A folder.
+    /// A directory.
     Folder,
-    /// A symbolic link, wherever it leads.
+    /// A symbolic link, whatever its target.
     Link,
-    /// A pipe, a socket or a device: what may never end, or never begin.
+    /// A pipe, socket or device. Reading it may block forever or never end.
     Other,
 }
 
-/// Holds a folder; dropping it lets go.
+/// A lock on a directory, released on drop.
 pub struct FolderLock {
     _file: fs::File,
 }
@@ -132,7 +138,7 @@ pub struct FolderLock {
 /// The file system of the machine.
 pub struct RealDisk;
 
-/// Name of the file inside a folder that carries its lock.
+/// Name of the lock file inside a directory.
 const LOCK_FILE: &str = "lock";
 
 impl Disk for RealDisk {
@@ -153,10 +159,11 @@ impl Disk for RealDisk {
     }
 
     fn restrict(&self, folder: &Path, others: Others) -> io::Result<()> {
-        /// Read, write and enter, of the group and of all others.
+        /// Read, write and execute bits for the group and for others.
         const ALL: u32 = 0o077;
         const WRITE: u32 = 0o022;
-        /// Whoever may write to such a folder, as to `/tmp`, cannot replace what others have in it.
+        /// In a sticky directory such as `/tmp`, users with write access cannot replace each
+        /// other's entries.
         const STICKY: u32 = 0o1000;
         create_private(folder)?;
         let mode = fs::metadata(folder)?.mode();
@@ -243,12 +250,13 @@ fn lock_file(folder: &Path) -> io::Result<fs::File> {
 
 /// Who may read a file.
 enum Readers {
-    /// Whoever may enter its folder.
+    /// Every user who may enter the file's directory.
     Everybody,
     ThisUser,
 }
 
-/// A name alone is in the folder in which this process works; its parent is an empty path, which nothing can be opened by.
+/// Returns the directory of `path`. A bare file name has an empty parent, which cannot be opened,
+/// so this returns `.` instead.
 fn folder_of(path: &Path) -> &Path {
     let folder = path.parent().filter(|it| !it.as_os_str().is_empty());
     folder.unwrap_or(Path::new("."))
@@ -269,7 +277,8 @@ fn replace(path: &Path, content: &[u8], readers: Readers) -> io::Result<()> {
                 options.create(true).truncate(true).mode(mode)
             }
             Readers::ThisUser => {
-                // What another process with this number left behind may have been readable for more.
+                // A leftover file from an earlier process with the same PID may have wider
+                // permissions.
                 let _ = fs::remove_file(&temporary);
                 options.create_new(true).mode(0o600)
             }
@@ -278,11 +287,11 @@ fn replace(path: &Path, content: &[u8], readers: Readers) -> io::Result<()> {
         file.write_all(content)?;
         file.sync_all()?;
         fs::rename(&temporary, path)?;
-        // The rename itself is only durable once the folder is.
+        // The rename is durable only once the directory is synced.
         fs::File::open(folder)?.sync_all()
     })();
     if written.is_err() {
-        // The error that matters is the first one; a left-over temporary file harms nobody.
+        // Report the original error. A leftover temporary file is harmless.
         let _ = fs::remove_file(&temporary);
     }
     written
@@ -344,7 +353,7 @@ mod tests {
         let new = root.join("new/below");
         RealDisk.restrict(&new, Others::Nothing).expect("made");
         assert_eq!((mode(&root.join("new")), mode(&new)), (0o700, 0o700));
-        // What is shared with others stays so, but they may not put something else into it.
+        // A shared directory stays readable, but other users lose write access.
         for (before, after) in [(0o777, 0o755), (0o750, 0o750), (0o1777, 0o1777)] {
             set(&old, before);
             RealDisk.restrict(&old, Others::Read).expect("ours");

@@ -1,11 +1,11 @@
 //! Randomness.
 
-/// A source of random bytes fit for keys.
+/// A cryptographically secure source of random bytes.
 pub trait Entropy: Send + Sync {
-    /// Fills `bytes`.
+    /// Fills `bytes` with random data.
     fn fill(&self, bytes: &mut [u8]);
 
-    /// A random number.
+    /// Returns a random number.
     fn next(&self) -> u64 {
         let mut bytes = [0; 8];
         self.fill(&mut bytes);
@@ -13,7 +13,7 @@ pub trait Entropy: Send + Sync {
     }
 }
 
-/// The generator of the operating system.
+/// The operating system's random number generator.
 pub struct RealEntropy;
 
 impl Entropy for RealEntropy {
@@ -28,7 +28,7 @@ pub struct SeededEntropy(std::sync::atomic::AtomicU64);
 
 #[cfg(test)]
 impl SeededEntropy {
-    /// The sequence of `seed`.
+    /// Creates a generator from `seed`.
     pub fn new(seed: u64) -> Self {
         Self(std::sync::atomic::AtomicU64::new(seed))
     }

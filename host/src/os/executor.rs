@@ -1,16 +1,17 @@
-//! The tasks of one HTTP/2 connection, in the form in which hyper starts them.
+//! A hyper executor for the tasks of one HTTP/2 connection.
 //!
-//! [`Tasks`] owns them: they end with it, at the latest. What hyper gets is an [`Executor`], which owns nothing,
-//! so that a task that keeps one does not keep itself.
+//! [`Tasks`] owns the tasks and aborts them when dropped. hyper gets an [`Executor`], which is a
+//! weak reference, so a task that holds one does not keep itself alive.
 
 use super::task::{self, Task};
 use std::future::Future;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-/// Tasks are looked through for finished ones when there are this many, and whenever their number has doubled since.
+/// Finished tasks are swept when the list reaches this length, and again whenever it has doubled
+/// since the last sweep.
 const SWEEP_AT_MIN: usize = 64;
 
-/// Tasks of a connection; dropping this ends them at their next await.
+/// The tasks of a connection. Dropping this aborts them at their next await.
 #[derive(Default)]
 pub struct Tasks(Arc<Mutex<Open>>);
 
@@ -20,12 +21,12 @@ struct Open {
     sweep_at: usize,
 }
 
-/// Starts tasks that belong to a [`Tasks`]. After its end nothing is started.
+/// Spawns tasks owned by a [`Tasks`]. Does nothing once the owner is dropped.
 #[derive(Clone)]
 pub struct Executor(Weak<Mutex<Open>>);
 
 impl Tasks {
-    /// What starts tasks here.
+    /// Returns an executor that spawns into this set.
     #[must_use]
     pub fn executor(&self) -> Executor {
         Executor(Arc::downgrade(&self.0))

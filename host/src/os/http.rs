@@ -1,7 +1,9 @@
-//! The HTTP client for outgoing requests: those of components, the admin commands, the trace exporter and registry logins.
+//! The HTTP client for outgoing requests: those of components, the admin commands, the trace
+//! exporter and registry logins.
 //!
-//! A [`Client`] keeps idle connections for reuse, uses the proxies in the environment and trusts [`trust`](super::trust). It opens every socket through
-//! [`Network`](super::Network) and never follows redirects. Clients share no connections, so each one is a boundary between its users.
+//! A [`Client`] keeps idle connections for reuse, uses the proxies in the environment and trusts
+//! [`trust`](super::trust). It opens every socket through [`Network`](super::Network) and never
+//! follows redirects. Clients share no connections, so each one is a boundary between its users.
 
 use super::executor::Tasks;
 use super::{Clock, Os};
@@ -27,19 +29,20 @@ mod proxies;
 pub use connector::{ConnectError, Ends};
 pub use proxies::{Proxies, is_loopback};
 
-/// How the host names itself in its own requests.
+/// The `User-Agent` of the host's own requests.
 pub const USER_AGENT: &str = concat!(env!("CARGO_PKG_NAME"), "/", env!("CARGO_PKG_VERSION"));
-/// Shorter than the 5 s after which Node and Apache close idle connections, so that a request rarely meets a closing one.
+/// Shorter than the 5 s after which Node and Apache close idle connections, so that a request
+/// rarely races with the close.
 const IDLE_MAX: Duration = Duration::from_secs(4);
-/// Idle connections that one client keeps to one server.
+/// Maximum idle connections per client and server.
 const IDLE_CONNECTIONS_MAX: usize = 8;
 
-/// An error of any type.
+/// A type-erased error.
 pub type BoxError = Box<dyn Error + Send + Sync>;
 /// The body of a request. The default is empty.
 pub type Body = UnsyncBoxBody<Bytes, BoxError>;
 
-/// How a client connects.
+/// Connection options for a [`Client`].
 #[derive(Default)]
 pub struct Options {
     /// The default is no proxy.
@@ -50,11 +53,11 @@ pub struct Options {
     pub tls: Option<Arc<ClientConfig>>,
     /// The name to expect in the server's certificate, if not the host of the URL.
     pub server_name: Option<ServerName<'static>>,
-    /// Speaks HTTP/2, as gRPC requires, instead of HTTP/1.1.
+    /// Uses HTTP/2, as gRPC requires, instead of HTTP/1.1.
     pub is_http2: bool,
 }
 
-/// Why a request has no response.
+/// The reason a request got no response.
 #[derive(Debug, thiserror::Error)]
 pub enum SendError {
     /// Nothing was sent.
@@ -68,7 +71,8 @@ pub enum SendError {
     Exchange(#[source] BoxError),
 }
 
-/// A pool of connections. Use it on one runtime only. Dropping it closes all of them, also those whose response is still being read.
+/// An HTTP client with a connection pool. Use it on one runtime only. Dropping it closes all
+/// connections, including those whose response is still being read.
 pub struct Client {
     pool: legacy::Client<Connector, Body>,
     connector: Connector,
@@ -76,7 +80,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client without connections.
+    /// Creates a client with an empty pool.
     #[must_use]
     pub fn new(options: Options, os: &Os) -> Self {
         let tasks = Tasks::default();
@@ -95,14 +99,15 @@ impl Client {
         }
     }
 
-    /// Sends a request to an absolute URL and returns when the head of the response has arrived. The caller sets the time limit.
-    /// The extensions of the response contain the [`Ends`] of its connection.
+    /// Sends a request to an absolute URL and returns once the response headers have arrived. The
+    /// caller is responsible for the timeout. The response extensions contain the [`Ends`] of the
+    /// connection.
     ///
     /// # Errors
     /// See [`SendError`]. A response with an error status is not an error.
     pub async fn send(&self, mut request: Request<Body>) -> Result<Response<Incoming>, SendError> {
         if let Some(proxy) = self.connector.forwarding_proxy(request.uri()) {
-            // A proxy answers TRACE with the request's headers, which include its password.
+            // A proxy echoes the headers of a TRACE request, which include the proxy password.
             let is_special = [Method::CONNECT, Method::TRACE].contains(request.method());
             if is_special || !request.uri().path().starts_with('/') {
                 return Err(SendError::NotForProxy);
@@ -125,7 +130,8 @@ impl Client {
             if let Some(connected) = error.connect_info() {
                 connected.get_extras(&mut connection);
             }
-            // A server may close an idle connection just as a request is written. Each repeat discards one such connection.
+            // A server may close an idle connection just as a request is written. Each retry
+            // discards one such connection.
             match copy.filter(|_| Usage::was_marked(&connection)) {
                 Some(copy) => request = copy,
                 None => {
@@ -138,7 +144,8 @@ impl Client {
         }
     }
 
-    /// [`send`](Self::send) for a body in memory. Reads the whole response, whose body may have at most `bytes_max` bytes. Trailers are added to the headers.
+    /// Like [`send`](Self::send), for an in-memory body. Reads the whole response, whose body is
+    /// limited to `bytes_max` bytes. Trailers are added to the headers.
     ///
     /// # Errors
     /// See [`SendError`].
@@ -159,7 +166,7 @@ impl Client {
     }
 }
 
-/// A copy of a request that is safe to send twice: a GET or HEAD without a body.
+/// Returns a copy of the request if it is safe to retry: a GET or HEAD without a body.
 fn repeatable(request: &Request<Body>) -> Option<Request<Body>> {
     let is_read = [Method::GET, Method::HEAD].contains(request.method());
     // hyper sends the body of these methods only if its length is known.
@@ -175,13 +182,13 @@ fn repeatable(request: &Request<Body>) -> Option<Request<Body>> {
     })
 }
 
-/// The first error of type `E` in the chain of `error`.
+/// Returns the first error of type `E` in the source chain of `error`.
 #[must_use]
 pub fn cause<'a, E: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a E> {
     std::iter::successors(Some(error), |&error| error.source()).find_map(|it| it.downcast_ref())
 }
 
-/// The delay that a `Retry-After` header asks for, given in seconds or as a date.
+/// Parses the delay in a `Retry-After` header, given in seconds or as a date.
 #[must_use]
 pub fn retry_after(headers: &HeaderMap, clock: &dyn Clock) -> Option<Duration> {
     let value = headers.get(header::RETRY_AFTER)?.to_str().ok()?.trim();
@@ -193,7 +200,7 @@ pub fn retry_after(headers: &HeaderMap, clock: &dyn Clock) -> Option<Duration> {
     Some(date.saturating_sub(clock.wall()))
 }
 
-/// Text from a server, made fit for one line of an error message or a log.
+/// Truncates and sanitizes text from a server for use in a one-line error or log message.
 #[must_use]
 pub fn excerpt(text: &str) -> String {
     const CHARACTERS_MAX: usize = 300;

@@ -1,11 +1,12 @@
-//! Listening sockets that stay open while this process becomes a new image of its program.
+//! Listening sockets that stay open across an exec of this process.
 //!
-//! The old image holds them ([`Listeners`]), clears what would close them, and names them in [`VARIABLE`]; the new one finds them there
-//! ([`Inherited`]) and accepts what the kernel has queued meanwhile. The variable begins with the number of the process, which stays the
-//! same: what a child finds in its environment is not for it.
+//! The old process image holds the sockets ([`Listeners`]), clears close-on-exec, and lists them in
+//! [`VARIABLE`]. The new image adopts them ([`Inherited`]) and accepts the connections that the
+//! kernel queued in between. The variable starts with the PID, which an exec preserves, so a child
+//! process that inherits the variable ignores it.
 //!
-//! A service manager that holds the sockets of a service hands them over in the same way (sd_listen_fds(3)): it keeps its own copies, so connections wait
-//! while the service is restarted.
+//! Socket activation by a service manager works the same way (sd_listen_fds(3)). The manager keeps
+//! its own copies, so connections queue while the service restarts.
 
 use std::fmt::Write;
 use std::io;
@@ -16,28 +17,28 @@ use std::sync::{Mutex, PoisonError};
 
 use rustix::io::{FdFlags, fcntl_getfd, fcntl_setfd};
 
-/// What the environment names them in: `PID;127.0.0.1:8080=7,…`.
+/// The environment variable that lists the sockets: `PID;127.0.0.1:8080=7,…`.
 pub const VARIABLE: &str = "BOOKSHOP_LISTENERS";
 
-/// Listening sockets that are held open whoever else closes them.
+/// Duplicates of listening sockets, which keep them open after the originals are closed.
 #[derive(Default)]
 pub struct Listeners(Vec<TcpListener>);
 
 impl Listeners {
-    /// Holds one open until this is dropped.
+    /// Keeps `listener` open until `self` is dropped.
     ///
     /// # Errors
-    /// The process has no file descriptors left.
+    /// The process is out of file descriptors.
     pub fn hold(&mut self, listener: &super::network::TcpListener) -> io::Result<()> {
         let held = socket2::SockRef::from(listener).try_clone()?;
         self.0.push(held.into());
         Ok(())
     }
 
-    /// Has them stay open in the next image of this process; returns the value of [`VARIABLE`].
+    /// Clears close-on-exec on the sockets and returns the value for [`VARIABLE`].
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Returns the OS error.
     pub fn pass(&self) -> io::Result<String> {
         let mut text = format!("{};", std::process::id());
         for (number, listener) in self.0.iter().enumerate() {
@@ -55,12 +56,13 @@ impl Listeners {
     }
 }
 
-/// What the image before this one left open and nobody has taken yet.
+/// Inherited listening sockets that have not been claimed yet.
 #[derive(Default)]
 pub struct Inherited(Mutex<Vec<(SocketAddr, TcpListener)>>);
 
 impl Inherited {
-    /// Takes over what this process was left. The first call in a process gets it; there is nothing for later ones.
+    /// Adopts the sockets that this process inherited. Only the first call in a process gets them.
+    /// Later calls return an empty set.
     #[must_use]
     pub fn of_this_process() -> Self {
         static IS_TAKEN: AtomicBool = AtomicBool::new(false);
@@ -83,7 +85,8 @@ impl Inherited {
         Self(Mutex::new(adopted))
     }
 
-    /// The socket that gets all connections to `address`, if there is one. It may listen on more addresses than that.
+    /// Claims the socket that receives all connections to `address`, if any. The socket may listen
+    /// on other addresses too.
     pub fn take(&self, address: SocketAddr) -> Option<TcpListener> {
         let mut left = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let at = left.iter().position(|(own, listener)| {
@@ -95,14 +98,14 @@ impl Inherited {
         Some(left.swap_remove(at).1)
     }
 
-    /// The address of a socket on `port` that nobody took.
+    /// Returns the address of an unclaimed socket on `port`.
     pub fn on_port(&self, port: u16) -> Option<SocketAddr> {
         let left = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut addresses = left.iter().map(|(address, _)| *address);
         addresses.find(|address| address.port() == port)
     }
 
-    /// Closes those that nobody took.
+    /// Closes all unclaimed sockets.
     pub fn close(&self) {
         self.0
             .lock()
@@ -111,14 +114,15 @@ impl Inherited {
     }
 }
 
-/// Whether a socket on `own` gets the connections to `wanted`. One that `is_dual` takes IPv4 too, as that of `ListenStream=8080` does.
+/// Whether a socket bound to `own` receives connections to `wanted`. A dual-stack socket
+/// (`is_dual`), such as the one for `ListenStream=8080`, also accepts IPv4.
 fn covers(own: SocketAddr, is_dual: bool, wanted: SocketAddr) -> bool {
     let (ip, wanted_ip) = (own.ip().to_canonical(), wanted.ip().to_canonical());
     let has_family = ip.is_ipv4() == wanted_ip.is_ipv4() || (ip.is_ipv6() && is_dual);
     own.port() == wanted.port() && (ip == wanted_ip || (ip.is_unspecified() && has_family))
 }
 
-/// Reads the value of [`VARIABLE`] in process `id`. What makes no sense is left out.
+/// Parses the value of [`VARIABLE`] for process `id`. Invalid entries are skipped.
 fn parse(text: &str, id: u32) -> Vec<(SocketAddr, RawFd)> {
     let Some((process, sockets)) = text.split_once(';') else {
         return Vec::new();
@@ -128,18 +132,18 @@ fn parse(text: &str, id: u32) -> Vec<(SocketAddr, RawFd)> {
     }
     let socket = |text: &str| {
         let (address, descriptor) = text.split_once('=')?;
-        // Those below are standard input, output and error.
+        // Descriptors 0 to 2 are stdin, stdout and stderr.
         let descriptor = descriptor.parse().ok().filter(|number| *number > 2)?;
         Some((address.parse().ok()?, descriptor))
     };
     sockets.split(',').filter_map(socket).collect()
 }
 
-/// The descriptors that a service manager has given to process `id`.
+/// Returns the file descriptors that a service manager passed to process `id`.
 fn given(process: Option<&str>, count: Option<&str>, id: u32) -> std::ops::Range<RawFd> {
-    /// Standard input, output and error come before.
+    /// The first descriptor after stdin, stdout and stderr.
     const FIRST: RawFd = 3;
-    /// More than a host listens on.
+    /// More than any host needs.
     const COUNT_MAX: RawFd = 64;
     let is_ours = process.is_some_and(|process| process == id.to_string());
     let count: Option<RawFd> = count.and_then(|count| count.parse().ok());
@@ -147,22 +151,22 @@ fn given(process: Option<&str>, count: Option<&str>, id: u32) -> std::ops::Range
     FIRST..FIRST + count.clamp(0, COUNT_MAX)
 }
 
-/// The socket of a descriptor that the image before this one left open, if it listens.
+/// Takes ownership of an inherited file descriptor if it is a listening socket.
 #[allow(
     unsafe_code,
     reason = "a descriptor comes over an exec as a number, and nothing but this turns it into a socket again"
 )]
 fn adopt(descriptor: RawFd) -> Option<TcpListener> {
-    // SAFETY: only looked at, and by calls that answer with an error if it is not open.
+    // SAFETY: the descriptor is only inspected, by calls that return an error if it is not open.
     let borrowed = unsafe { BorrowedFd::borrow_raw(descriptor) };
     let flags = fcntl_getfd(borrowed).ok()?;
-    // What this image has opened itself has the flag: only what was left to it has not.
+    // Descriptors that this process image opened have `CLOEXEC` set. Only inherited ones lack it.
     if flags.contains(FdFlags::CLOEXEC) || !socket2::SockRef::from(&borrowed).is_listener().ok()? {
         return None;
     }
     fcntl_setfd(borrowed, FdFlags::CLOEXEC).ok()?;
-    // SAFETY: it is open, and belongs to nobody: it had been opened before this image began, and this is called once for it, at the
-    // start, before anybody else looks at what was left.
+    // SAFETY: the descriptor is open and has no owner. It was opened before the exec, and this
+    // function is called once for it, at startup, before any other code uses inherited descriptors.
     Some(unsafe { OwnedFd::from_raw_fd(descriptor) }.into())
 }
 
@@ -233,7 +237,7 @@ mod tests {
             panic!("{text}");
         };
         assert_eq!(named, address);
-        // From here on it is nobody's, as after an exec.
+        // From here on the descriptor has no owner, as after an exec.
         held.0.drain(..).for_each(|held| {
             use std::os::fd::IntoRawFd;
             let _ = held.into_raw_fd();

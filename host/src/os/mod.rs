@@ -1,7 +1,9 @@
-//! The only code that touches the outside: time, network, disk, randomness, processes and the task executor.
+//! The only code that accesses the outside world: time, network, disk, randomness, processes and
+//! the task executor.
 //!
-//! Everything else receives an [`Os`] and can therefore run on seeded replacements. `main.rs` builds the real one.
-//! Tasks run on tokio's current-thread runtime, here and in the simulator, so [`task`] is a set of functions, not a trait.
+//! All other code receives an [`Os`] and can therefore run on seeded fakes. `main.rs` builds the
+//! real one. Tasks run on tokio's current-thread runtime, both in production and in the simulator,
+//! so [`task`] is a set of functions, not a trait.
 
 #![allow(
     clippy::disallowed_methods,
@@ -39,14 +41,14 @@ pub use disk::Disk;
 pub use entropy::Entropy;
 pub use network::Network;
 
-/// Everything that can make two runs differ.
+/// All sources of nondeterminism.
 #[derive(Clone)]
 pub struct Os {
-    /// Monotonic and wall time, and waiting for them.
+    /// Monotonic time, wall time and sleeping.
     pub clock: Arc<dyn Clock>,
-    /// Files of this host.
+    /// This host's files.
     pub disk: Arc<dyn Disk>,
-    /// Files of this host that are written in place: its log and its state.
+    /// Files that are written in place: the log and the state store.
     pub blocks: Arc<dyn BlockDisk>,
     /// Random bytes.
     pub entropy: Arc<dyn Entropy>,
@@ -55,7 +57,7 @@ pub struct Os {
 }
 
 impl Os {
-    /// The machine this process runs on.
+    /// Returns the implementation backed by the real operating system.
     #[must_use]
     pub fn real() -> Self {
         Self {

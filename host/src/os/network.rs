@@ -1,4 +1,4 @@
-//! Sockets. Protocols (HTTP here, TLS between hosts) are spoken by the callers.
+//! Sockets. Callers implement the protocols (HTTP, and TLS between hosts).
 
 use super::listeners::Inherited;
 use std::io;
@@ -8,49 +8,54 @@ use std::time::Duration;
 
 pub use tokio::net::{TcpListener, TcpStream};
 
-/// A connection on its way from the thread that accepted it to the one that serves it: a socket belongs to one runtime at a time.
+/// A connection in transit from the accepting thread to the serving thread. A socket belongs to one
+/// runtime at a time.
 pub type Accepted = std::net::TcpStream;
 
-/// A connection being made.
+/// A pending connection attempt.
 pub type Connecting = Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>;
 
-/// A name being looked up.
+/// A pending name lookup.
 pub type Resolving = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
 
 /// Sockets of one host.
 pub trait Network: Send + Sync {
-    /// Listens on `address`; port 0 asks for any free port. Must be called inside a runtime. A socket that the image of this process
-    /// before a restart in place left listening there is taken over, with the connections that wait in it. So is one of the service manager, which may
-    /// listen on all addresses of the machine.
+    /// Listens on `address`. Port 0 selects any free port. Must be called inside a runtime.
+    ///
+    /// Reuses a socket inherited from a restart in place, including its queued connections.
+    /// Likewise reuses a socket from the service manager, which may listen on all of the machine's
+    /// addresses.
     ///
     /// # Errors
-    /// `AddrInUse`: another process listens there. Others as the operating system says.
+    /// `AddrInUse` if another process listens on the address, or any other OS error.
     fn listen(&self, address: SocketAddr) -> io::Result<TcpListener>;
 
-    /// Closes listening sockets that the image before a restart in place left and that nobody listens on any more.
+    /// Closes the inherited listening sockets that were not claimed after a restart in place.
     fn close_inherited(&self);
 
     /// Connects to `address`.
     fn connect(&self, address: SocketAddr) -> Connecting;
 
-    /// The addresses that a name has now, by the machine's resolver; at least one. A literal address is its own.
+    /// Resolves `name` to at least one address with the system resolver. An IP literal resolves to
+    /// itself.
     fn resolve(&self, name: &str) -> Resolving;
 
-    /// The users who have the other ends of connections within this machine, each from `theirs` to `ours`; none of one that was closed. May read a list
-    /// of all connections, so not on a thread that serves.
+    /// Returns the UID that owns the remote end of each local connection, given as
+    /// `(theirs, ours)`. A closed connection yields `None`. May scan all of the machine's
+    /// connections, so do not call it on a serving thread.
     ///
     /// # Errors
-    /// The system does not tell.
+    /// The system does not provide this information.
     fn owners(&self, connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>>;
 }
 
-/// The network of the machine.
+/// The real network.
 pub struct RealNetwork {
     inherited: Inherited,
 }
 
 impl RealNetwork {
-    /// The network as this process found it.
+    /// Creates the network with the sockets that this process inherited.
     #[must_use]
     pub fn of_this_process() -> Self {
         Self {
@@ -59,7 +64,7 @@ impl RealNetwork {
     }
 }
 
-/// Connections that the kernel holds ready while every thread is busy.
+/// Connections that the kernel queues while every thread is busy.
 const BACKLOG: u32 = 1024;
 
 impl Network for RealNetwork {
@@ -73,7 +78,8 @@ impl Network for RealNetwork {
         } else {
             tokio::net::TcpSocket::new_v6()?
         };
-        // Without this a host that restarts would have to wait for its old connections to be forgotten.
+        // Without this, a restarting host would have to wait for its old connections to leave
+        // `TIME_WAIT`.
         socket.set_reuseaddr(true)?;
         socket.bind(address).map_err(|error| match self.inherited.on_port(address.port()) {
             Some(held) if error.kind() == io::ErrorKind::AddrInUse => io::Error::other(format!(
@@ -99,10 +105,10 @@ impl Network for RealNetwork {
     fn resolve(&self, name: &str) -> Resolving {
         let name = name.to_owned();
         Box::pin(async move {
-            // On a thread of its own: a resolver may take many seconds.
+            // Runs on a separate thread, because the resolver may take many seconds.
             let found = tokio::net::lookup_host((name, 0)).await?;
             let mut addresses: Vec<IpAddr> = found.map(|it| it.ip().to_canonical()).collect();
-            // Once for each kind of socket.
+            // The resolver returns each address once per socket type.
             addresses.dedup();
             match addresses.is_empty() {
                 true => Err(io::ErrorKind::NotFound.into()),
@@ -116,13 +122,14 @@ impl Network for RealNetwork {
     }
 }
 
-/// Has the system end a connection whose other side has not answered for `within`: what was sent was not acknowledged or taken, or, if
-/// nothing was sent, a question of the system itself was not. The end of a process is noticed at once without this, that of a machine is not.
+/// Makes the kernel close a connection whose peer has been unresponsive for `within`: sent data was
+/// not acknowledged or read, or keepalive probes on an idle connection got no reply. A dead process
+/// is detected immediately without this, but a dead machine is not.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn end_if_silent(stream: &TcpStream, within: Duration) -> io::Result<()> {
-    /// Questions in that time.
+    /// Keepalive probes per timeout period.
     const QUESTIONS: u32 = 4;
     let every = (within / QUESTIONS).max(Duration::from_secs(1));
     let socket = socket2::SockRef::from(stream);

@@ -1,8 +1,9 @@
-//! Which user has the other end of a connection within this machine.
+//! Finds the user that owns the remote end of a local connection.
 //!
-//! The kernel is [asked](asked). Where it does not answer, as in some containers, it still lists all TCP sockets with their users in `/proc/self/net/tcp` and
-//! `tcp6`, one a line. A socket that nobody has open any more is known for a while as one of root, with inode 0: a client that sends a request and closes at once
-//! must not be taken for root.
+//! The first choice is a [kernel query](asked). Where that is unavailable, as in some containers,
+//! the fallback is `/proc/self/net/tcp` and `tcp6`, which list one TCP socket per line with its
+//! UID. A closed socket stays listed for a while as owned by root, with inode 0. A client that
+//! sends a request and closes immediately must not be mistaken for root.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -16,21 +17,24 @@ const VERSION_4: &str = "/proc/self/net/tcp";
 const VERSION_6: &str = "/proc/self/net/tcp6";
 const LIST_BUFFER_BYTES: usize = 64 << 10;
 
-/// The lists are read in parts, and a line may be missed when others before it go at that moment.
+/// The tables are read in chunks, so a line can be missed if earlier lines disappear during the
+/// read.
 const TRIES: u32 = 3;
 
-/// The number that the kernel shows of users who have none in the namespace of this process.
+/// The UID that the kernel reports for users who are not mapped into this process's namespace.
 pub const NOBODY: u32 = 65_534;
 
-/// The users of the sockets at the first addresses that are connected to the second ones; none where nobody has it open any more.
+/// Returns the UID of the socket at the first address of each pair that is connected to the second
+/// address. A socket that no process has open yields `None`.
 ///
 /// # Errors
-/// The kernel does not say.
+/// The kernel does not provide this information.
 pub fn owners(connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>> {
     asked::owners(connections).or_else(|_| look_up(connections))
 }
 
-/// The same from the lists. One look at them is for all connections: it takes as long as the machine has some.
+/// Fallback that reads the `/proc` tables. One scan serves all connections, because its cost grows
+/// with the machine's total connection count.
 fn look_up(connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>> {
     let mut wanted = Wanted::of(connections);
     for _ in 0..TRIES {
@@ -38,7 +42,7 @@ fn look_up(connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u3
         if wanted.are_found() {
             break;
         }
-        // A machine without IPv6 has no such list.
+        // A machine without IPv6 has no such table.
         if let Ok(list) = open(VERSION_6) {
             wanted.look_in(list)?;
         }
@@ -54,9 +58,9 @@ fn open(path: &str) -> io::Result<impl BufRead> {
     Ok(BufReader::with_capacity(LIST_BUFFER_BYTES, list))
 }
 
-/// Connections whose users are looked for.
+/// The connections whose owners are being looked up.
 struct Wanted {
-    /// Their places by both ends, as the lists have them.
+    /// Index into `users`, keyed by both endpoints in `/proc` format.
     places: BTreeMap<String, usize>,
     users: Vec<Option<u32>>,
 }
@@ -65,7 +69,7 @@ impl Wanted {
     fn of(connections: &[(SocketAddr, SocketAddr)]) -> Self {
         let each = connections.iter().enumerate();
         let places = each.flat_map(|(place, &(theirs, ours))| {
-            // A socket of version 6 may speak version 4.
+            // An IPv6 socket may carry IPv4 traffic.
             let plain = |end: SocketAddr| SocketAddr::new(end.ip().to_canonical(), end.port());
             let both = [[theirs, ours].map(plain), [theirs, ours].map(mapped)];
             both.map(|ends| (ends.map(listed).join(" "), place))
@@ -81,7 +85,7 @@ impl Wanted {
     }
 
     fn look_in(&mut self, mut list: impl BufRead) -> io::Result<()> {
-        // One for all lines: there may be very many.
+        // Reuse one buffer, since there may be very many lines.
         let mut line = String::new();
         while list.read_line(&mut line)? > 0 {
             self.look_at(&line);
@@ -91,7 +95,7 @@ impl Wanted {
     }
 
     fn look_at(&mut self, line: &str) {
-        // A number, both ends, and the rest.
+        // Fields: slot number, both endpoints, and the rest.
         let rest = line.split_once(": ").map_or("", |(_, rest)| rest);
         let Some((end, _)) = rest.match_indices(' ').nth(1) else {
             return;
@@ -100,7 +104,7 @@ impl Wanted {
         let Some(place) = self.places.get(ends) else {
             return;
         };
-        // State, queues, timer, retransmissions; then the user, a timeout, the inode.
+        // Fields: state, queues, timer, retransmissions, then UID, timeout, inode.
         let mut rest = rest.split_ascii_whitespace().skip(4);
         let (user, inode) = (rest.next(), rest.nth(1));
         if inode.is_some_and(|inode| inode != "0") {
@@ -117,7 +121,7 @@ fn mapped(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip.into(), address.port())
 }
 
-/// An address as the lists have it: groups of four bytes as numbers of this machine, and the port.
+/// Formats an address as `/proc` does: native-endian 32-bit words in hex, then the port.
 fn listed(address: SocketAddr) -> String {
     let number = |bytes: &[u8]| {
         let bytes = bytes.try_into().expect("four bytes");
@@ -139,7 +143,7 @@ fn listed(address: SocketAddr) -> String {
 mod tests {
     use super::*;
 
-    /// As the kernel writes it, on a machine whose numbers begin with their last byte.
+    /// Kernel output on a little-endian machine.
     const LIST: &str = "\
   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 0100007F:238D 00000000:0000 0A 00000000:00000000 00:00000000 00000000   999        0 301 1 0000000000000000 100 0 0 10 0
@@ -164,7 +168,7 @@ mod tests {
         check("127.0.0.1:50082", "127.0.0.1:9101", Some(1001));
         check("127.0.0.1:50082", "127.0.0.1:9102", None);
         check("127.0.0.1:9101", "127.0.0.1:50082", Some(999));
-        // Closed by its user, and listed as one of root.
+        // Closed by its owner, and listed as root's.
         check("127.0.0.1:50083", "127.0.0.1:9101", None);
         check("127.0.0.1:50084", "127.0.0.1:9101", Some(1002));
         check("[::1]:50085", "[::1]:9101", Some(1003));
@@ -174,7 +178,7 @@ mod tests {
     fn a_user_is_found_until_the_connection_is_closed() {
         type Owners = fn(&[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>>;
         let ways: [Owners; 2] = [owners, look_up];
-        // The last one listens for both versions.
+        // The last address is dual-stack.
         for any in ["127.0.0.1:0", "[::1]:0", "[::]:0"] {
             let Ok(listener) = std::net::TcpListener::bind(any) else {
                 continue;
@@ -192,7 +196,7 @@ mod tests {
             assert_eq!(users(), [[Some(user)], [Some(user)]], "{any}");
             drop(client);
             assert_eq!(users(), [[None], [None]], "{any}");
-            // The port of a listener is no connection.
+            // A listening socket is not a connection.
             let nobody = SocketAddr::new(theirs.ip(), 1);
             assert_eq!(owners(&[(ours, nobody)]).expect("it is said"), [None]);
         }

@@ -1,4 +1,5 @@
-//! Child processes. A child dies with the handle that owns it, and a child that reads its standard input sees it end when this process does.
+//! Child processes. A child is killed when its handle is dropped. A child that reads its stdin sees
+//! EOF when this process exits.
 
 use super::listeners::{self, Listeners};
 use super::service_manager;
@@ -19,16 +20,16 @@ pub use tokio::process::{Child, ChildStdin as ChildInput};
 pub struct Program {
     /// The file to execute.
     pub path: PathBuf,
-    /// Its arguments.
+    /// The command-line arguments.
     pub arguments: Vec<OsString>,
-    /// The folder it runs in; this process's own by default.
+    /// The working directory. Defaults to that of this process.
     pub folder: Option<PathBuf>,
-    /// Variables of this process's environment that it does not get.
+    /// Environment variables that the child does not inherit.
     pub without: &'static [&'static str],
 }
 
 impl Program {
-    /// `path` with arguments.
+    /// Creates a command that runs `path` with `arguments`.
     pub fn new<A: Into<OsString>>(
         path: impl Into<PathBuf>,
         arguments: impl IntoIterator<Item = A>,
@@ -44,13 +45,15 @@ impl Program {
     fn command(&self) -> Command {
         let mut command = Command::new(&self.path);
         command.args(&self.arguments).kill_on_drop(true);
-        // A terminal's Ctrl-C reaches every process of the foreground group; each child decides for itself what to do with it.
+        // Ctrl-C in a terminal reaches every process in the foreground group. Each child decides
+        // how to handle it.
         if let Some(folder) = &self.folder {
             command.current_dir(folder);
         }
-        // Set in many shells for development; the engine would then capture a native backtrace for every error of a guest.
+        // Many development shells set this, and wasmtime would then capture a native backtrace for
+        // every guest error.
         command.env_remove("RUST_BACKTRACE");
-        // What this process was left is not for its children.
+        // Inherited sockets are not meant for child processes.
         command.env_remove(listeners::VARIABLE);
         for variable in service_manager::VARIABLES {
             command.env_remove(variable);
@@ -61,10 +64,10 @@ impl Program {
         command
     }
 
-    /// Runs it to its end, with nothing to read, and returns what it wrote to standard error.
+    /// Runs the command to completion with empty stdin, and returns its exit status and stderr.
     ///
     /// # Errors
-    /// The program could not be started.
+    /// The process could not be started.
     pub async fn run(&self) -> io::Result<(ExitStatus, String)> {
         let output = self
             .command()
@@ -79,20 +82,21 @@ impl Program {
         ))
     }
 
-    /// Runs it to its end on this process's own terminal.
+    /// Runs the command to completion, attached to this process's terminal.
     ///
     /// # Errors
-    /// The program could not be started.
+    /// The process could not be started.
     pub async fn run_attached(&self) -> io::Result<ExitStatus> {
         self.command().stdin(Stdio::null()).status().await
     }
 
-    /// Starts it with pipes for standard input, output and error.
+    /// Spawns the command with pipes for stdin, stdout and stderr.
     ///
     /// # Errors
-    /// The program could not be started.
+    /// The process could not be started.
     pub fn start(&self) -> io::Result<Child> {
-        // A group of its own: Ctrl-C must reach the parent alone, which then drains its children in order.
+        // Use a separate process group: Ctrl-C must reach only the parent, which then drains its
+        // children in order.
         self.command()
             .process_group(0)
             .stdin(Stdio::piped())
@@ -102,40 +106,44 @@ impl Program {
     }
 }
 
-/// The program that runs, also if its file was replaced or removed since.
+/// The running binary, even if its file has since been replaced or removed.
 const RUNNING: &str = "/proc/self/exe";
 
-/// The file of the running program: where it was when it began, with whatever is there now.
+/// Returns the path from which the binary was started. The file at that path may have changed
+/// since.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn current_program() -> io::Result<PathBuf> {
     std::env::current_exe()
 }
 
-/// A path by which children of this process are the very program that runs, whatever became of its file.
+/// Returns a path that lets child processes execute exactly the running binary, even if its file
+/// was replaced or removed.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn running_program() -> io::Result<PathBuf> {
     let running = Path::new(RUNNING);
-    // Not every system, and not every container, has it.
+    // Not available on every system or in every container.
     match std::fs::metadata(running) {
         Ok(_) => Ok(running.to_owned()),
         Err(_) => current_program(),
     }
 }
 
-/// Makes this process a new image of its own program, with the same number, arguments, environment, standard input, output and error.
-/// Everything else is gone, but `listeners` go on listening and are found by [`super::Network::listen`]. Returns only if it fails.
+/// Re-executes the running binary with the same PID, arguments, environment and standard streams.
+/// All other state is lost, except that `listeners` keep listening and are picked up by
+/// [`super::Network::listen`]. Returns only on failure.
 ///
 /// # Errors
-/// As the operating system says; `listeners` are not closed then.
+/// Returns the OS error. `listeners` stay open in that case.
 pub fn replace(listeners: &Listeners) -> io::Result<Infallible> {
     let passed = listeners.pass()?;
     let file = |path: &Path| std::fs::metadata(path).map(|file| (file.dev(), file.ino()));
     let running = Path::new(RUNNING);
-    // By its own path if that is still the same file: the system names a process after the path it was started by.
+    // Prefer the original path if it is still the same file, because the kernel names a process
+    // after the executed path.
     let path = match (current_program(), file(running)) {
         (Ok(path), Ok(is)) if file(&path).is_ok_and(|other| other == is) => path,
         (Ok(path), Err(_)) => path,
@@ -153,47 +161,49 @@ pub fn replace(listeners: &Listeners) -> io::Result<Infallible> {
         .exec())
 }
 
-/// A variable of this process's environment, if it is set and is text.
+/// Returns an environment variable if it is set and is valid UTF-8.
 #[must_use]
 pub fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-/// The user that this process runs as, by number.
+/// Returns the effective UID of this process.
 #[must_use]
 pub fn user() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
-/// The name of the user that this process runs as, if it has one.
+/// Returns the name of the user that this process runs as, if any.
 #[must_use]
 pub fn user_name() -> Option<String> {
     whoami::username().ok()
 }
 
-/// The number of this process.
+/// Returns the PID of this process.
 #[must_use]
 pub fn id() -> u32 {
     std::process::id()
 }
 
-/// Ends this process at once, as a crash or `kill -9` does: nothing is finished, told or put in order.
+/// Kills this process immediately, like a crash or `kill -9`, with no cleanup or notification.
 pub fn kill() {
-    // Signals to oneself need no right, so this does not return.
+    // A process needs no permission to signal itself, so this does not return.
     let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::KILL);
 }
 
-/// Makes this process yield to all others. Best effort: a system that refuses keeps its priority.
+/// Lowers this process's scheduling priority. Best effort: failure is ignored.
 pub fn yield_to_others() {
     use rustix::process::{getpriority_process, setpriority_process};
-    /// Lower than anything that serves, higher than what only runs on an idle machine.
+    /// Below anything that serves requests, above idle-only work.
     const NICE: i32 = 10;
-    // A host that somebody gave a lower one still does not compile at a higher one: root may raise it.
+    // Keep an even lower priority that the operator gave the host. As root, this call could
+    // otherwise raise it.
     let own = getpriority_process(None).unwrap_or(NICE);
     let _ = setpriority_process(None, own.max(NICE));
 }
 
-/// Bounds what this process may take. Best effort: a system that refuses keeps its own limits.
+/// Limits this process's address space and CPU time. Best effort: on failure the existing limits
+/// stay.
 pub fn restrict(memory_bytes: u64, cpu_seconds: u64) {
     use rustix::process::{Resource, Rlimit, setrlimit};
     let limit = |value| Rlimit {
@@ -204,8 +214,8 @@ pub fn restrict(memory_bytes: u64, cpu_seconds: u64) {
     let _ = setrlimit(Resource::Cpu, limit(cpu_seconds));
 }
 
-/// Lets this process open as many files as its owner may allow it, and returns how many that are. What a shell or a service manager gives it to begin with
-/// is less on most systems, for the sake of old programs.
+/// Raises the soft limit on open files to the hard limit, and returns the resulting limit. On most
+/// systems, shells and service managers set a lower soft limit for the sake of old programs.
 #[must_use]
 pub fn raise_open_files() -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -221,14 +231,14 @@ pub fn raise_open_files() -> u64 {
     current.unwrap_or(u64::MAX)
 }
 
-/// How many files this process may have open; none if the system sets no limit.
+/// Returns the limit on open files, or `None` if unlimited.
 #[must_use]
 pub fn open_files_max() -> Option<u64> {
     use rustix::process::{Resource, getrlimit};
     getrlimit(Resource::Nofile).current
 }
 
-/// Whether `name` is a program that can be found.
+/// Whether a file called `name` exists in a `PATH` directory.
 #[must_use]
 pub fn is_on_path(name: &str) -> bool {
     std::env::var_os("PATH").is_some_and(|path| {
@@ -236,10 +246,10 @@ pub fn is_on_path(name: &str) -> bool {
     })
 }
 
-/// The pipes of this process's standard input and output, for a process that was started by [`Program::start`].
+/// Returns this process's stdin and stdout as pipes, for a process spawned by [`Program::start`].
 ///
 /// # Errors
-/// They are not pipes.
+/// Stdin or stdout is not a pipe.
 pub fn parent_pipes() -> io::Result<(pipe::Receiver, pipe::Sender)> {
     let input = io::stdin().as_fd().try_clone_to_owned()?;
     let output = io::stdout().as_fd().try_clone_to_owned()?;

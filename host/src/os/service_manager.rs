@@ -1,11 +1,12 @@
-//! The service manager that started this process, if it wants to hear from it: systemd, or another with the same protocol (sd_notify(3)).
+//! Notifications to the service manager that started this process: systemd, or another that
+//! implements sd_notify(3).
 
 use std::io;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
-/// Variables that are for this process alone.
+/// Environment variables that child processes must not inherit.
 pub const VARIABLES: [&str; 5] = [
     "NOTIFY_SOCKET",
     "WATCHDOG_PID",
@@ -14,18 +15,18 @@ pub const VARIABLES: [&str; 5] = [
     "LISTEN_FDS",
 ];
 
-/// What it can be told.
+/// A state to report to the service manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
-    /// Everything that was asked for serves.
+    /// Everything that was requested is serving.
     Ready,
-    /// Calls under way end, and then the process.
+    /// The process is draining in-flight calls and will then exit.
     Stopping,
-    /// This process still does its work.
+    /// Watchdog ping: the process is still working.
     Alive,
 }
 
-/// Tells it, if there is one. One that does not listen any more misses nothing.
+/// Notifies the service manager, if there is one. Send errors are ignored.
 pub fn tell(state: State) {
     let listens = super::process::variable("NOTIFY_SOCKET");
     if let Some(address) = listens.and_then(|text| address(&text)) {
@@ -33,7 +34,7 @@ pub fn tell(state: State) {
     }
 }
 
-/// How often it has to hear that this process is alive; none if it does not care.
+/// Returns the watchdog timeout, or `None` if the watchdog is not enabled for this process.
 #[must_use]
 pub fn watchdog() -> Option<Duration> {
     let variable = super::process::variable;
@@ -59,12 +60,12 @@ fn send(state: State, address: &SocketAddr) -> io::Result<()> {
         State::Alive => "WATCHDOG=1",
     };
     let socket = UnixDatagram::unbound()?;
-    // This process does not wait for one that does not read.
+    // Do not block on a manager that is not reading.
     socket.set_nonblocking(true)?;
     socket.send_to_addr(text.as_bytes(), address).map(drop)
 }
 
-/// A path, or after `@` a name that has no file.
+/// Parses a socket path, or an abstract socket name after `@`.
 fn address(text: &str) -> Option<SocketAddr> {
     match text.strip_prefix('@') {
         Some(name) => SocketAddr::from_abstract_name(name).ok(),
@@ -79,7 +80,7 @@ mod tests {
     #[test]
     fn it_hears_what_it_is_told_by_path_and_by_name() {
         let path = std::env::temp_dir().join(format!("bookshop-notify-{}", std::process::id()));
-        // One of an earlier process with this number.
+        // May be left over from an earlier process with this PID.
         let _ = std::fs::remove_file(&path);
         for text in [
             path.display().to_string(),

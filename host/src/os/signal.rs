@@ -1,4 +1,4 @@
-//! Requests of the operating system or the terminal to stop.
+//! Stop signals from the operating system or the terminal.
 
 use std::io;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -10,10 +10,10 @@ pub struct StopSignals {
 }
 
 impl StopSignals {
-    /// Takes the signals over from their default action. Must be called inside a runtime.
+    /// Installs handlers that replace the default signal actions. Must be called inside a runtime.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Returns the OS error.
     pub fn install() -> io::Result<Self> {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
@@ -21,7 +21,7 @@ impl StopSignals {
         })
     }
 
-    /// Resolves at the next request to stop.
+    /// Waits for the next stop signal.
     pub async fn next(&mut self) {
         tokio::select! {
             biased;

@@ -1,26 +1,26 @@
-//! What is read or written once, from its beginning: standard input and output, and pipes.
+//! Non-seekable streams: stdin, stdout and pipes.
 //!
-//! Reading and writing block the thread, so this is for commands that do nothing else.
+//! Reads and writes block the thread, so this is only for commands that do nothing else.
 
 use std::fs;
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 use wasmtime_wasi::WasiCtxBuilder;
 
-/// What stands for standard input, or output, in the place of a file.
+/// The file name that means stdin or stdout.
 pub const STANDARD: &str = "-";
 
-/// Whether `path` stands for something that can be read only once: standard input, a pipe or a device.
+/// Whether `path` can be read only once: stdin, a pipe or a device.
 #[must_use]
 pub fn is_stream(path: &Path) -> bool {
     let is_other = |it: fs::Metadata| !it.is_file() && !it.is_dir();
     path == Path::new(STANDARD) || fs::metadata(path).is_ok_and(is_other)
 }
 
-/// Opens a stream to be read.
+/// Opens a stream for reading.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn input(path: &Path) -> io::Result<Box<dyn Read>> {
     if path == Path::new(STANDARD) {
         return Ok(Box::new(io::stdin()));
@@ -28,16 +28,16 @@ pub fn input(path: &Path) -> io::Result<Box<dyn Read>> {
     Ok(Box::new(fs::File::open(path)?))
 }
 
-/// Standard output as bytes.
+/// Returns stdout as a byte stream.
 #[must_use]
 pub fn output() -> Box<dyn Write> {
     Box::new(io::stdout())
 }
 
-/// Opens a stream to be written. A named pipe blocks until it has a reader.
+/// Opens a stream for writing. A named pipe blocks until it has a reader.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn output_to(path: &Path) -> io::Result<Box<dyn Write>> {
     match is_standard_output(path) {
         true => Ok(output()),
@@ -45,7 +45,7 @@ pub fn output_to(path: &Path) -> io::Result<Box<dyn Write>> {
     }
 }
 
-/// Whether `path` stands for standard output, which may be redirected to a regular file.
+/// Whether `path` refers to stdout, which may be redirected to a regular file.
 #[must_use]
 pub fn is_standard_output(path: &Path) -> bool {
     let names = [STANDARD, "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
@@ -57,13 +57,13 @@ pub fn attach(component: &mut WasiCtxBuilder) {
     component.inherit_stdio();
 }
 
-/// Whether a person types standard input.
+/// Whether stdin is a terminal.
 #[must_use]
 pub fn is_input_typed() -> bool {
     io::stdin().is_terminal()
 }
 
-/// Whether a person reads standard output.
+/// Whether stdout is a terminal.
 #[must_use]
 pub fn is_output_read() -> bool {
     io::stdout().is_terminal()

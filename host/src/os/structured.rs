@@ -1,5 +1,5 @@
-//! Standard error for programs: every line a JSON object with `time`, `level` and `message`. On for the whole process once it was asked for, since there is one
-//! standard error.
+//! Machine-readable stderr: each line is a JSON object with `time`, `level` and `message`. Once
+//! enabled, it applies to the whole process, since there is only one stderr.
 
 use super::console;
 use serde_json::{Map, Value, json};
@@ -10,18 +10,18 @@ use time::OffsetDateTime;
 
 static IS_ON: AtomicBool = AtomicBool::new(false);
 
-/// From now on lines are objects.
+/// Enables JSON output.
 pub fn start() {
     IS_ON.store(true, Ordering::Relaxed);
 }
 
-/// Whether they are.
+/// Whether JSON output is enabled.
 #[must_use]
 pub fn is_on() -> bool {
     IS_ON.load(Ordering::Relaxed)
 }
 
-/// Writes an object. One that does not say when it was written is of now.
+/// Writes one JSON line. A missing `time` defaults to now.
 pub fn write(mut line: Map<String, Value>) {
     line.entry("time").or_insert_with(|| {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -30,11 +30,11 @@ pub fn write(mut line: Map<String, Value>) {
     });
     let text = Value::Object(line).to_string();
     let text = format!("{}\n", console::visible_json(&text));
-    // As with any line: a closed standard error loses it and nothing else.
+    // As with plain output, a closed stderr only loses the line.
     let _ = std::io::stderr().lock().write_all(text.as_bytes());
 }
 
-/// Writes what this program says besides its log.
+/// Writes a message that is not part of the log.
 pub fn say(message: &str) {
     write(said(message));
 }
@@ -48,17 +48,19 @@ fn said(message: &str) -> Map<String, Value> {
     line.as_object().cloned().unwrap_or_default()
 }
 
-/// The object that a host has written, or what else came from its process, with the host's name.
+/// Parses a line from a host's process and adds the host's name. A line that is not a JSON object
+/// is wrapped in one.
 #[must_use]
 pub fn of_host(host: &str, line: &str) -> Map<String, Value> {
     let own = serde_json::from_str(line);
-    // A panic, or what a library writes.
+    // A panic message, or output from a library.
     let mut own = own.unwrap_or_else(|_| said(line));
     own.entry("host").or_insert_with(|| host.into());
     own
 }
 
-/// A moment as in `2026-12-18T18:19:09.123Z` (RFC 3339), UTC: lines of several hosts and days can be sorted.
+/// Formats a time as RFC 3339 in UTC, such as `2026-12-18T18:19:09.123Z`, so that lines sort across
+/// hosts and days.
 #[must_use]
 pub fn timestamp(wall_ms: u64) -> String {
     let moment = i64::try_from(wall_ms / 1000)

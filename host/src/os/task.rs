@@ -1,13 +1,13 @@
 //! Tasks and threads.
 //!
-//! A [`Task`] ends when its handle is dropped, so nothing runs without an owner.
+//! A [`Task`] is aborted when its handle is dropped, so nothing runs without an owner.
 
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-/// A task of this thread's runtime; dropping the handle ends the task at its next await.
+/// A handle to a task on this thread's runtime. Dropping it aborts the task at its next await.
 pub struct Task<T> {
     handle: tokio::task::JoinHandle<T>,
     is_released: bool,
@@ -16,7 +16,7 @@ pub struct Task<T> {
 /// The task ended without a result: it panicked, or its runtime is shutting down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TaskError {
-    /// A bug of the host; the panic message is on standard error.
+    /// A bug in the host. The panic message is on stderr.
     #[error("the task panicked")]
     Panicked,
     /// The runtime is shutting down.
@@ -24,7 +24,7 @@ pub enum TaskError {
     Cancelled,
 }
 
-/// Starts `future` on the runtime of this thread.
+/// Spawns `future` on this thread's runtime.
 pub fn spawn<F>(future: F) -> Task<F::Output>
 where
     F: Future + Send + 'static,
@@ -36,24 +36,25 @@ where
     }
 }
 
-/// The tasks of one thread, for other threads. Keeps neither alive.
+/// A handle for spawning tasks on a thread from other threads. Keeps neither the thread nor its
+/// tasks alive.
 #[derive(Clone)]
 pub struct Lane(tokio::runtime::Handle);
 
 impl Lane {
-    /// Those of a runtime that some thread drives, or will.
+    /// Returns the lane of `runtime`, which some thread drives now or later.
     #[must_use]
     pub fn of(runtime: &tokio::runtime::Runtime) -> Self {
         Self(runtime.handle().clone())
     }
 
-    /// Those of this thread, which has to be one of a runtime.
+    /// Returns the lane of the current thread. Must be called inside a runtime.
     #[must_use]
     pub fn current() -> Self {
         Self(tokio::runtime::Handle::current())
     }
 
-    /// Starts `future` there.
+    /// Spawns `future` on this lane.
     pub fn spawn<F>(&self, future: F) -> Task<F::Output>
     where
         F: Future + Send + 'static,
@@ -73,7 +74,8 @@ impl<T> Task<T> {
         self.handle.is_finished()
     }
 
-    /// Lets the task run to its own end. Only for tasks that are bounded by a deadline and counted elsewhere.
+    /// Detaches the task so that it runs to completion. Only for tasks that are bounded by a
+    /// deadline and counted elsewhere.
     pub fn release(mut self) {
         self.is_released = true;
     }
@@ -109,10 +111,10 @@ pub async fn yield_now() {
     tokio::task::yield_now().await;
 }
 
-/// Starts a thread that runs `body` to its end.
+/// Spawns a thread that runs `body`.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn thread<T: Send + 'static>(
     name: &str,
     body: impl FnOnce() -> T + Send + 'static,
@@ -122,10 +124,11 @@ pub fn thread<T: Send + 'static>(
         .spawn(body)
 }
 
-/// Runs `work`, which may wait for a disk, on a thread that nothing else waits for. It runs to its end, whoever waits for it.
+/// Runs `work`, which may block on disk I/O, on the blocking thread pool. It runs to completion
+/// even if the caller stops waiting.
 ///
 /// # Errors
-/// It panicked, or the runtime is shutting down.
+/// `work` panicked, or the runtime is shutting down.
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, TaskError> {
@@ -133,17 +136,17 @@ pub async fn blocking<T: Send + 'static>(
     done.map_err(|error| ended(&error))
 }
 
-/// A runtime that runs all its tasks on the thread that drives it.
+/// Builds a runtime that runs all its tasks on the thread that drives it.
 ///
 /// # Errors
-/// As the operating system says.
+/// Returns the OS error.
 pub fn runtime() -> io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
 }
 
-/// Threads this machine can run at once; 1 if it does not say.
+/// Returns the available parallelism, or 1 if it is unknown.
 #[must_use]
 pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)

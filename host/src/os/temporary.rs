@@ -1,29 +1,29 @@
-//! Folders that last as long as something needs them.
+//! Temporary directories.
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-/// Names that are tried. Whoever takes them all does so on purpose.
+/// Number of names to try. All of them can only be taken deliberately.
 const NAMES_MAX: u32 = 1_000;
 
-/// A folder for this user alone, which is removed with all that is in it when this is dropped.
+/// A directory private to this user, which is removed recursively on drop.
 #[derive(Debug)]
 pub struct TemporaryFolder(PathBuf);
 
 impl TemporaryFolder {
-    /// Makes one where the system has such things.
+    /// Creates a directory under the system's temporary directory.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// Returns the OS error.
     pub fn new() -> io::Result<Self> {
         let (root, process) = (std::env::temp_dir(), std::process::id());
         let mut builder = fs::DirBuilder::new();
         builder.mode(0o700);
         for number in 0..NAMES_MAX {
             let path = root.join(format!("bookshop-host-{process}-{number}"));
-            // What exists already may be somebody else's.
+            // An existing directory may belong to another user.
             match builder.create(&path) {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
                 made => return made.map(|()| Self(path)),
@@ -32,7 +32,7 @@ impl TemporaryFolder {
         Err(io::ErrorKind::AlreadyExists.into())
     }
 
-    /// Where it is.
+    /// Returns the directory's path.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.0
@@ -41,7 +41,7 @@ impl TemporaryFolder {
 
 impl Drop for TemporaryFolder {
     fn drop(&mut self) {
-        // Left-over files take room and nothing else; the system removes them one day.
+        // Leftover files only waste space, and the system eventually removes them.
         let _ = fs::remove_dir_all(&self.0);
     }
 }

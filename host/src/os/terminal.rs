@@ -1,4 +1,4 @@
-//! The terminal of a person as one screen that is drawn again and again, with keys as they are pressed. It is as it was before once this is dropped.
+//! Full-screen terminal output with raw key input. The terminal is restored on drop.
 
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetattr};
 use std::fs::OpenOptions;
@@ -6,53 +6,53 @@ use std::io::{self, Write};
 use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// The terminal of this process, whatever its standard input is.
+/// The controlling terminal, regardless of where stdin points.
 const TERMINAL: &str = "/dev/tty";
-/// A screen of its own, so that what was written before is there afterwards; without a cursor.
+/// Switches to the alternate screen, which preserves earlier output, and hides the cursor.
 const ENTER: &[u8] = b"\x1b[?1049h\x1b[?25l";
 const LEAVE: &[u8] = b"\x1b[?25h\x1b[?1049l";
-/// Keys that are pressed at once, or pasted: more are read the next time.
+/// Maximum input per read, for fast typing or a paste. The rest is left for the next read.
 const KEYS_BYTES_MAX: usize = 64;
 
-/// See the module.
+/// The terminal in raw mode, showing the alternate screen.
 pub struct Screen {
-    /// Reading it is like reading a pipe, down to the end when nobody is there any more.
+    /// Read like a pipe, including EOF when the terminal is closed.
     terminal: Receiver,
     before: Termios,
     resized: Signal,
 }
 
-/// What a person did.
+/// A terminal input event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
-    /// Pressed these keys.
+    /// The user pressed these keys.
     Keys(Vec<Key>),
-    /// Gave the terminal another size.
+    /// The terminal was resized.
     Resized,
-    /// Closed it.
+    /// The terminal was closed.
     Closed,
 }
 
 /// A key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Key {
-    /// One with a letter, a digit or a sign.
+    /// A letter, digit or symbol.
     Letter(char),
-    /// Cursor up, or wheel.
+    /// Up arrow or scroll wheel.
     Up,
-    /// Cursor down, or wheel.
+    /// Down arrow or scroll wheel.
     Down,
-    /// Ctrl-C, which is no signal here.
+    /// Ctrl-C, which raises no signal in raw mode.
     Interrupt,
-    /// The key alone.
+    /// The Escape key, outside an escape sequence.
     Escape,
 }
 
 impl Screen {
-    /// Takes the terminal over.
+    /// Enters raw mode and the alternate screen.
     ///
     /// # Errors
-    /// The process has none.
+    /// The process has no controlling terminal.
     pub fn open() -> io::Result<Self> {
         let terminal = OpenOptions::new().read(true).open(TERMINAL)?;
         rustix::io::ioctl_fionbio(&terminal, true)?;
@@ -69,31 +69,31 @@ impl Screen {
         Ok(screen)
     }
 
-    /// Columns and rows.
+    /// Returns the size as columns and rows.
     #[must_use]
     pub fn size(&self) -> (usize, usize) {
         match tcgetwinsize(&self.terminal) {
             Ok(size) if size.ws_col > 0 && size.ws_row > 0 => {
                 (size.ws_col.into(), size.ws_row.into())
             }
-            // One that does not know is taken for the oldest there are.
+            // Fall back to the traditional size if the terminal reports none.
             _ => (80, 24),
         }
     }
 
-    /// Shows these lines, which have to fit.
+    /// Draws `lines`, which must fit the screen.
     ///
     /// # Errors
     /// The terminal is gone.
     pub fn draw(&self, lines: &[String]) -> io::Result<()> {
-        // Each line over the old one, then nothing below: a screen that is emptied first flickers.
+        // Overwrite each line, then clear below. Clearing the screen first would flicker.
         let mut text = String::from("\x1b[H");
         text.push_str(&lines.join("\x1b[K\r\n"));
         text.push_str("\x1b[K\x1b[J");
         write(text.as_bytes())
     }
 
-    /// What the person does next.
+    /// Waits for the next input event.
     ///
     /// # Errors
     /// The terminal is gone.
@@ -116,7 +116,7 @@ impl Screen {
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        // A terminal that is gone needs nothing.
+        // A closed terminal does not need restoring.
         let _ = write(LEAVE);
         let _ = tcsetattr(&self.terminal, OptionalActions::Now, &self.before);
     }
@@ -141,7 +141,7 @@ fn keys(bytes: &[u8]) -> Vec<Key> {
                     match letter {
                         b'A' => Key::Up,
                         b'B' => Key::Down,
-                        // Any other key with a sequence of its own means nothing here, and neither does its end.
+                        // Skip any other escape sequence, including its final byte.
                         _ => {
                             let end = after
                                 .iter()
@@ -177,7 +177,7 @@ mod tests {
         check(b"\x1b[A\x1b[Bx", &[Key::Up, Key::Down, Key::Letter('x')]);
         check(b"\x1bOA\x03", &[Key::Up, Key::Interrupt]);
         check(b"\x1b", &[Key::Escape]);
-        // Delete, F5, Ctrl-Right, End; letters of other alphabets.
+        // Delete, F5, Ctrl-Right, End, and non-ASCII letters.
         check(b"\x1b[3~\x1b[15~\x1b[1;5C\x1b[Fq", &[Key::Letter('q')]);
         check("ü\r\t".as_bytes(), &[]);
     }

@@ -1,7 +1,9 @@
-//! The certificate authorities trusted for TLS connections to servers outside the cluster: HTTP servers, registries, collectors and databases.
+//! The certificate authorities trusted for TLS connections to servers outside the cluster: HTTP
+//! servers, registries, collectors and databases.
 //!
-//! They are the system's trust store, the certificates in `SSL_CERT_FILE` and `SSL_CERT_DIR`, and the public roots bundled with this program.
-//! They are read once per process. Connections between hosts use the cluster's own authority instead.
+//! They are the system's trust store, the certificates in `SSL_CERT_FILE` and `SSL_CERT_DIR`, and
+//! the public roots bundled with the binary. They are read once per process. Connections between
+//! hosts use the cluster's own CA instead.
 
 use super::process;
 use rustls::pki_types::CertificateDer;
@@ -19,7 +21,8 @@ const SYSTEM_FOLDER: &str = "/etc/ssl/certs";
 /// Appended to the error for a certificate from an unknown authority.
 pub const REMEDY: &str = "; to trust a private certificate authority, add it to the system's trust store or to the file that SSL_CERT_FILE names";
 
-/// Every trusted root certificate, without duplicates. Unreadable files and malformed certificates are skipped.
+/// Returns every trusted root certificate, without duplicates. Unreadable files and malformed
+/// certificates are skipped.
 #[must_use]
 pub fn certificates() -> &'static [CertificateDer<'static>] {
     static ALL: LazyLock<Vec<CertificateDer<'static>>> = LazyLock::new(|| {
@@ -43,7 +46,7 @@ pub fn certificates() -> &'static [CertificateDer<'static>] {
     &ALL
 }
 
-/// [`certificates`] as a store, for callers that build their own verifier.
+/// Returns [`certificates`] as a store, for callers that build their own verifier.
 #[must_use]
 pub fn roots() -> RootCertStore {
     let mut roots = RootCertStore::empty();
@@ -51,7 +54,7 @@ pub fn roots() -> RootCertStore {
     roots
 }
 
-/// A client configuration that trusts [`roots`] and presents no certificate.
+/// Returns a client configuration that trusts [`roots`] and presents no certificate.
 #[must_use]
 pub fn client() -> Arc<ClientConfig> {
     static CLIENT: LazyLock<Arc<ClientConfig>> = LazyLock::new(|| {
@@ -61,7 +64,8 @@ pub fn client() -> Arc<ClientConfig> {
     Arc::clone(&CLIENT)
 }
 
-/// The certificates in a PEM file, which may start with a byte-order mark. Other content is skipped.
+/// Parses the certificates in a PEM file, which may start with a byte-order mark. Other content is
+/// skipped.
 #[must_use]
 pub fn parse(pem: &[u8]) -> Vec<CertificateDer<'static>> {
     let pem = pem.strip_prefix("\u{feff}".as_bytes()).unwrap_or(pem);
@@ -72,15 +76,18 @@ fn is_usable(certificate: &CertificateDer<'_>) -> bool {
     RootCertStore::empty().add(certificate.clone()).is_ok()
 }
 
-/// Whether libraries that load the system's trust store themselves find a certificate. A minimal container has none.
+/// Whether libraries that load the system's trust store themselves find a certificate. A minimal
+/// container has none.
 #[must_use]
 pub fn is_system_store_usable() -> bool {
     load_native_certs().certs.iter().any(is_usable)
 }
 
-/// Restarts this process, with the same arguments, with `SSL_CERT_FILE` naming an in-memory file of [`certificates`]. Returns only on failure.
+/// Restarts this process, with the same arguments, with `SSL_CERT_FILE` naming an in-memory file of
+/// [`certificates`]. Returns only on failure.
 ///
-/// `oci-client` panics when it finds no system trust store, even if it is given roots, and a process cannot safely change its own environment.
+/// `oci-client` panics when it finds no system trust store, even if it is given roots, and a
+/// process cannot safely change its own environment.
 #[must_use]
 pub fn restart_with_store() -> std::io::Error {
     use std::io::Write;

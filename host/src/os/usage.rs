@@ -1,25 +1,25 @@
-//! What this process takes of its machine, as the kernel counts it.
+//! Resource usage of this process, as reported by the kernel.
 
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::io;
 
-/// The kernel counts time of processors in hundredths of a second, on all machines that this program runs on.
+/// The kernel counts CPU time in hundredths of a second on all supported platforms.
 const TICK_MS: u64 = 10;
 
-/// See the module.
+/// CPU and memory usage of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Usage {
-    /// Time of processors since the process began: two seconds in a second if it keeps two busy.
+    /// CPU time since the process started, summed over all cores.
     pub cpu_ms: u64,
-    /// Memory that it has in the machine now.
+    /// Current resident memory.
     pub memory_bytes: u64,
 }
 
-/// What this process has taken so far.
+/// Returns this process's usage.
 ///
 /// # Errors
-/// The system does not list it.
+/// `/proc` is unavailable or has an unexpected format.
 pub fn own() -> io::Result<Usage> {
     let (stat, status) = (
         fs::read_to_string("/proc/self/stat")?,
@@ -29,17 +29,17 @@ pub fn own() -> io::Result<Usage> {
     read(&stat, &status).ok_or_else(foreign)
 }
 
-/// Files and connections that this process has open.
+/// Returns the number of open file descriptors, including sockets.
 ///
 /// # Errors
-/// The system does not list them.
+/// `/proc/self/fd` cannot be read.
 pub fn open_files() -> io::Result<usize> {
-    // Reading the list takes one itself.
+    // Reading the directory uses one descriptor itself.
     Ok(fs::read_dir("/proc/self/fd")?.count().saturating_sub(1))
 }
 
 fn read(stat: &str, status: &str) -> Option<Usage> {
-    // The second field is the program's name in parentheses, which may have spaces of its own.
+    // The second field is the process name in parentheses, which may contain spaces.
     let (_, fields) = stat.rsplit_once(") ")?;
     let mut times = fields.split(' ').skip(11);
     let mut ticks = || times.next()?.parse::<u64>().ok();

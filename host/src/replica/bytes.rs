@@ -1,32 +1,33 @@
-//! Numbers and byte strings as they are kept in entries and in a group's own records.
+//! Binary encoding of integers and byte strings in log entries and a group's internal records.
 //!
-//! Numbers are LEB128 in as few bytes as they need, byte strings have their length before them. What reads gets slices of what it was
-//! given, without a copy, and never takes memory for a length before it has seen that so many bytes are there.
+//! Integers are minimal-length LEB128, and byte strings are length-prefixed. The reader returns
+//! zero-copy slices of its input. It never allocates for a length before checking that the input
+//! has that many bytes.
 
 use bytes::Bytes;
 
-/// What was read is not what was written here.
+/// The input is not a valid record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the record is damaged")]
 pub struct Unreadable;
 
-/// Appends to a record.
+/// Encodes a record.
 #[derive(Default)]
 pub struct Writer(Vec<u8>);
 
 impl Writer {
-    /// An empty record with room for about `bytes`.
+    /// Creates an empty record with capacity for about `bytes`.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
         Self(Vec::with_capacity(bytes))
     }
 
-    /// A byte.
+    /// Appends a byte.
     pub fn byte(&mut self, byte: u8) {
         self.0.push(byte);
     }
 
-    /// A number.
+    /// Appends an integer.
     pub fn number(&mut self, mut number: u64) {
         while number >= 0x80 {
             self.0.push(number as u8 | 0x80);
@@ -35,57 +36,57 @@ impl Writer {
         self.0.push(number as u8);
     }
 
-    /// Bytes whose number the reader knows.
+    /// Appends bytes without a length prefix.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.0.extend_from_slice(bytes);
     }
 
-    /// Bytes with their number before them.
+    /// Appends length-prefixed bytes.
     pub fn text(&mut self, bytes: impl AsRef<[u8]>) {
         let bytes = bytes.as_ref();
         self.number(bytes.len() as u64);
         self.raw(bytes);
     }
 
-    /// The record.
+    /// Returns the encoded record.
     #[must_use]
     pub fn finish(self) -> Bytes {
         self.0.into()
     }
 }
 
-/// Bytes that [`Writer::text`] takes for so many.
+/// Returns the encoded size of `bytes` bytes written with [`Writer::text`].
 #[must_use]
 pub fn text_bytes(bytes: usize) -> usize {
-    // Seven bits a byte, and one byte for 0.
+    // Seven bits per byte, and one byte for 0.
     let bits = usize::BITS - bytes.leading_zeros();
     bytes + bits.div_ceil(7).max(1) as usize
 }
 
-/// Reads a record from its start.
+/// Decodes a record from the start.
 pub struct Reader(Bytes);
 
 impl Reader {
-    /// Reads `record`.
+    /// Creates a reader for `record`.
     #[must_use]
     pub fn new(record: Bytes) -> Self {
         Self(record)
     }
 
-    /// A byte.
+    /// Reads a byte.
     ///
     /// # Errors
-    /// [`Unreadable`]: there is none.
+    /// [`Unreadable`] at the end of the input.
     pub fn byte(&mut self) -> Result<u8, Unreadable> {
         let byte = *self.0.first().ok_or(Unreadable)?;
         let _ = self.0.split_to(1);
         Ok(byte)
     }
 
-    /// A number.
+    /// Reads an integer.
     ///
     /// # Errors
-    /// [`Unreadable`]: it has no end, or more than 64 bits.
+    /// [`Unreadable`] if it is truncated or exceeds 64 bits.
     pub fn number(&mut self) -> Result<u64, Unreadable> {
         let mut number = 0_u64;
         for shift in (0..64).step_by(7) {
@@ -102,10 +103,10 @@ impl Reader {
         Err(Unreadable)
     }
 
-    /// So many bytes.
+    /// Reads exactly `bytes` bytes.
     ///
     /// # Errors
-    /// [`Unreadable`]: there are fewer.
+    /// [`Unreadable`] if the input is too short.
     pub fn raw(&mut self, bytes: usize) -> Result<Bytes, Unreadable> {
         if bytes > self.0.len() {
             return Err(Unreadable);
@@ -113,28 +114,28 @@ impl Reader {
         Ok(self.0.split_to(bytes))
     }
 
-    /// So many bytes, as an array.
+    /// Reads exactly `N` bytes into an array.
     ///
     /// # Errors
-    /// [`Unreadable`]: there are fewer.
+    /// [`Unreadable`] if the input is too short.
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], Unreadable> {
         let bytes = self.raw(N)?;
         bytes.as_ref().try_into().map_err(|_| Unreadable)
     }
 
-    /// Bytes with their number before them.
+    /// Reads length-prefixed bytes.
     ///
     /// # Errors
-    /// [`Unreadable`]: there are fewer.
+    /// [`Unreadable`] if the input is too short.
     pub fn text(&mut self) -> Result<Bytes, Unreadable> {
         let bytes = usize::try_from(self.number()?).map_err(|_| Unreadable)?;
         self.raw(bytes)
     }
 
-    /// A text.
+    /// Reads a length-prefixed string.
     ///
     /// # Errors
-    /// [`Unreadable`]: there are fewer bytes, or they are no text.
+    /// [`Unreadable`] if the input is too short or is not UTF-8.
     pub fn string(&mut self) -> Result<String, Unreadable> {
         String::from_utf8(self.text()?.into()).map_err(|_| Unreadable)
     }
@@ -145,7 +146,7 @@ impl Reader {
         self.0.is_empty()
     }
 
-    /// What was not read yet.
+    /// Returns the unread remainder.
     #[must_use]
     pub fn rest(self) -> Bytes {
         self.0

@@ -1,45 +1,47 @@
-//! What a replica needs of a consensus engine. In production and in simulations it is the component `components/raft`.
+//! The interface between a replica and its consensus engine. In both production and simulation, the
+//! implementation is the `components/raft` component.
 
 use super::window::Window;
 use super::wit;
 use std::sync::Arc;
 
-/// The engine trapped, or ran for too long: what it said last is void, and it has to be started again.
+/// The Raft component trapped or ran too long. Its last output is invalid, and it must be
+/// restarted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct EngineError(pub String);
 
-/// A consensus engine with one replica in it.
+/// A consensus engine that runs one replica.
 pub trait Consensus: Send {
-    /// The group's log, as far as it is in memory; the engine reads it while it is called.
+    /// Returns the in-memory part of the group's log, which Raft reads during a call.
     fn window(&self) -> &Window;
 
-    /// The same, to be written by the host.
+    /// Returns the log window for the host to write.
     fn window_mut(&mut self) -> &mut Window;
 
-    /// Tells it what happened, in order, at `now_ms` of a clock that never goes back.
+    /// Delivers `events` to Raft, in order, at monotonic time `now_ms`.
     ///
     /// # Errors
     /// See [`EngineError`].
     fn step(&mut self, now_ms: u64, events: &[wit::Event]) -> Result<wit::Output, EngineError>;
 
-    /// How it is.
+    /// Returns Raft's status.
     ///
     /// # Errors
     /// See [`EngineError`].
     fn status(&mut self) -> Result<wit::Status, EngineError>;
 
-    /// Starts it anew, on the same window.
+    /// Restarts Raft on the same window.
     ///
     /// # Errors
     /// See [`EngineError`].
     fn restart(&mut self, boot: &wit::Boot) -> Result<wit::Output, EngineError>;
 }
 
-/// An engine of any make.
+/// A type-erased consensus engine.
 pub type Engine = Box<dyn Consensus>;
 
-/// Makes the engine of a replica and starts it.
+/// Creates and starts a replica's consensus engine.
 pub type StartEngine =
     Arc<dyn Fn(Window, &wit::Boot) -> Result<(Engine, wit::Output), EngineError> + Send + Sync>;
 

@@ -1,4 +1,4 @@
-//! What a host tells others of its replica before the two can talk.
+//! The information that hosts exchange about their replicas before the replicas can communicate.
 
 use super::founding::{Founding, Lineage, number};
 use super::identity::Birth;
@@ -6,47 +6,49 @@ use crate::config::{Config, GroupName, HostName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What a host says of its replica of one service.
+/// A host's report on its replica of one service.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaReport {
-    /// How far it is with coming into being; none if it has nothing at all.
+    /// The replica's lifecycle stage, or `None` if the host has no replica.
     pub birth: Option<Born>,
-    /// The hosts that it means to begin the group with, or that are in it.
+    /// The group's intended founders, or its current hosts.
     pub hosts: Vec<String>,
-    /// The host that leads, as far as it knows.
+    /// The leader's host, if known.
     pub leader: Option<String>,
-    /// The number of its replica; 0 if it has none.
+    /// The replica's ID, or 0 if it has none.
     #[serde(default)]
     pub id: u64,
-    /// The numbers of the members that it knows, those that vote first, with their hosts; none if it takes no part.
+    /// The known members, voters and learners, by ID with their hosts. Empty if the replica is not
+    /// participating.
     #[serde(default)]
     pub members: BTreeMap<u64, String>,
-    /// The number of the next member.
+    /// The ID for the next member.
     #[serde(default)]
     pub next_id: u64,
-    /// Of some entries the hash of the state, the first half, in hexadecimal.
+    /// State hashes at selected log indexes: the first half of each hash, in hex.
     #[serde(default)]
     pub hashes: BTreeMap<u64, String>,
-    /// Where its founding comes from.
+    /// The lineage of the replica's founding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lineage: Option<Lineage>,
 }
 
 impl ReplicaReport {
-    /// The founding that the replica belongs to.
+    /// Returns the founding that the replica belongs to.
     #[must_use]
     pub fn founding(&self) -> Founding {
         Founding::of_replica(self.id, self.next_id)
     }
 
-    /// Whether an operator made its founding the successor of `founding`.
+    /// Whether an operator made this replica's founding the successor of `founding`.
     #[must_use]
     pub fn replaces(&self, founding: Founding) -> bool {
         let mut predecessors = self.lineage.iter().flat_map(|it| &it.predecessors);
         self.birth == Some(Born::Started) && predecessors.any(|it| it.fits(founding))
     }
 
-    /// Whether this report proves that `other` is no member any more. Reported members are committed, and no ID is used twice.
+    /// Whether this report proves that `other` is no longer a member. Reported members are
+    /// committed, and IDs are never reused.
     #[must_use]
     pub fn has_lost(&self, other: &Self) -> bool {
         let was_removed = self.birth == Some(Born::Started)
@@ -57,7 +59,8 @@ impl ReplicaReport {
         was_removed || self.replaces(other.founding())
     }
 
-    /// Whether both take part in foundings of which neither replaces the other.
+    /// Whether the two replicas are active in different foundings, neither of which replaces the
+    /// other.
     #[must_use]
     pub fn conflicts_with(&self, other: &Self) -> bool {
         let (own, theirs) = (self.founding(), other.founding());
@@ -68,19 +71,19 @@ impl ReplicaReport {
     }
 }
 
-/// A host's answer to a replica that decides whether to found, join or resume its group.
+/// A host's response to a replica that is deciding whether to found, join or resume its group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Survey {
     /// The host's replica.
     pub replica: ReplicaReport,
-    /// None if the host runs a version without foundings.
+    /// `None` if the host runs a version without foundings.
     pub host: Option<HostFacts>,
 }
 
 /// How current a host's cluster file is, and how it lays out a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostFacts {
-    /// None if the file has no such group.
+    /// `None` if the file has no such group.
     pub layout: Option<Layout>,
     /// The newest revision that the host has seen, or 0.
     pub revision: u64,
@@ -88,17 +91,17 @@ pub struct HostFacts {
     pub is_new: bool,
 }
 
-/// What the founders of a group must agree on.
+/// The settings that a group's founders must agree on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Layout {
-    /// The hosts of its replicas, in the order of their IDs.
+    /// The hosts of the replicas, in ID order.
     pub hosts: Vec<String>,
-    /// Whether it is a store or a service, and the argument that partitions it.
+    /// Whether the group is a store or a service, and the argument that partitions it.
     pub kind: (String, Option<String>),
 }
 
 impl Layout {
-    /// The layout of `group` in a cluster file; none if the file has no such group.
+    /// Returns the layout of `group` in a cluster file, or `None` if the file has no such group.
     #[must_use]
     pub fn of(config: &Config, group: &str) -> Option<Self> {
         let name: GroupName = group.parse().ok()?;
@@ -114,7 +117,7 @@ impl Layout {
         })
     }
 
-    /// Whether `host` is to have a replica.
+    /// Whether the layout places a replica on `host`.
     #[must_use]
     pub fn has(&self, host: &HostName) -> bool {
         self.hosts.iter().any(|it| it == host.as_str())
@@ -124,11 +127,11 @@ impl Layout {
 /// See [`Birth`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Born {
-    /// It exists, and waits for all others.
+    /// The replica exists and is waiting for the other founders.
     Prepared,
-    /// It takes part.
+    /// The replica participates in the group.
     Started,
-    /// It took part and does no more.
+    /// The replica no longer participates.
     Removed,
 }
 

@@ -1,4 +1,4 @@
-//! The writes of an entry while it is being put together, above the state it is made for.
+//! The writes of a log entry under construction, layered over the state that the entry applies to.
 
 use super::bytes::Unreadable;
 use super::entry::Write;
@@ -7,27 +7,27 @@ use crate::storage::state::{ReadError, View};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
-/// The state is not what this host wrote. It must not go on.
+/// The state differs from what this host wrote. The host must stop.
 #[derive(Debug, thiserror::Error)]
 pub enum DraftError {
-    /// It cannot be read.
+    /// The state cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// It holds something that no host wrote.
+    /// The state contains a record that no host could have written.
     #[error("the state holds a record of a group that cannot be understood")]
     Unreadable(#[from] Unreadable),
 }
 
-/// The writes of an entry to be.
+/// The writes of an entry under construction.
 pub struct Draft<'a> {
     view: &'a View,
     writes: BTreeMap<Bytes, Option<Bytes>>,
-    /// What is known of the state as a whole, as the entry leaves it.
+    /// The state's metadata after the entry.
     pub meta: Meta,
 }
 
 impl<'a> Draft<'a> {
-    /// No writes yet, above `view`.
+    /// Creates an empty draft over `view`.
     #[must_use]
     pub fn new(view: &'a View, meta: Meta) -> Self {
         Self {
@@ -37,7 +37,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// The value of a key, as the entry leaves it.
+    /// Returns the value of a key, including the draft's writes.
     ///
     /// # Errors
     /// The state cannot be read.
@@ -58,12 +58,13 @@ impl<'a> Draft<'a> {
         self.writes.insert(key, None);
     }
 
-    /// Adds writes of other keys.
+    /// Adds a batch of writes.
     pub fn extend(&mut self, writes: impl IntoIterator<Item = Write>) {
         self.writes.extend(writes);
     }
 
-    /// The first pairs whose key begins with `prefix`, of those that the entry found and leaves as they were.
+    /// Returns up to `limit` pairs whose key starts with `prefix`, skipping keys that the draft has
+    /// written.
     ///
     /// # Errors
     /// The state cannot be read.
@@ -81,7 +82,7 @@ impl<'a> Draft<'a> {
         Ok(found)
     }
 
-    /// The writes, in the order of their keys, with what is known of the state as a whole among them.
+    /// Returns the writes in key order, including the metadata record.
     #[must_use]
     pub fn finish(mut self) -> (Vec<Write>, Meta) {
         let meta = (

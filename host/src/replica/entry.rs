@@ -1,7 +1,8 @@
-//! An entry of a group's log: everything that one call changed, as writes of ordered keys.
+//! An entry of a group's log: everything that one call changed, as writes to ordered keys.
 //!
-//! Whoever applies an entry writes bytes and runs nothing: no guest, and no rule of this host's that another version of it might see
-//! differently. Sessions, timers and messages are keys like any other (see [`keyspace`](super::keyspace)).
+//! Applying an entry only writes bytes. It runs no guest code, and no host logic that could differ
+//! between versions. Sessions, timers and messages are ordinary keys (see
+//! [`keyspace`](super::keyspace)).
 
 use super::bytes::{Reader, Unreadable, Writer};
 use bytes::Bytes;
@@ -9,51 +10,53 @@ use bytes::Bytes;
 /// The only format so far. A host reads all formats up to its own.
 const FORMAT: u8 = 1;
 
-/// Longest entry, in bytes. A log's records and, later, messages between replicas have room for it.
+/// Maximum entry size in bytes. An entry of this size fits in a log record and in a message between
+/// replicas.
 pub const ENTRY_BYTES_MAX: usize = 1 << 20;
 
-/// A key with its new value; none if it has none any more.
+/// A key and its new value, or `None` for a deletion.
 pub type Write = (Bytes, Option<Bytes>);
 
-/// What was called.
+/// The kind of call that produced an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A command of a caller.
+    /// A caller's command.
     Command,
     /// A timer's handler.
     Timer,
-    /// The handler of a message's answer, or the end of a message that nobody handles.
+    /// The reply handler of an outbox message, or the completion of a message that has no handler.
     Reply,
-    /// A step by which slices move between partitions.
+    /// A step in moving slices between partitions.
     Move,
 }
 
-/// What one call changed.
+/// The changes made by one call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// What was called.
+    /// The kind of call.
     pub kind: Kind,
-    /// The group's time then, in milliseconds since 1970-01-01T00:00:00Z.
+    /// Group time of the call, in milliseconds since the Unix epoch.
     pub time_ms: u64,
-    /// The first bytes of the SHA-256 of the component that ran; zeros if none did.
+    /// SHA-256 prefix of the component that ran, or zeros if none did.
     pub version: [u8; 8],
-    /// The writes, each key once.
+    /// The writes, with each key at most once.
     pub writes: Vec<Write>,
 }
 
-/// Why an entry cannot be applied.
+/// The reason an entry cannot be applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
-    /// The bytes are no entry, although their checksum was right: a bug, or another program's.
+    /// The bytes passed their checksum but are not an entry: either a bug, or data from other
+    /// software.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// A newer host wrote it.
+    /// A newer host version wrote the entry.
     #[error("it has format {0}, this program reads formats up to {FORMAT}; run the newer program")]
     Newer(u8),
 }
 
 impl Entry {
-    /// As it is kept in the log.
+    /// Encodes the entry for the log.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let bytes: usize = {
@@ -86,7 +89,7 @@ impl Entry {
         writer.finish()
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote. Keys and values are slices of `bytes`.
+    /// Decodes the output of [`to_bytes`](Self::to_bytes). Keys and values are slices of `bytes`.
     ///
     /// # Errors
     /// See [`EntryError`].
@@ -130,10 +133,10 @@ impl Entry {
     }
 }
 
-/// Bytes that a write takes in an entry, at most.
+/// Returns an upper bound on the encoded size of a write.
 #[must_use]
 pub fn write_bytes(key: &Bytes, value: Option<&Bytes>) -> usize {
-    /// Most bytes of the two lengths.
+    /// Maximum size of the two length prefixes.
     const LENGTHS: usize = 8;
     LENGTHS + key.len() + value.map_or(0, Bytes::len)
 }

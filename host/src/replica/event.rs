@@ -1,4 +1,4 @@
-//! What happens to a group, and what it wants done: the border between what is decided and what touches the outside.
+//! A group's input events and output actions: the boundary between decision logic and I/O.
 
 use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{KeyHash, MessageId, Meta};
@@ -10,111 +10,113 @@ use crate::values::partition::Slice;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A caller's command, by the number that its owner gave it.
+/// Identifies a caller's command. Assigned by the group's driver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CommandId(pub u64);
 
-/// Something happened.
+/// An input to a group.
 pub enum Event {
-    /// A caller has a command.
+    /// A caller submitted a command.
     Command {
-        /// Its number, which no other command has or had.
+        /// A unique ID that is never reused.
         id: CommandId,
-        /// Its idempotency key, if it has one.
+        /// The idempotency key, if any.
         key: Option<SessionKey>,
-        /// Its slice, if the service is divided.
+        /// The command's slice, if the service is partitioned.
         slice: Option<Slice>,
     },
-    /// How far the other partitions of the service are with moving slices.
+    /// The progress of the service's other partitions in moving slices.
     Siblings(Arc<Siblings>),
-    /// What was to be run by [`Action::Run`] is done.
+    /// The job started by [`Action::Run`] has finished.
     Ran(Outcome),
-    /// This replica leads from now on, and has applied everything of earlier leaders.
+    /// This replica is now the leader and has applied all entries from earlier leaders.
     Leads,
-    /// It leads no more. What it had under way is void here; whether entries that were made take effect is known to those that follow.
+    /// This replica lost leadership. Its in-flight work is discarded, and later leaders determine
+    /// whether its proposed entries take effect.
     Follows,
-    /// This entry and all that were made after it did not get into the log: they are as if they had never been made.
+    /// This entry and all later ones did not reach the log, and are treated as never proposed.
     Refused(u64),
-    /// The disk of the only replica is full: what waits for it may take effect once there is room.
+    /// The sole replica's disk is full. Pending entries may take effect once space is available.
     Stuck,
     /// Time has passed.
     Tick,
-    /// What became of a message.
+    /// A delivery attempt finished.
     Delivered {
-        /// Which.
+        /// The message.
         id: MessageId,
-        /// What became of it.
+        /// The result of the attempt.
         delivery: Delivery,
     },
 }
 
-/// What became of a message.
+/// The result of a delivery attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delivery {
-    /// There is an answer, or a failure for good: whoever delivered it keeps that until the handler was run.
+    /// A response or a permanent failure arrived. The driver holds it until the reply handler has
+    /// run.
     Done,
-    /// It is to be sent again later.
+    /// The message must be retried later.
     Failed,
 }
 
-/// How something that ran ended.
+/// The result of running a job.
 pub enum Outcome {
-    /// It succeeded.
+    /// The job succeeded.
     Done {
-        /// What it changes.
+        /// The job's changes.
         effects: Effects,
-        /// The answer to keep, if its caller gave an idempotency key.
+        /// The result to store, if the caller gave an idempotency key.
         answer: Option<Recorded>,
-        /// The first bytes of the SHA-256 of the component that ran.
+        /// SHA-256 prefix of the component that ran.
         version: [u8; 8],
     },
-    /// It failed and has no effect. A caller was told by whoever ran it.
+    /// The job failed and has no effect. The driver has already notified any caller.
     Failed,
 }
 
-/// What is to be run.
+/// A unit of guest work.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Job {
     /// A command.
     Command {
-        /// Which.
+        /// The command's ID.
         id: CommandId,
-        /// Whether its answer is to be kept.
+        /// Whether the result must be stored.
         keeps_answer: bool,
     },
-    /// The handler of a timer.
+    /// A timer handler.
     Timer {
         /// The timer's key.
         key: String,
-        /// For the handler.
+        /// Passed to the handler.
         payload: Bytes,
     },
-    /// The handler of a message's answer.
+    /// The reply handler of an outbox message.
     Reply {
-        /// Which message.
+        /// The message's ID.
         id: MessageId,
-        /// For the handler.
+        /// Passed to the handler.
         tag: String,
     },
 }
 
-/// What a caller is told.
+/// The response to a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// The results of the run that its command caused.
+    /// The results of running the caller's own command.
     Own,
-    /// The results of an earlier run.
+    /// The stored results of an earlier run.
     Recorded(Recorded),
-    /// It was not executed.
+    /// The command was not executed.
     Refused(Refusal),
-    /// It was executed, and whether it takes effect is not known here.
+    /// The command was executed, but this replica does not know whether it takes effect.
     Unsure(Doubt),
 }
 
-/// Why it is not known whether a command takes effect.
+/// The reason a command's outcome is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Doubt {
-    /// Another replica leads now.
+    /// Another replica is now the leader.
     #[error("another replica took over before this one knew that the call took effect")]
     Deposed,
     /// The disk is full.
@@ -122,13 +124,13 @@ pub enum Doubt {
     DiskFull,
 }
 
-/// Why a command was not executed. It has no effect.
+/// The reason a command was not executed. A refused command has no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// The key stands for another call.
+    /// The idempotency key belongs to a different call.
     #[error("its idempotency key was used before, for another function or other arguments")]
     KeyReused,
-    /// The key was used, and the answer is gone.
+    /// The idempotency key was used, and its stored result has expired.
     #[error("its idempotency key was used so long ago that the answer is no longer kept")]
     KeyExpired,
     /// The disk is full.
@@ -139,64 +141,67 @@ pub enum Refusal {
         "its changes and the answer kept for its idempotency key take {bytes} bytes, at most {ENTRY_BYTES_MAX} fit into one entry; change or return less in one call"
     )]
     TooLarge {
-        /// Its bytes.
+        /// The entry's size.
         bytes: usize,
     },
-    /// As many commands wait as may.
+    /// The command queue is full.
     #[error("as many commands wait for it as may")]
     Overloaded,
-    /// Another replica leads, or none does.
+    /// Another replica is the leader, or there is no leader.
     #[error("its replica on this host does not lead")]
     NotLeading,
-    /// Another partition has its slice, or is about to.
+    /// Another partition owns the command's slice, or is about to.
     #[error("its slice is not in this partition")]
     Moved,
 }
 
-/// A message on its way.
+/// An outbox message to deliver.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outgoing {
-    /// Which.
+    /// The message's ID.
     pub id: MessageId,
-    /// What it calls.
+    /// The call to make.
     pub message: Message,
-    /// Its idempotency key.
+    /// The call's idempotency key.
     pub key: KeyHash,
 }
 
-/// Something is to be done. Actions are carried out in their order.
+/// An output of a group. The driver executes actions in order.
 pub enum Action {
-    /// Run a job on a snapshot, and say how it ended by [`Event::Ran`]. There is one at a time.
+    /// Run a job on a snapshot and report the outcome with [`Event::Ran`]. Only one job runs at a
+    /// time.
     Run {
-        /// What.
+        /// The job to run.
         job: Job,
-        /// The state it sees.
+        /// The state that the job sees.
         view: View,
-        /// What is known of that state as a whole.
+        /// The metadata of that state.
         meta: Meta,
-        /// Its time.
+        /// The job's group time.
         time_ms: u64,
     },
-    /// Propose an entry for the log. It is applied once it is committed, or else there is [`Event::Refused`] or [`Event::Follows`].
+    /// Propose a log entry. It is applied once committed. Otherwise [`Event::Refused`] or
+    /// [`Event::Follows`] arrives.
     Append {
-        /// Its index, one more than the last one's.
+        /// The log index, one after the previous entry's.
         index: u64,
         /// The entry.
         entry: Bytes,
     },
-    /// What runs is void: its end is not to be told.
+    /// Abandon the running job and do not report its outcome.
     Abandon,
-    /// A command changed nothing, and saw nothing that is not committed. Its caller is told its results once it is certain that this replica still led then.
+    /// A command changed nothing and read only committed state. Respond to its caller after
+    /// confirming that this replica was still the leader at the time.
     Confirm(CommandId),
-    /// Tell a caller.
+    /// Respond to a caller.
     Answer {
-        /// Whom.
+        /// The caller's command.
         id: CommandId,
-        /// What.
+        /// The response.
         answer: Answer,
     },
-    /// Send a message, and say what became of it by [`Event::Delivered`].
+    /// Send a message and report the result with [`Event::Delivered`].
     Deliver(Outgoing),
-    /// The committed state is new: queries are to see it from now on, and who waits for a change is to be woken.
+    /// Publish the new committed state to queries, and wake callers that are waiting for a change.
     Publish,
 }

@@ -1,10 +1,13 @@
-//! The identity of a group: a random number that is drawn each time the group is founded, restored or recovered.
+//! The identity of a group: a random number that is drawn each time the group is founded, restored
+//! or recovered.
 //!
-//! The founding is the upper part of every replica ID: `id = founding × 10⁹ + number`. Messages, rosters, snapshots and backups all contain
-//! replica IDs, so they carry the founding without a new format. A replica drops messages that are addressed to another ID, so even hosts
-//! that know nothing of foundings keep two of them apart.
+//! The founding is the upper part of every replica ID: `id = founding × 10⁹ + number`. Messages,
+//! rosters, snapshots and backups all contain replica IDs, so they carry the founding without a new
+//! format. A replica drops messages that are addressed to another ID, so even hosts that predate
+//! foundings keep two of them apart.
 //!
-//! Groups of earlier versions have IDs below 10⁹. Their leader assigns a founding by raising the roster's next ID, and their first members keep their IDs.
+//! Groups created by earlier versions have IDs below 10⁹. Their leader assigns a founding by
+//! raising the roster's next ID, and their original members keep their IDs.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,27 +17,29 @@ pub mod decision;
 #[cfg(test)]
 mod tests;
 
-/// Replica IDs in one founding.
+/// Number of replica IDs per founding.
 const IDS: u64 = 1_000_000_000;
-/// Foundings that are assigned to groups of earlier versions.
+/// Foundings assigned to groups created by earlier versions.
 const MIGRATED: Range<u64> = 1..1_000_000_000;
 /// Foundings of all other groups. The largest ID fits into 63 bits.
 const NEW: Range<u64> = MIGRATED.end..9_000_000_000;
-/// Predecessors that a group remembers. A replica of an older one is reported as a conflict.
+/// Maximum predecessors that a group remembers. A replica of an older founding is reported as a
+/// conflict.
 pub const PREDECESSORS_MAX: usize = 8;
 
-/// The identity of one founding of a group. The default is that of a group of an earlier version that has none yet.
+/// The identity of one founding of a group. The default denotes a group from an earlier version
+/// that has no founding yet.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Founding(u64);
 
 impl Founding {
-    /// A new founding, from a random number.
+    /// Derives a new founding from a random number.
     #[must_use]
     pub fn draw(random: u64) -> Self {
         Self::within(&NEW, random)
     }
 
-    /// A founding for a group of an earlier version, from a random number.
+    /// Derives a founding for a group from an earlier version, given a random number.
     #[must_use]
     pub fn draw_migrated(random: u64) -> Self {
         Self::within(&MIGRATED, random)
@@ -44,19 +49,19 @@ impl Founding {
         Self(range.start + random % (range.end - range.start))
     }
 
-    /// The founding of a replica ID.
+    /// Returns the founding of a replica ID.
     #[must_use]
     pub fn of(id: u64) -> Self {
         Self(id / IDS)
     }
 
-    /// The founding of the replica `id`, whose roster has `next_id`.
+    /// Returns the founding of replica `id`, whose roster has `next_id`.
     #[must_use]
     pub fn of_replica(id: u64, next_id: u64) -> Self {
         Self::of(if id < IDS { next_id } else { id })
     }
 
-    /// The ID in this founding that has the same [`number`] as `id`.
+    /// Returns the ID in this founding that has the same [`number`] as `id`.
     #[must_use]
     pub fn id(self, id: u64) -> u64 {
         self.0 * IDS + number(id)
@@ -74,7 +79,8 @@ impl Founding {
         self.0 < MIGRATED.end
     }
 
-    /// Whether both can be the same group. A replica that has not applied the migration yet fits every migrated founding.
+    /// Whether the two can be the same group. A replica that has not yet applied the migration
+    /// matches every migrated founding.
     #[must_use]
     pub fn fits(self, other: Self) -> bool {
         let awaits_migration = !self.is_assigned() || !other.is_assigned();
@@ -88,23 +94,25 @@ impl fmt::Display for Founding {
     }
 }
 
-/// The number of a replica within its founding, as commands and logs show it.
+/// Returns a replica's number within its founding, as shown by the CLI and logs.
 #[must_use]
 pub fn number(id: u64) -> u64 {
     id % IDS
 }
 
-/// Where a founding comes from. Every replica stores it, and passes it on to replicas that join.
+/// The origin of a founding. Every replica stores it and passes it to replicas that join.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lineage {
-    /// The active revision when the group was founded, or 0. A removal in a later revision deletes the group.
+    /// The active revision when the group was founded, or 0. A removal in a later revision deletes
+    /// the group.
     pub revision: u64,
-    /// The foundings that an operator replaced by `restore` or `group recover`, newest first. Their replicas give up their state and join this one.
+    /// The foundings that an operator replaced with `restore` or `group recover`, newest first.
+    /// Their replicas discard their state and join this founding.
     pub predecessors: Vec<Founding>,
 }
 
 impl Lineage {
-    /// The lineage of a founding that replaces `founding`, which had this lineage.
+    /// Returns the lineage of a founding that replaces `founding`, whose lineage is `self`.
     #[must_use]
     pub fn after(mut self, founding: Founding) -> Self {
         self.predecessors.insert(0, founding);

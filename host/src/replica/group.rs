@@ -1,12 +1,17 @@
-//! The replicas' part of a service: what is committed, what is speculated, who waits for what.
+//! The state machine of a replicated service: committed state, speculative state and waiting
+//! callers.
 //!
-//! [`Group::step`] takes what happened and says what to do; it touches nothing outside and awaits nothing. On the replica that leads, commands run one after
-//! another, each on what the ones before it left, before that is committed (the *speculative* state). What a command changes becomes an
-//! entry; its caller is told once the entry is committed and applied. If an entry does not get into the log, that and all later ones are dropped, and what
-//! ran on them runs again; if the replica leads no more, all is dropped, and the callers are told what is known. The others only
-//! [apply](Group::apply) entries.
+//! [`Group::step`] takes an event and emits actions. It performs no I/O and never awaits. The
+//! leader runs commands sequentially, each on the uncommitted results of the previous ones (the
+//! *speculative* state). A command's changes become an entry, and the caller gets its response once
+//! that entry is committed and applied.
 //!
-//! Its driver carries out its actions in order, feeds it events, and runs guests. In the simulator that is a loop over virtual time.
+//! If an entry does not reach the log, it and all later entries are dropped, and work that ran on
+//! them is rerun. If the replica loses leadership, all speculative work is dropped, and callers
+//! receive whatever is known about the outcome. Followers only [apply](Group::apply) entries.
+//!
+//! The driver executes the actions in order, feeds in events, and runs guests. In the simulator,
+//! the driver is a loop over virtual time.
 
 use super::draft::DraftError;
 use super::entry::{Entry, EntryError, Write};
@@ -33,69 +38,72 @@ mod members;
 mod moving;
 mod unfinished;
 
-/// Commands that wait for their turn. Admission bounds them too, by the service's own limits; this bounds what a bug there could do.
+/// Maximum queued commands. Admission already enforces the service's limits, so this only guards
+/// against a bug there.
 const QUEUE_MAX: usize = 100_000;
-/// Bytes of entries that are made and not committed. More would only lengthen the wait for a majority, during which a command can no longer be refused.
+/// Maximum bytes of proposed but uncommitted entries. More would only lengthen the wait for a
+/// quorum, during which a command can no longer be refused.
 const PENDING_BYTES_MAX: usize = 4 << 20;
 /// How often a new leader checks whether other hosts have confirmed its clock.
 const CLOCK_POLL: Duration = Duration::from_millis(5);
-/// Handlers of timers that wait for their turn among the commands. Enough to keep the group busy, few enough to let commands in between.
+/// Maximum timer handlers in the command queue: enough to keep the group busy, and few enough to
+/// let commands interleave.
 const TIMERS_BUSY_MAX: usize = 16;
-/// Messages on their way at once.
+/// Maximum messages in flight.
 const MESSAGES_BUSY_MAX: usize = 64;
 
-/// The group must not go on: its host stops, and says why.
+/// A fatal group error. The host reports it and stops.
 #[derive(Debug, thiserror::Error)]
 pub enum GroupError {
-    /// What is kept cannot be read or understood.
+    /// The stored state cannot be read or decoded.
     #[error(transparent)]
     State(#[from] DraftError),
-    /// An entry of the log cannot be applied.
+    /// A log entry cannot be applied.
     #[error("entry {index} of the log cannot be applied")]
     Entry {
-        /// Which.
+        /// The entry's index.
         index: u64,
-        /// Why.
+        /// The cause.
         #[source]
         source: EntryError,
     },
 }
 
-/// What a group is made with.
+/// Settings for creating a group.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// Its name, which says its service and partition.
+    /// The group's name, which identifies its service and partition.
     pub name: String,
-    /// How long and in how much room answers are kept.
+    /// Age and size limits for stored results.
     pub sessions: Bounds,
     /// A deliberate bug, for the simulator to find.
     pub mutant: Option<Mutant>,
 }
 
-/// An entry that is made and not committed.
+/// A proposed entry that is not yet committed.
 struct Pending {
     index: u64,
     bytes: usize,
     meta: Meta,
     writes: Vec<Write>,
     cause: Cause,
-    /// Who is told when it is committed.
+    /// Responses to send once the entry is committed.
     answers: Vec<(CommandId, Answer)>,
 }
 
-/// Why an entry was made.
+/// The origin of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Cause {
     Command,
     Timer((u64, Bytes)),
     Reply(MessageId),
-    /// Its members change; nothing of the service's.
+    /// A membership change, which carries no service data.
     Members,
-    /// Slices move.
+    /// A slice move.
     Move,
 }
 
-/// Something that waits for its turn.
+/// A queued job.
 enum Waiting {
     Command(CommandId, Option<SessionKey>, Option<Slice>),
     Timer((u64, Bytes)),
@@ -105,7 +113,7 @@ enum Waiting {
 struct Running {
     waiting: Waiting,
     time_ms: u64,
-    /// What it sees was dropped since: it has to run again.
+    /// The state that the job reads has been dropped, so the job must be rerun.
     is_stale: bool,
 }
 
@@ -116,31 +124,33 @@ pub struct Group {
     committed: View,
     index: u64,
     meta: Meta,
-    /// What commands see: the committed state and everything that is on its way there. None on a replica that does not lead. Each entry is applied to both, in
-    /// place: were they one map in many versions, every write would copy the nodes above it.
+    /// The state that commands see: committed state plus all pending entries. `None` on a follower.
+    /// Each entry is applied to both views in place. With a single multi-version map, every write
+    /// would copy its ancestor nodes.
     speculative: Option<View>,
     pending: VecDeque<Pending>,
     pending_bytes: usize,
     queue: VecDeque<Waiting>,
     running: Option<Running>,
-    /// It has the only vote, so nobody can lead in its place without its knowledge.
+    /// This replica is the only voter, so it cannot be deposed without knowing.
     is_alone: bool,
-    /// The log has no room: what would be executed could not be kept.
+    /// The log is full, so the changes of a command could not be stored.
     is_full: bool,
-    /// Nothing new begins: another replica is to take over, once what is under way is committed.
+    /// No new work starts. Another replica takes over once the in-flight entries are committed.
     is_closing: bool,
     timers: Schedule<(u64, Bytes)>,
     messages: Schedule<MessageId>,
-    /// Of the speculative state.
+    /// The oldest session in the speculative state.
     oldest_session: Oldest,
-    /// Which one it is, if the service is divided.
+    /// The partition number, if the service is partitioned.
     partition: Option<u32>,
-    /// The other partitions, until the job that runs has ended.
+    /// The state of the other partitions, held until the running job finishes.
     siblings: Option<Arc<Siblings>>,
 }
 
 impl Group {
-    /// A group as it was left: its state as of an entry. Those after that are [applied](Self::apply) as it is learned that they are committed.
+    /// Recovers a group from its state as of entry `index`. Later entries are
+    /// [applied](Self::apply) once they are known to be committed.
     ///
     /// # Errors
     /// See [`GroupError`].
@@ -173,13 +183,13 @@ impl Group {
         Ok(group)
     }
 
-    /// Takes over a state that came from another replica, as of an entry.
+    /// Replaces the state with a snapshot from another replica, as of entry `index`.
     ///
     /// # Errors
     /// See [`GroupError`].
     ///
     /// # Panics
-    /// It leads: leaders have everything.
+    /// If this replica is the leader, which never needs a snapshot.
     pub fn replace(&mut self, committed: View, index: u64) -> Result<(), GroupError> {
         assert!(self.speculative.is_none(), "a leader is given a state");
         self.committed = committed;
@@ -189,7 +199,7 @@ impl Group {
         self.look_around()
     }
 
-    /// What is known of the state as a whole, and what is not done in it.
+    /// Loads the metadata and the pending timers and messages from the committed state.
     fn look_around(&mut self) -> Result<(), GroupError> {
         self.meta = match self.committed.get(META).map_err(DraftError::from)? {
             Some(bytes) => Meta::from_bytes(bytes).map_err(DraftError::from)?,
@@ -198,13 +208,13 @@ impl Group {
         self.find_unfinished()
     }
 
-    /// The committed state: what queries see.
+    /// Returns the committed state, which queries see.
     #[must_use]
     pub fn committed(&self) -> (&View, Meta, u64) {
         (&self.committed, self.meta, self.index)
     }
 
-    /// The committed state, to be published.
+    /// Returns a snapshot of the committed state for publishing.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         Snapshot {
@@ -215,19 +225,20 @@ impl Group {
         }
     }
 
-    /// Commands and handlers that wait or run, and entries that are not committed.
+    /// Counts queued and running jobs, plus uncommitted entries.
     #[must_use]
     pub fn backlog(&self) -> usize {
         self.queue.len() + usize::from(self.running.is_some()) + self.pending.len()
     }
 
-    /// Messages and timers that are not done.
+    /// Returns the numbers of pending messages and timers.
     #[must_use]
     pub fn unfinished(&self) -> (usize, usize) {
         (self.messages.len(), self.timers.len())
     }
 
-    /// When [`Event::Tick`] is to come at the latest, by the monotonic clock; none if there is nothing to wait for.
+    /// Returns the monotonic time by which the next [`Event::Tick`] is due, or `None` if nothing is
+    /// scheduled.
     pub fn next_tick(&mut self, now: Now) -> Option<Duration> {
         if !self.leads() || self.is_closing || self.is_full {
             return None;
@@ -240,7 +251,7 @@ impl Group {
             let left = due_ms.saturating_sub(time_ms);
             now.monotonic.saturating_add(Duration::from_millis(left))
         });
-        // While as many are busy as may be, time changes nothing; the end of one of them does.
+        // At the concurrency limit, only a completion can unblock work, so no tick is needed.
         let timers = [due, self.timers.next_retry()]
             .into_iter()
             .filter(|_| self.timers.busy() < TIMERS_BUSY_MAX);
@@ -250,36 +261,36 @@ impl Group {
         timers.chain(messages).flatten().min()
     }
 
-    /// Whether it leads.
+    /// Whether this replica is the leader.
     #[must_use]
     pub fn leads(&self) -> bool {
         self.speculative.is_some()
     }
 
-    /// Whether the log has no room. Commands are refused as long as that is so; handlers wait.
+    /// Sets whether the log is full. While it is, commands are refused and handlers wait.
     pub fn set_full(&mut self, is_full: bool) {
         self.is_full = is_full;
     }
 
-    /// Whether the log has no room.
+    /// Whether the log is full.
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.is_full
     }
 
-    /// Whether nothing new is to begin, because another replica is to take over. Commands that wait are not answered: they go on, or are refused when this one
-    /// leads no more.
+    /// Stops or resumes starting new work, for a leadership transfer. Queued commands get no
+    /// response yet: they either resume, or are refused when this replica steps down.
     pub fn set_closing(&mut self, is_closing: bool) {
         self.is_closing = is_closing;
     }
 
-    /// Whether it takes commands.
+    /// Whether the group accepts commands.
     #[must_use]
     pub fn serves(&self) -> bool {
         self.leads() && !self.is_closing
     }
 
-    /// Whether what runs has to run again, since what it sees was dropped.
+    /// Whether the running job must be rerun because the state it reads was dropped.
     #[must_use]
     pub fn is_stale(&self) -> bool {
         self.running
@@ -287,16 +298,16 @@ impl Group {
             .is_some_and(|running| running.is_stale)
     }
 
-    /// Whether anything runs or is not committed.
+    /// Whether a job is running or an entry is uncommitted.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         self.running.is_some() || !self.pending.is_empty()
     }
 
-    /// Takes what happened and appends what to do.
+    /// Handles `event` and appends the resulting actions.
     ///
     /// # Errors
-    /// See [`GroupError`]; what was to be done is void then.
+    /// See [`GroupError`]. The actions must be discarded in that case.
     pub fn step(
         &mut self,
         now: Now,
@@ -306,7 +317,7 @@ impl Group {
         match event {
             Event::Command { id, mut key, slice } => {
                 if let (Some(key), Some(slice)) = (&mut key, slice) {
-                    // So the sessions of a slice lie together, and can move with it.
+                    // This keeps a slice's sessions contiguous, so that they can move with it.
                     key.hash[0] = slice.byte();
                 }
                 if let Some(refusal) = self.refusal() {
@@ -323,7 +334,8 @@ impl Group {
             Event::Refused(index) => self.refuse(index, actions),
             Event::Stuck => self.doubt(Doubt::DiskFull, actions),
             Event::Tick => {}
-            // What was sent when this replica led before. The current leader sends it again.
+            // Sent during an earlier leadership of this replica. The current leader resends the
+            // message.
             Event::Delivered { .. } if !self.leads() => {}
             Event::Delivered { id, delivery } => match delivery {
                 Delivery::Done => self.queue.push_back(Waiting::Reply(id)),
@@ -332,7 +344,7 @@ impl Group {
             },
         }
         if !self.leads() || self.is_closing || self.is_full || !self.knows_time(now) {
-            // Not kept for later: the state store uses no page again that they see.
+            // Drop these views now, because they prevent the state store from reusing their pages.
             self.siblings = None;
             return Ok(());
         }
@@ -341,12 +353,13 @@ impl Group {
         self.run(now, actions)
     }
 
-    /// Whether the group may use the time of `now`. A host that has just started can win an election before it has read another host's clock.
+    /// Whether the group may use the time of `now`. A host that has just started can win an
+    /// election before it has read another host's clock.
     fn knows_time(&self, now: Now) -> bool {
         now.confirmation.suffices(!self.is_alone)
     }
 
-    /// Why a command cannot be taken, if so.
+    /// Returns the reason that a command cannot be accepted, if any.
     fn refusal(&self) -> Option<Refusal> {
         if !self.leads() || self.is_closing {
             return Some(Refusal::NotLeading);
@@ -357,14 +370,14 @@ impl Group {
         (self.queue.len() >= QUEUE_MAX).then_some(Refusal::Overloaded)
     }
 
-    /// What is known of the speculative state as a whole.
+    /// Returns the metadata of the speculative state.
     fn speculative_meta(&self) -> Meta {
         self.pending
             .back()
             .map_or(self.meta, |pending| pending.meta)
     }
 
-    /// Tells a caller, once everything that its command saw is committed.
+    /// Responds to a caller once everything that its command read is committed.
     fn answer(&mut self, id: CommandId, answer: Answer, actions: &mut Vec<Action>) {
         let is_hasty = self.has(Mutant::AnswerBeforeCommit);
         match self.pending.back_mut() {
@@ -377,7 +390,7 @@ impl Group {
         self.options.mutant == Some(mutant)
     }
 
-    /// The last entry that it has made, or applied.
+    /// Returns the index of the last proposed or applied entry.
     #[must_use]
     pub fn last_index(&self) -> u64 {
         self.pending
@@ -385,13 +398,16 @@ impl Group {
             .map_or(self.index, |pending| pending.index)
     }
 
-    /// Applies the next entry: an empty one if it is not the service's. Answers of this host's callers are added to `actions`, for after the state is published.
+    /// Applies the next entry. `data` is empty for an entry that does not belong to the service.
+    /// Responses to this host's callers are appended to `actions`, to be sent after the state is
+    /// published.
     ///
     /// # Errors
     /// See [`GroupError`].
     ///
     /// # Panics
-    /// Entries are applied in another order, or one was made here and another is committed in its place: bugs of the host.
+    /// If entries are applied out of order, or a different entry is committed in place of one
+    /// proposed here. Both are host bugs.
     pub fn apply(
         &mut self,
         index: u64,

@@ -1,6 +1,8 @@
-//! What a replica has in the log beside its entries: who it is, what it promised, and where its log begins.
+//! A replica's persistent metadata in the log: its identity, its term and vote, and where its log
+//! starts.
 //!
-//! It is one small record, written whole together with what it speaks of, and the log keeps the last one.
+//! It is one small record, written whole together with the entries that it describes. The log keeps
+//! the latest one.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::founding::{Founding, Lineage, PREDECESSORS_MAX};
@@ -8,15 +10,17 @@ use super::roster::Roster;
 use super::wit::HardState;
 use bytes::Bytes;
 
-/// The format of a record without a lineage, which earlier versions read too. Format 1 had no replicas.
+/// The format of a record without a lineage, which earlier versions can also read. Format 1 had no
+/// replicas.
 const FORMAT: u8 = 2;
 /// Format 2, followed by the lineage.
 const FORMAT_WITH_LINEAGE: u8 = 3;
 
-/// Replica numbers in one generation. A restored or recovered group uses the next generation, so no number appears twice in its logs.
+/// Replica numbers in one generation. A restored or recovered group uses the next generation, so no
+/// number appears twice in its logs.
 pub const GENERATION: u64 = 1_000_000;
 
-/// The first ID of `founding`, which replaces a group whose next ID is `next_id`.
+/// Returns the first ID of `founding`, which replaces a group whose next ID is `next_id`.
 #[must_use]
 pub fn next_generation(founding: Founding, next_id: u64) -> u64 {
     founding.id((next_id / GENERATION + 1) * GENERATION + 1)
@@ -25,48 +29,51 @@ pub fn next_generation(founding: Founding, next_id: u64) -> u64 {
 /// The index and the term of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Position {
-    /// Its index.
+    /// The log index.
     pub index: u64,
-    /// Its term.
+    /// The Raft term.
     pub term: u64,
 }
 
-/// How far a replica is with coming into being.
+/// A replica's lifecycle stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Birth {
-    /// It exists, and must not take part before every other first member does.
+    /// The replica exists, but must not participate until every other founder exists.
     Prepared,
-    /// It takes part.
+    /// The replica participates in the group.
     Started,
-    /// It took part and does no more. It keeps what it has until the group takes it in again, under another number.
+    /// The replica no longer participates. It keeps its data until the group adds it again under a
+    /// new ID.
     Removed,
-    /// The group takes it in again, and what it had is void.
+    /// The replica's data is invalid, because the group is adding it again.
     Void,
 }
 
-/// Who a replica is and what it must not forget.
+/// A replica's identity and the Raft state that it must persist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     /// The service.
     pub service: String,
-    /// Its number in the group.
+    /// The replica's ID in the group.
     pub id: u64,
-    /// Whether it takes part.
+    /// The lifecycle stage.
     pub birth: Birth,
-    /// Whom the group began with; nobody, if it was added later.
+    /// The group's initial members. Empty if this replica was added later.
     pub first: Roster,
-    /// Its term, its vote, and what it knows to be committed.
+    /// The Raft hard state: term, vote and commit index.
     pub hard: HardState,
-    /// The entry before the first one that is kept.
+    /// The position just before the first retained entry.
     pub start: Position,
-    /// A snapshot that is being put in place; whether it was, the state store knows.
+    /// A snapshot being installed. The state store shows whether the installation completed.
     pub installing: Option<Position>,
-    /// Where its founding comes from; none if a host of an earlier version created the replica or founded the group.
+    /// The lineage of the founding, or `None` if an earlier host version created the replica or
+    /// founded the group.
     pub lineage: Option<Lineage>,
 }
 
 impl Identity {
-    /// Of a replica that begins with a group: its log begins after a state that all have, at index 1 and term 1.
+    /// Creates the identity of a founding member. Its log starts after the initial state that all
+    /// founders share, at index 1 and term 1.
     #[must_use]
     pub fn first(service: &str, id: u64, roster: Roster, birth: Birth) -> Self {
         Self {
@@ -85,7 +92,7 @@ impl Identity {
         }
     }
 
-    /// Of a replica that is added to a group: it has nothing.
+    /// Creates the identity of an empty replica that joins an existing group.
     #[must_use]
     pub fn added(service: &str, id: u64) -> Self {
         Self {
@@ -104,7 +111,7 @@ impl Identity {
         }
     }
 
-    /// The record that remains of a deleted replica.
+    /// Creates the tombstone of a deleted replica.
     #[must_use]
     pub fn deleted(service: &str) -> Self {
         Self {
@@ -119,7 +126,7 @@ impl Identity {
         self.birth == Birth::Void && self.id == 0
     }
 
-    /// As it is kept.
+    /// Encodes the record for storage.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let mut writer = Writer::with_capacity(128);
@@ -158,10 +165,10 @@ impl Identity {
         writer.finish()
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote.
+    /// Decodes the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
-    /// [`Unreadable`]: something else did.
+    /// [`Unreadable`] if the input is not a valid record.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         let format = reader.byte()?;
@@ -222,8 +229,9 @@ fn read_lineage(reader: &mut Reader) -> Result<Lineage, Unreadable> {
     })
 }
 
-/// Through which entry the state store may have what the log never had, by the record of a replica: what is being put in place, or, at the very beginning, what all
-/// begin with. Of a replica that is void, whatever it has.
+/// Returns the index through which the state store may hold data that was never in the log,
+/// according to a replica's record. Such data is a snapshot being installed, or the initial state.
+/// For a void replica, there is no limit.
 #[must_use]
 pub fn elsewhere(record: &[u8]) -> u64 {
     let identity = Identity::from_bytes(Bytes::copy_from_slice(record));

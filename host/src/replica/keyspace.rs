@@ -1,4 +1,5 @@
-//! Which keys a group's state has: the service's own, and those in which the group keeps sessions, timers and messages.
+//! The key layout of a group's state: the service's own keys, and the keys for sessions, timers and
+//! messages.
 //!
 //! | first byte | key | value |
 //! |---|---|---|
@@ -6,55 +7,56 @@
 //! | `m` | | [`Meta`] |
 //! | `r` | | [`Roster`](super::roster::Roster) |
 //! | `s` | hash of an idempotency key, 16 bytes | a session |
-//! | `S` | time in ms (8 bytes, highest first), hash | bytes of the session |
-//! | `X` | time in ms, hash | empty: a session whose answer is gone |
+//! | `S` | time in ms (8 bytes, big-endian), hash | size of the session |
+//! | `X` | time in ms, hash | empty: a session whose result has expired |
 //! | `t` | the timer's key | a timer |
 //! | `T` | time in ms, the timer's key | empty |
-//! | `v` | | digest of the version that migrated the state last |
-//! | `o` | index of the entry (8 bytes), ordinal in it (4 bytes) | a message |
+//! | `v` | | digest of the version that last migrated the state |
+//! | `o` | entry index (8 bytes), ordinal in the entry (4 bytes) | a message |
 //! | `p` | a slice | its [`Record`](super::slices::Record) |
 //!
-//! In a partition, the byte of the slice follows `d`, `t`, `v` and `o`, and is the first byte of a session's hash. A message's key ends with the partition that made it.
+//! In a partition, the slice byte follows `d`, `t`, `v` and `o`, and is the first byte of a
+//! session's hash. A message's key ends with the partition that created it.
 //!
-//! Numbers in keys have their highest byte first, so that keys are in the order of the numbers.
+//! Integers in keys are big-endian, so keys sort in numeric order.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use crate::values::partition::Slice;
 use bytes::{BufMut, Bytes, BytesMut};
 
-/// First byte of the key of the digest of the version that migrated the state last.
+/// Key prefix of the digest of the version that last migrated the state.
 pub const MIGRATED: u8 = b'v';
-/// First byte of what a partition keeps about slices.
+/// Key prefix of a partition's slice records.
 pub const SLICE: u8 = b'p';
-/// First byte of the service's own keys.
+/// Key prefix of the service's own keys.
 pub const DATA: u8 = b'd';
 /// The key of [`Meta`].
 pub const META: &[u8] = b"m";
-/// The key of the group's members.
+/// The key of the group's roster.
 pub const ROSTER: &[u8] = b"r";
-/// First byte of sessions by key.
+/// Key prefix of sessions, by key hash.
 pub const SESSION: u8 = b's';
-/// First byte of sessions with an answer, by time.
+/// Key prefix of sessions with a stored result, by time.
 pub const SESSION_ORDER: u8 = b'S';
-/// First byte of sessions without an answer, by time.
+/// Key prefix of sessions whose result has expired, by time.
 pub const EXPIRED_ORDER: u8 = b'X';
-/// First byte of timers by key.
+/// Key prefix of timers, by key.
 pub const TIMER: u8 = b't';
-/// First byte of timers by time.
+/// Key prefix of timers, by time.
 pub const TIMER_ORDER: u8 = b'T';
-/// First byte of messages.
+/// Key prefix of messages.
 pub const MESSAGE: u8 = b'o';
 
-/// SHA-256 of an idempotency key, its first half: what sessions are found by.
+/// The first half of the SHA-256 of an idempotency key. Sessions are looked up by it.
 pub type KeyHash = [u8; 16];
 
-/// A key that begins with a byte.
+/// Builds a key from a prefix byte and `key`.
 #[must_use]
 pub fn prefixed(prefix: u8, key: &[u8]) -> Bytes {
     sliced(prefix, None, key)
 }
 
-/// A key that begins with a byte, and with its slice if it has one.
+/// Builds a key from a prefix byte, an optional slice byte and `key`.
 #[must_use]
 pub fn sliced(prefix: u8, slice: Option<Slice>, key: &[u8]) -> Bytes {
     let mut bytes = BytesMut::with_capacity(1 + usize::from(slice.is_some()) + key.len());
@@ -64,7 +66,7 @@ pub fn sliced(prefix: u8, slice: Option<Slice>, key: &[u8]) -> Bytes {
     bytes.freeze()
 }
 
-/// A key that begins with a byte and a number.
+/// Builds a key from a prefix byte, an integer and `key`.
 #[must_use]
 pub fn numbered(prefix: u8, number: u64, key: &[u8]) -> Bytes {
     let mut bytes = BytesMut::with_capacity(9 + key.len());
@@ -74,10 +76,10 @@ pub fn numbered(prefix: u8, number: u64, key: &[u8]) -> Bytes {
     bytes.freeze()
 }
 
-/// The number in a key that [`numbered`] made, and what follows it.
+/// Splits a key built by [`numbered`] into its integer and the remainder.
 ///
 /// # Errors
-/// [`Unreadable`]: it is too short.
+/// [`Unreadable`] if the key is too short.
 pub fn split_numbered(key: &Bytes) -> Result<(u64, Bytes), Unreadable> {
     let number = key.get(1..9).ok_or(Unreadable)?;
     let number = number.try_into().map_err(|_| Unreadable)?;
@@ -87,19 +89,20 @@ pub fn split_numbered(key: &Bytes) -> Result<(u64, Bytes), Unreadable> {
 /// Length of the key of a message without an origin.
 const MESSAGE_KEY_BYTES: usize = 13;
 
-/// The identity of a message: the entry that sent it, and its place among that entry's messages.
+/// Identifies a message by the entry that sent it and its position among that entry's messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageId {
     /// Index of the entry.
     pub index: u64,
-    /// From 0.
+    /// Position within the entry, starting at 0.
     pub ordinal: u32,
-    /// Of a divided service, its slice and the partition that made the entry: it keeps its identity when the slice moves.
+    /// For a partitioned service, the slice and the partition that created the entry. The message
+    /// keeps its identity when the slice moves.
     pub origin: Option<(Slice, u32)>,
 }
 
 impl MessageId {
-    /// The key under which the message is kept.
+    /// Returns the key under which the message is stored.
     #[must_use]
     pub fn key(self) -> Bytes {
         let ordinal = self.ordinal.to_be_bytes();
@@ -114,10 +117,10 @@ impl MessageId {
         sliced(MESSAGE, Some(slice), &rest.concat())
     }
 
-    /// Reads it from the key.
+    /// Parses a message key.
     ///
     /// # Errors
-    /// [`Unreadable`]: it is the key of something else.
+    /// [`Unreadable`] if it is not a message key.
     pub fn from_key(key: &Bytes) -> Result<Self, Unreadable> {
         let (origin, (index, ordinal)) = match key.split_last_chunk() {
             Some((rest, partition)) if key.len() > MESSAGE_KEY_BYTES => {
@@ -136,39 +139,41 @@ impl MessageId {
     }
 }
 
-/// What a group knows of its state as a whole. Changes with every entry.
+/// Metadata about a group's whole state. Every entry updates it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Meta {
-    /// The time of the last entry, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The time of the last entry, in milliseconds since the Unix epoch.
     pub time_ms: u64,
-    /// What the service's own keys and values take.
+    /// Size of the service's own keys and values.
     pub data_bytes: u64,
-    /// What sessions with an answer take.
+    /// Size of the sessions that have a stored result.
     pub session_bytes: u64,
-    /// Sessions without an answer.
+    /// Number of sessions whose result has expired.
     pub expired_sessions: u64,
-    /// Timers that are set.
+    /// Number of pending timers.
     pub timers: u64,
-    /// Messages that are on their way.
+    /// Number of pending messages.
     pub messages: u64,
-    /// What they take.
+    /// Size of the pending messages.
     pub message_bytes: u64,
-    /// Which version has given the service's own keys and values their form: the mark of the one that migrated them last; 0 if none did.
+    /// The schema of the service's data: the mark of the version that last migrated it, or 0 if
+    /// none did.
     pub form: u64,
-    /// The slice that a call is confined to, whose `form` that is then. Never stored.
+    /// The slice that a call is confined to. If set, `form` is that of the slice. Never stored.
     pub slice: Option<Slice>,
 }
 
-/// What a key that was used, and whose answer is gone, takes; and about what a timer does.
+/// The size of an expired session, and the approximate size of a timer.
 const EXPIRED_BYTES: u64 = 171;
 const TIMER_BYTES: u64 = 200;
 
 const META_FORMAT: u8 = 1;
-/// With a form.
+/// The format that includes `form`.
 const META_FORMAT_FORMED: u8 = 2;
 
 impl Meta {
-    /// About what all keys and values take, the group's own too, counted as those of the service are.
+    /// Returns the approximate size of all keys and values, including the group's internal ones,
+    /// counted in the same way as service data.
     #[must_use]
     pub fn total_bytes(&self) -> u64 {
         let expired = self.expired_sessions.saturating_mul(EXPIRED_BYTES);
@@ -178,11 +183,11 @@ impl Meta {
             .fold(self.data_bytes, u64::saturating_add)
     }
 
-    /// As it is kept.
+    /// Encodes the metadata for storage.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let mut writer = Writer::with_capacity(32);
-        // Hosts that know of no forms read what has none.
+        // Hosts that predate `form` can still read metadata that has none.
         writer.byte(match self.form {
             0 => META_FORMAT,
             _ => META_FORMAT_FORMED,
@@ -204,10 +209,10 @@ impl Meta {
         writer.finish()
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote.
+    /// Decodes the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
-    /// [`Unreadable`]: something else did.
+    /// [`Unreadable`] if the input is not valid metadata.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         let format = reader.byte()?;

@@ -1,10 +1,13 @@
-//! One replica of a group: what it decides with the others, and what it does with what was decided.
+//! One replica of a group: it runs consensus with the other replicas and applies the committed
+//! entries.
 //!
-//! [`Member`] joins the [`Group`], which makes and applies entries, with the consensus engine, which gets them into the log of a majority. Like both
-//! it touches nothing outside: [`Member::take`] is told what happened, [`Member::turn`] gives the engine all of that at once, and both say what to do, in
-//! order. Its driver (`groups` in production, `simulation`) has a log, a network and guests.
+//! [`Member`] connects the [`Group`], which creates and applies entries, to Raft, which replicates
+//! them to a majority. Like both of them, it performs no I/O. [`Member::take`] receives inputs,
+//! [`Member::turn`] passes them to Raft in one batch, and both emit ordered outputs. The driver
+//! (`groups` in production, or `simulation`) provides the log, the network and the guests.
 //!
-//! *Persist before speak* is the engine's rule: what must be on the disk first it says only after [`Input::Persisted`].
+//! Raft enforces *persist before send*: it emits anything that depends on the disk only after
+//! [`Input::Persisted`].
 
 use super::consensus::{Consensus, EngineError};
 use super::event::{Action, Event};
@@ -42,9 +45,11 @@ pub use members::{Change, ChangeError};
 pub use record::{Record, RecordError, decode as decode_record};
 pub use saving::Kept;
 
-/// Of so many entries the state of one can be compared with that of other replicas. A power of two. A copy of it is a few reference counts, and is gone when it was compared.
+/// The interval, in entries, at which the state is marked for comparison with other replicas. Must
+/// be a power of two. The copy costs a few reference counts and is dropped after the comparison.
 const MARK_EVERY: u64 = 1024;
-/// How often the engine is asked again in one turn. Each time it is told what came of its last actions; it needs two.
+/// Maximum Raft steps per turn. Each step delivers the results of the previous step's actions. Two
+/// are normally needed.
 const ROUNDS_MAX: usize = 16;
 
 /// One replica of a group.
@@ -53,75 +58,77 @@ pub struct Member<C> {
     engine: C,
     identity: Identity,
     roster: Roster,
-    /// Hosts of replicas that spoke and are not in the roster: it may be older than they are.
+    /// Hosts of replicas that sent messages but are not in the roster, which may predate them.
     met: BTreeMap<u64, HostName>,
     timing: Timing,
     seed: u64,
     news: News,
     standing: wit::Standing,
-    /// The first entry of its own term, if it leads. It serves once that is applied.
+    /// On a leader, the first entry of its term. The leader serves once that entry is applied.
     first_own: Option<u64>,
     told: Standing,
     saves: Saves,
-    /// Those whose question is not with the engine.
+    /// Readers whose read index request has not been passed to Raft yet.
     asking: Vec<Asker>,
-    /// Questions that are, by their number.
+    /// In-flight read index requests, by request number.
     asked: BTreeMap<u64, Vec<Asker>>,
     next_question: u64,
-    /// When the last one was asked.
+    /// When the last read index request was made.
     asked_at: Duration,
-    /// Those whose entry is known and not applied yet.
+    /// Readers whose read index is known but not yet applied.
     reading: Vec<(u64, Asker)>,
     /// See [`take_marked`](Self::take_marked).
     marked: Option<(u64, View)>,
-    /// The offer of a snapshot whose content is being fetched.
+    /// The snapshot offer whose content is being fetched.
     offer: Option<wit::Message>,
-    /// The state that was taken over, and the term of its offer, until the log is told to begin after it.
+    /// The position of an installed snapshot and the term of its offer, held until the log is
+    /// restarted after it.
     restarting: Option<(Position, u64)>,
-    /// Who is to lead as soon as nothing is under way, and until when that is tried.
+    /// The leadership transfer target and deadline. The transfer starts once nothing is in flight.
     successor: Option<(u64, Duration)>,
-    /// Whether the engine was told of the successor.
+    /// Whether the transfer was passed to Raft.
     is_handing: bool,
-    /// When the engine wants to be asked.
+    /// When Raft needs its next tick.
     engine_tick: Duration,
-    /// When an engine that failed is started again, and how often in a row it failed.
+    /// When to restart Raft after a failure. `failures` counts consecutive failures.
     broken: Option<Duration>,
     failures: u32,
-    /// How often the engine was told of something.
+    /// Number of Raft steps that delivered events.
     steps: u64,
     mutant: Option<Mutant>,
 }
 
 impl<C: Consensus> Member<C> {
-    /// The group.
+    /// Returns the group.
     #[must_use]
     pub fn group(&self) -> &Group {
         &self.group
     }
 
-    /// The group, for checkpoints.
+    /// Returns the group mutably, for checkpoints.
     pub fn group_mut(&mut self) -> &mut Group {
         &mut self.group
     }
 
-    /// Who belongs to the group.
+    /// Returns the group's members.
     #[must_use]
     pub fn roster(&self) -> &Roster {
         &self.roster
     }
 
-    /// Its own record.
+    /// Returns this replica's identity record.
     #[must_use]
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    /// A state at an entry of which all replicas have one, as it was when that was applied. Taken once.
+    /// Takes the state as of an entry that all replicas mark for comparison. Each marked state is
+    /// returned once.
     pub fn take_marked(&mut self) -> Option<(u64, View)> {
         self.marked.take()
     }
 
-    /// The first and the last of the entries that the log keeps.
+    /// Returns the first and last indexes that the log retains.
     #[must_use]
     pub fn kept(&self) -> (u64, u64) {
         let window = self.engine.window();
@@ -129,35 +136,36 @@ impl<C: Consensus> Member<C> {
         (first, window.last())
     }
 
-    /// Its number.
+    /// Returns this replica's ID.
     #[must_use]
     pub fn id(&self) -> u64 {
         self.identity.id
     }
 
-    /// Its part in the group.
+    /// Returns this replica's role in the group.
     #[must_use]
     pub fn standing(&self) -> &Standing {
         &self.told
     }
 
-    /// What the engine says of itself, for people.
+    /// Returns Raft's status, for display.
     ///
     /// # Errors
-    /// It failed.
+    /// The Raft component failed.
     pub fn status(&mut self) -> Result<wit::Status, EngineError> {
         self.engine.status()
     }
 
-    /// How often the engine was told of something since this was asked last. That time passed does not count.
+    /// Returns and resets the count of Raft steps that delivered events. Plain ticks do not count.
     pub fn take_steps(&mut self) -> u64 {
         mem::take(&mut self.steps)
     }
 
-    /// When [`turn`](Self::turn) is to be called at the latest, by the monotonic clock.
+    /// Returns the monotonic time by which [`turn`](Self::turn) must be called.
     pub fn next_tick(&mut self, now: Now) -> Duration {
         let engine = match self.broken {
-            // Only what is on its way to the disk is waited for, and that is told.
+            // The restart is waiting only for pending saves, and their completion arrives as an
+            // input.
             Some(_) if !self.saves.is_idle() => now.monotonic.saturating_add(boot::RESTART_MAX),
             Some(retry) => retry,
             None => self.engine_tick,
@@ -171,13 +179,13 @@ impl<C: Consensus> Member<C> {
             .fold(engine, Duration::min)
     }
 
-    /// Whether the engine has something to be told.
+    /// Whether events are waiting to be delivered to Raft.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
         self.news.is_urgent() || self.next_question() == Some(Duration::ZERO)
     }
 
-    /// Takes what happened.
+    /// Handles one input.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -196,7 +204,8 @@ impl<C: Consensus> Member<C> {
             Input::PeerFound(host) => self.peer_found(&host),
             Input::Installed(view) => {
                 if let Some(offer) = self.offer.take() {
-                    // The window is as the engine knows it only when the engine has been told of everything.
+                    // The window matches Raft's view of it only after Raft has received all pending
+                    // events.
                     self.news.hurry();
                     self.turn(now, outputs)?;
                     self.installed(offer, *view, outputs)?;
@@ -221,7 +230,7 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Gives the engine everything that happened, and has the group do what is due.
+    /// Delivers all pending events to Raft, and lets the group do any work that is due.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -234,7 +243,7 @@ impl<C: Consensus> Member<C> {
         }
         self.hand_over(now);
         if now.monotonic >= self.engine_tick {
-            // It may have been refused before, as during a handover.
+            // An earlier attempt may have been refused, for example during a leadership transfer.
             self.leave_joint();
         }
         for round in 0..ROUNDS_MAX {
@@ -259,7 +268,7 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Has the group take an event. What it wants to be logged goes to the engine with the next turn.
+    /// Passes an event to the group. The entries that it proposes go to Raft in the next turn.
     fn group_step(
         &mut self,
         now: Now,
@@ -300,7 +309,8 @@ impl<C: Consensus> Member<C> {
             .saturating_add(Duration::from_millis(output.next_ms));
         let mut answers = Vec::new();
         let before = self.group.committed().2;
-        // The state that the engine was offered, before it goes on. Only if it is wanted: while somebody holds a state, each change copies what it touches.
+        // Capture the state that Raft offers as a snapshot before it advances. Do so only if
+        // needed, because while a view is held, each write copies what it touches.
         let offers = |action: &wit::Action| matches!(action, wit::Action::Send(message) if message.snapshot.is_some());
         let offered = output
             .actions
@@ -328,7 +338,7 @@ impl<C: Consensus> Member<C> {
                     let askers = self.asked.remove(&question).unwrap_or_default();
                     outputs.extend(askers.into_iter().map(Asker::failed));
                 }
-                // What was taken over from another replica has it already.
+                // An installed snapshot already includes this change.
                 wit::Action::Changed(changed) if changed.index <= before => {}
                 wit::Action::Changed(changed) => {
                     self.changed(changed, outputs)?;
@@ -341,7 +351,7 @@ impl<C: Consensus> Member<C> {
         if index > before {
             self.offer_state();
             if !self.has(Mutant::ForgetPublish) {
-                // Queries see it before its callers hear of it.
+                // Queries must see the state before callers get their responses.
                 outputs.push(Output::Group(Action::Publish));
             }
         }
@@ -349,7 +359,8 @@ impl<C: Consensus> Member<C> {
             self.news.applied(index);
         }
         if has_changed {
-            // The engine takes no change before it knows that the one before is applied, and asks for no votes either.
+            // Raft accepts no membership change and requests no votes until it knows that the
+            // previous change is applied.
             self.news.hurry();
         }
         self.leave_joint();
@@ -373,7 +384,8 @@ impl<C: Consensus> Member<C> {
                     index: *index,
                     view: Box::new(view.clone()),
                 }),
-                // It waited for the disk, and that state is gone: the engine offers another.
+                // The message waited for the disk, and its state is no longer available. Raft will
+                // offer another snapshot.
                 Some(_) | None => {
                     self.news
                         .push(wit::Event::SnapshotSent((message.to, false)));
@@ -390,7 +402,8 @@ impl<C: Consensus> Member<C> {
     }
 
     fn apply(&mut self, low: u64, high: u64, answers: &mut Vec<Action>) -> Result<(), MemberError> {
-        // A state that was taken over may have what the engine says of entries that were in the log already.
+        // An installed snapshot may already cover entries in the log that Raft now reports as
+        // committed.
         let low = low.max(self.group.committed().2 + 1);
         for index in low..=high {
             let entry = self.engine.window().get(index);
@@ -401,7 +414,8 @@ impl<C: Consensus> Member<C> {
                 wit::EntryKind::Change => Bytes::new(),
             };
             self.group.apply(index, &data, answers)?;
-            // Who the members are becomes part of the state only after this: not of such an entry.
+            // Skip membership entries, because the roster is written to the state only after this
+            // point.
             if index.is_multiple_of(MARK_EVERY) && !data.is_empty() {
                 self.mark(index);
             }
@@ -409,7 +423,8 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Keeps the state for whoever compares it with that of others. Replicas may be busy at different times, so of two the one is kept that more of them keep.
+    /// Keeps the state for comparison with other replicas. Replicas may be busy at different times,
+    /// so prefer the index that more of them are likely to keep.
     fn mark(&mut self, index: u64) {
         let is_better =
             |(marked, _): &(u64, View)| index.trailing_zeros() >= marked.trailing_zeros();
@@ -418,8 +433,8 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    /// The state that can be sent to others is the newest one. Not before all of an output is carried out: what the engine wants to be sent
-    /// is of the state that was offered when it was asked.
+    /// Makes the newest state available as a snapshot. Call this only after a Raft output is fully
+    /// processed, since its messages refer to the state that was offered when Raft was stepped.
     fn offer_state(&mut self) {
         let index = self.group.committed().2;
         let window = self.engine.window_mut();
@@ -445,7 +460,7 @@ impl<C: Consensus> Member<C> {
             self.first_own = None;
             self.successor = None;
             self.is_handing = false;
-            // Whoever is told to ask elsewhere looks here first for where that is.
+            // Update this first, because a redirected caller looks here for the new leader.
             self.tell(false, outputs);
             self.forget_commands(outputs);
             self.group_step(now, Event::Follows, outputs)?;
@@ -456,7 +471,8 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Begins to serve once it has applied the first entry of its own term, and with it everything of earlier ones.
+    /// Starts serving once the first entry of this term is applied, and with it all entries of
+    /// earlier terms.
     fn serve(&mut self, now: Now, outputs: &mut Vec<Output>) -> Result<(), MemberError> {
         if self.first_own == Some(u64::MAX) {
             self.first_own = Some(self.engine.window().last());
@@ -469,7 +485,7 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Says what its part is now, if that has changed.
+    /// Reports this replica's role if it has changed.
     fn tell(&mut self, serves: bool, outputs: &mut Vec<Output>) {
         let standing = Standing {
             role: match self.standing.role {

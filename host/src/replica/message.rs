@@ -1,7 +1,8 @@
-//! Messages between replicas as bytes.
+//! The wire format of messages between replicas.
 //!
-//! Written by the host that sends and read by one that may be of another version, after a checksum and certificates but before anything
-//! else: so every bound is looked at here, and before memory is taken. What a message means is the engine's business.
+//! The sender and the receiver may run different host versions. Only the checksum and certificates
+//! are verified before decoding, so every limit is checked here, before allocation. Interpreting a
+//! message is left to Raft.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::entry::ENTRY_BYTES_MAX;
@@ -15,24 +16,26 @@ mod tests;
 /// The only format so far. A host reads all formats up to its own.
 const FORMAT: u8 = 1;
 
-/// Longest message, in bytes. An engine that is told to send no more than a few MiB at once stays far below.
+/// Maximum message size in bytes. Raft is configured to send at most a few MiB at a time, which is
+/// far below this.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
-/// Most entries of one message: as many as fit if each takes 256 bytes, and a bound of what their heads take in memory.
+/// Maximum entries per message: as many as fit at 256 bytes each. This also bounds the memory for
+/// their headers.
 pub const ENTRIES_MAX: usize = MESSAGE_BYTES_MAX / 256;
-/// Longest context of a message: what tells reads and handovers apart.
+/// Maximum length of a message's context, which identifies reads and leadership transfers.
 pub const CONTEXT_BYTES_MAX: usize = 64;
-/// Most members of each kind.
+/// Maximum members of each kind.
 pub const MEMBERS_MAX: usize = 64;
 
-/// About what a message takes beside its entries, and an entry beside its data.
+/// Approximate header sizes of a message and of an entry.
 const HEAD_BYTES: usize = 128;
 const ENTRY_HEAD_BYTES: usize = 16;
 
-/// The bits of the byte that has everything which is there or not.
+/// Bits of the flags byte.
 const REJECT: u8 = 1;
 const SNAPSHOT: u8 = 2;
 
-/// All kinds; the place of each is what it is written as.
+/// All message kinds. Each is encoded as its index here.
 const KINDS: [MessageKind; 13] = [
     MessageKind::Append,
     MessageKind::AppendResponse,
@@ -49,25 +52,25 @@ const KINDS: [MessageKind; 13] = [
     MessageKind::TransferLeader,
 ];
 
-/// Why bytes are no message, or a message cannot be sent.
+/// The reason a message cannot be decoded or encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MessageError {
-    /// The bytes end too early, go on too long, or say what means nothing.
+    /// The input is truncated, has trailing bytes, or contains an invalid value.
     #[error("the message is damaged")]
     Unreadable,
-    /// A newer host wrote it.
+    /// A newer host version wrote the message.
     #[error(
         "the message has format {0}, this program reads formats up to {FORMAT}; run the newer program"
     )]
     Newer(u8),
-    /// Something takes more than it may.
+    /// A limit is exceeded.
     #[error("the message has {found} {what}, at most {max} are allowed")]
     TooMuch {
-        /// What it has too much of.
+        /// The quantity that exceeds its limit.
         what: &'static str,
-        /// How much it has.
+        /// The actual amount.
         found: usize,
-        /// How much it may have.
+        /// The limit.
         max: usize,
     },
 }
@@ -78,7 +81,7 @@ impl From<Unreadable> for MessageError {
     }
 }
 
-/// The connection that a message of a kind takes.
+/// Returns the connection that carries messages of this kind.
 #[must_use]
 pub fn lane(kind: MessageKind) -> ReplicaLane {
     match kind {
@@ -98,13 +101,13 @@ pub fn lane(kind: MessageKind) -> ReplicaLane {
     }
 }
 
-/// A message as it is sent.
+/// Encodes a message.
 ///
 /// # Errors
-/// [`MessageError::TooMuch`]: nobody would read it.
+/// [`MessageError::TooMuch`] if the receiver would reject it.
 pub fn encode(message: &Message) -> Result<Bytes, MessageError> {
     let data: usize = message.entries.iter().map(|entry| entry.data.len()).sum();
-    // Before memory is taken; what else there is counts at the end.
+    // Check before allocating. The total size is checked again at the end.
     within("bytes", data, MESSAGE_BYTES_MAX)?;
     within("entries", message.entries.len(), ENTRIES_MAX)?;
     let heads = message.entries.len() * ENTRY_HEAD_BYTES;
@@ -163,7 +166,8 @@ pub fn encode(message: &Message) -> Result<Bytes, MessageError> {
     Ok(bytes)
 }
 
-/// Reads what [`encode`] wrote. Takes memory for what is there, never for what is said to be there.
+/// Decodes the output of [`encode`]. Allocates only for data that is present, never for a claimed
+/// length.
 ///
 /// # Errors
 /// See [`MessageError`].
@@ -256,7 +260,7 @@ fn members(reader: &mut Reader) -> Result<Vec<u64>, MessageError> {
     (0..count).map(|_| Ok(reader.number()?)).collect()
 }
 
-/// How many of something follow.
+/// Reads a count and checks it against `max`.
 fn count(reader: &mut Reader, what: &'static str, max: usize) -> Result<usize, MessageError> {
     let count = usize::try_from(reader.number()?).unwrap_or(usize::MAX);
     within(what, count, max)?;
@@ -293,7 +297,7 @@ fn kind_to_byte(kind: MessageKind) -> u8 {
     }
 }
 
-/// Small numbers of either sign as small numbers.
+/// Zigzag encoding: maps small integers of either sign to small unsigned ones.
 fn zigzag(number: i64) -> u64 {
     ((number << 1) ^ (number >> 63)).cast_unsigned()
 }

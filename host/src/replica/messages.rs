@@ -1,4 +1,4 @@
-//! Messages on their way, as they are kept until their answer was handled.
+//! Outbox messages, which are stored until their response has been handled.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 const FORMAT: u8 = 1;
 
-/// A message; none if it is over.
+/// Reads a message, or returns `None` if it has completed.
 ///
 /// # Errors
 /// The state cannot be read.
@@ -21,14 +21,14 @@ pub fn read(view: &View, id: MessageId) -> Result<Option<Message>, DraftError> {
     }
 }
 
-/// A message sets out.
+/// Adds a message to the outbox.
 pub fn begin(draft: &mut Draft<'_>, id: MessageId, message: &Message) {
     draft.meta.messages += 1;
     draft.meta.message_bytes += message.bytes() as u64;
     draft.set(id.key(), to_bytes(message));
 }
 
-/// A message is over.
+/// Removes a completed message from the outbox.
 ///
 /// # Errors
 /// The state cannot be read.
@@ -45,12 +45,12 @@ pub fn end(draft: &mut Draft<'_>, id: MessageId) -> Result<(), DraftError> {
     Ok(())
 }
 
-/// The idempotency key of a message: the same however often it is sent, and no other message's.
+/// Returns a message's idempotency key, which is unique to the message and stable across retries.
 #[must_use]
 pub fn key(service: &str, id: MessageId) -> KeyHash {
     let mut hash = Sha256::new();
     hash.update(b"bookshop outbox\0");
-    // The length first: no two different pairs hash the same bytes.
+    // The length prefix ensures that different pairs never hash the same bytes.
     hash.update((service.len() as u64).to_be_bytes());
     hash.update(service);
     hash.update(id.key());

@@ -1,8 +1,9 @@
-//! Replicated services: a group for each, whose state survives whatever happens to its host.
+//! Replicated services. Each has a group, whose state survives host failures.
 //!
-//! [`member`] is one replica: [`group`] makes and applies entries, a [consensus engine](consensus) gets them into the logs of a majority. All of it is
-//! the same in production and in the simulator. A command runs once, on the replica that leads; the log's [`entry`] is what it
-//! changed, so applying one runs nothing.
+//! [`member`] is one replica: [`group`] creates and applies entries, and a [consensus
+//! engine](consensus) replicates them to a majority. The same code runs in production and in the
+//! simulator. A command runs once, on the leader. The log [`entry`] records what it changed, so
+//! applying an entry runs no guest code.
 
 pub mod bytes;
 pub mod consensus;

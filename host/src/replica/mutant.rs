@@ -1,64 +1,64 @@
-//! Deliberate bugs, which the simulator must find. Nothing else ever switches one on.
+//! Deliberate bugs that the simulator must detect. They are never enabled anywhere else.
 
-/// A deliberate bug of a group.
+/// A deliberate bug in a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
-    /// Callers hear of an entry before it is in the log.
+    /// Callers get their response before the entry is in the log.
     AnswerBeforeCommit,
     /// A checkpoint contains entries that are not in the log yet, and counts them as applied.
     FoldUncommitted,
-    /// An answer is not kept with the entry of its command.
+    /// A command's result is not stored with its entry.
     ForgetSession,
-    /// A timer stays set after it has gone off.
+    /// A timer stays set after it has fired.
     KeepTimer,
-    /// Messages on their way are not looked for after a restart.
+    /// Pending messages are not reloaded after a restart.
     ForgetMessages,
     /// Entries that the log refused stay in the speculative state.
     KeepRefused,
-    /// Entries of a leader that leads no more are taken for those that are committed in their place.
+    /// A deposed leader mistakes its pending entries for those committed in their place.
     KeepDeposed,
-    /// The term and the vote of a replica are not kept.
+    /// A replica does not persist its term and vote.
     ForgetVote,
-    /// That a change of the members is committed is not kept before something else is.
+    /// The commit of a membership change is not persisted until the next save.
     ForgetMembers,
-    /// The engine is told that something is on the disk before it is.
+    /// A save is reported to Raft as durable before it is.
     SpeakFirst,
-    /// A replica answers queries from what it has, without asking the others.
+    /// A replica serves queries from local state without a read index.
     ReadLocally,
     /// A leader serves before it has applied what earlier leaders committed.
     ServeEarly,
-    /// A leader answers commands that change nothing without making sure that it still leads.
+    /// A leader responds to commands that change nothing without confirming its leadership.
     TrustLead,
-    /// Callers hear of an entry once the disk of the leader has it.
+    /// Callers get their response once the entry is on the leader's disk alone.
     AnswerAlone,
-    /// A replica believes whoever speaks in the name of another one.
+    /// A replica accepts messages that a host sends on behalf of another host's replica.
     TrustStrangers,
-    /// What ran on entries that the log refused counts.
+    /// A job that ran on entries that the log refused is not rerun.
     KeepStaleRun,
-    /// Queries are not shown what was committed until the next checkpoint.
+    /// Queries do not see committed state until the next checkpoint.
     ForgetPublish,
-    /// Timers that are set are not looked for after a restart.
+    /// Pending timers are not reloaded after a restart.
     ForgetTimers,
-    /// Timers go off before their time.
+    /// Timers fire early.
     FireEarly,
-    /// After a restart the group's time is the clock's, however far that was put back.
+    /// After a restart, group time follows the clock even if the clock was set back.
     TrustClock,
-    /// A key is forgotten with its answer.
+    /// An idempotency key is forgotten when its result expires.
     ForgetExpired,
-    /// A message has another key each time that it is sent.
+    /// A message gets a new idempotency key each time that it is sent.
     FreshMessageKey,
-    /// A message that did not get through is not sent again.
+    /// A message whose delivery failed is not retried.
     SendOnce,
-    /// A partition takes a slice over without what changed since it copied it.
+    /// A partition takes over a slice without the changes made since it copied the slice.
     TrustCopy,
-    /// A partition takes a slice over without its newest sessions.
+    /// A partition takes over a slice without its newest sessions.
     LeaveSessions,
-    /// A partition goes on serving a slice that it has given away.
+    /// A partition keeps serving a slice that it has given away.
     ServeGiven,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Self; 26] = [
         Self::AnswerBeforeCommit,
         Self::FoldUncommitted,
@@ -88,7 +88,7 @@ impl Mutant {
         Self::ServeGiven,
     ];
 
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -121,7 +121,7 @@ impl Mutant {
         }
     }
 
-    /// Whether only slices that move can show it.
+    /// Whether the bug shows only when slices move.
     #[must_use]
     pub fn needs_partitions(self) -> bool {
         matches!(
@@ -130,7 +130,7 @@ impl Mutant {
         )
     }
 
-    /// Whether only several replicas can show it.
+    /// Whether the bug shows only with multiple replicas.
     #[must_use]
     pub fn needs_replicas(self) -> bool {
         match self {

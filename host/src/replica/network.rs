@@ -1,7 +1,9 @@
-//! How replicas reach each other, as far as a group has to know: what it hands over, what it is told, and whom it may ask.
+//! The network interface that a group uses to reach other replicas: outgoing messages, incoming
+//! events and requests.
 //!
-//! Implemented by `transport::replicas` between hosts, and by whatever stands for it in a simulation. Messages are bytes here
-//! ([`message`](super::message) makes them), so what a host passes on it need not understand.
+//! `transport::replicas` implements it between hosts, and the simulator has a fake. Messages are
+//! opaque bytes here (encoded by [`message`](super::message)), so the transport does not need to
+//! understand them.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use crate::config::HostName;
@@ -9,31 +11,37 @@ use bytes::Bytes;
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// Longest part of a snapshot, in bytes, that is sent or read: a receiver has room for one of each group that is behind. How much is asked for, [`part`](super::part) says.
+/// Maximum size in bytes of a snapshot chunk that is sent or read. A receiver has capacity for one
+/// chunk per lagging group. [`part`](super::part) sets the requested size.
 pub const CHUNK_BYTES_MAX: usize = 4 << 20;
-/// Longest key that a part may begin after. Keys of services have at most 4,000 bytes, and one before that says whose they are.
+/// Maximum length of the key after which a chunk starts. Service keys have at most 4,000 bytes,
+/// plus a prefix byte.
 pub const AFTER_BYTES_MAX: usize = 8 << 10;
-/// Longest answer to the first question that a host asks another: as many groups as a host may have, each with as many members as it may have while they change.
+/// Maximum size of a hello response: enough for the maximum number of groups per host, each at its
+/// maximum size during a membership change.
 pub const HELLO_BYTES_MAX: usize = 4096 * HELLO_GROUP_BYTES;
-/// What a host says of one group, at most: twice seven members with long names, and some hashes.
+/// Maximum size of the report on one group: twice seven members with long names, plus some hashes.
 const HELLO_GROUP_BYTES: usize = 4 << 10;
-/// The only form of questions so far.
+/// The only request format so far.
 const FORMAT: u8 = 1;
 
-/// Which of the two connections to a peer a message takes, so that small ones never wait for large ones.
+/// Selects one of the two connections to a peer, so that small messages never wait behind large
+/// ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplicaLane {
-    /// Entries, and the answers to them.
+    /// Entries and their responses.
     Append,
-    /// Votes, heartbeats, reads, handing over, and the answers to them: small, and late is as bad as lost.
+    /// Votes, heartbeats, reads, leadership transfers and their responses. They are small, and
+    /// useless if late.
     Control,
 }
 
 impl ReplicaLane {
-    /// All of them, in the order of their indexes.
+    /// All lanes, in index order.
     pub const ALL: [Self; 2] = [Self::Append, Self::Control];
 
-    /// Its place among the connections to one peer, and what it is called in a first message.
+    /// Returns the lane's index among the connections to a peer, which also identifies it in the
+    /// first message.
     #[must_use]
     pub fn index(self) -> usize {
         match self {
@@ -42,7 +50,7 @@ impl ReplicaLane {
         }
     }
 
-    /// A word for people.
+    /// Returns a name for display.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -52,51 +60,53 @@ impl ReplicaLane {
     }
 }
 
-/// A message of a group on its way to another replica.
+/// An outgoing message to another replica of a group.
 #[derive(Debug, Clone)]
 pub struct Frame {
-    /// Whose group.
+    /// The group.
     pub service: Arc<str>,
-    /// How.
+    /// The connection to use.
     pub lane: ReplicaLane,
-    /// What: an encoded message.
+    /// The encoded message.
     pub body: Bytes,
 }
 
-/// What came from other hosts.
+/// An event from another host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Incoming {
-    /// A message of a group. Its bytes count towards what may wait to be taken in until the last slice of `body` is dropped, so
-    /// copy what is kept.
+    /// A message for a group. It counts towards the receive buffer limit until the last slice of
+    /// `body` is dropped, so copy anything that is retained.
     Message {
-        /// Who sent it, as its certificate says.
+        /// The sender, according to its certificate.
         from: HostName,
-        /// Whose group, in the sender's words.
+        /// The group, as named by the sender.
         service: Box<str>,
-        /// An encoded message, checked for nothing but damage.
+        /// The encoded message, checked only for corruption.
         body: Bytes,
     },
-    /// Messages go both ways now.
+    /// Messages can now flow in both directions.
     Connected(HostName),
-    /// They do not any more: the peer's process is gone, or cannot be reached. Once for each [`Connected`](Incoming::Connected).
+    /// The peer's process exited or is unreachable. Occurs once for each
+    /// [`Connected`](Incoming::Connected).
     Lost(HostName),
 }
 
 /// Sends messages to other replicas.
 pub trait ReplicaNetwork: Send + Sync {
-    /// Fire and forget: lost if the peer is not connected, or if so much waits for it already that this would be late anyway.
+    /// Fire and forget. The frame is dropped if the peer is not connected, or if its queue is so
+    /// long that the frame would arrive too late.
     fn send(&self, to: &HostName, frame: Frame);
 
-    /// Whether messages go both ways.
+    /// Whether messages can flow in both directions.
     fn is_connected(&self, to: &HostName) -> bool;
 }
 
-/// An answer on its way.
+/// A pending response.
 pub type Fetching<'a> = Pin<Box<dyn Future<Output = Result<Bytes, FetchError>> + Send + 'a>>;
 
-/// Asks other hosts for what is not sent by itself.
+/// Request/response calls to other hosts.
 pub trait ReplicaRequests: Send + Sync {
-    /// The next part of a snapshot of a service that another host has.
+    /// Fetches the next chunk of a service's snapshot from another host.
     fn fetch_chunk<'a>(
         &'a self,
         from: &'a HostName,
@@ -104,33 +114,33 @@ pub trait ReplicaRequests: Send + Sync {
         request: ChunkRequest,
     ) -> Fetching<'a>;
 
-    /// What another host answers to those that have not met it yet: the answer of its [`HelloSource`].
+    /// Sends a hello request to another host and returns the response of its [`HelloSource`].
     fn hello<'a>(&'a self, of: &'a HostName, question: Bytes) -> Fetching<'a>;
 }
 
-/// A part of a snapshot that is asked for.
+/// A request for a snapshot chunk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChunkRequest {
-    /// The entry that the snapshot is of.
+    /// The snapshot's log index.
     pub index: u64,
-    /// The last key that is there already; none at the beginning.
+    /// The last key already received, or `None` for the first chunk.
     pub after: Option<Bytes>,
-    /// What the part may take, at most [`CHUNK_BYTES_MAX`].
+    /// The size limit of the chunk, at most [`CHUNK_BYTES_MAX`].
     pub bytes_max: usize,
 }
 
-/// Why there is no part of a snapshot.
+/// The reason a host cannot serve a snapshot chunk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkError {
-    /// The host has no snapshot of that entry any more; begin again with another.
+    /// The host no longer has a snapshot at that index. Start over with another snapshot.
     #[error("the snapshot is gone")]
     Gone,
-    /// The host has no replica of that service, or it is not ready.
+    /// The host has no replica of that service, or the replica is not ready.
     #[error("the service's state is not served there")]
     NotServing,
 }
 
-/// Why there is no answer from another host.
+/// The reason a request to another host failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FetchError {
     /// See [`ChunkError::Gone`].
@@ -139,34 +149,38 @@ pub enum FetchError {
     /// See [`ChunkError::NotServing`].
     #[error("the service's state is not served there")]
     NotServing,
-    /// It did not answer; it may do later.
+    /// The host did not respond. A retry may succeed.
     #[error("host {0}")]
     Unreachable(String),
-    /// What came is not what was asked for. Asking again is fine, since bytes may have been damaged on their way.
+    /// The response does not match the request. A retry is fine, since the bytes may have been
+    /// corrupted in transit.
     #[error("host {0}")]
     Unreadable(String),
 }
 
-/// A part of a snapshot being read.
+/// A pending read of a snapshot chunk.
 pub type Chunk<'a> = Pin<Box<dyn Future<Output = Result<Bytes, ChunkError>> + Send + 'a>>;
 
-/// What this host answers to others that ask for parts of snapshots. Called on the serving threads.
+/// Serves snapshot chunks to other hosts. Called on the serving threads.
 pub trait SnapshotSource: Send + Sync {
-    /// A part of at most `request.bytes_max` bytes, or a single pair; nobody looks into it on the way.
+    /// Returns a chunk of at most `request.bytes_max` bytes, or a single pair. The transport treats
+    /// it as opaque.
     fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> Chunk<'a>;
 }
 
-/// An answer being made.
+/// A pending hello response.
 pub type Answering<'a> = Pin<Box<dyn Future<Output = Bytes> + Send + 'a>>;
 
-/// What this host answers to those that have not met it yet. Called on the serving threads.
+/// Serves hello requests from hosts that have not contacted this one before. Called on the serving
+/// threads.
 pub trait HelloSource: Send + Sync {
-    /// At most [`HELLO_BYTES_MAX`] bytes; nobody looks into it on the way. The host that asks is the one that its certificate names.
+    /// Returns at most [`HELLO_BYTES_MAX`] bytes, which the transport treats as opaque. `from`
+    /// comes from the requester's certificate.
     fn hello(&self, from: HostName, question: Bytes) -> Answering<'_>;
 }
 
 impl ChunkRequest {
-    /// As it is sent.
+    /// Encodes the request.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let after_bytes = self.after.as_ref().map_or(0, Bytes::len);
@@ -181,10 +195,11 @@ impl ChunkRequest {
         writer.finish()
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote; asks for no more than [`CHUNK_BYTES_MAX`].
+    /// Decodes the output of [`to_bytes`](Self::to_bytes), and caps the requested size at
+    /// [`CHUNK_BYTES_MAX`].
     ///
     /// # Errors
-    /// [`Unreadable`]: it is no such request, or one of a newer host.
+    /// [`Unreadable`] if the input is invalid or comes from a newer host version.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         if reader.byte()? != FORMAT {

@@ -1,7 +1,9 @@
-//! Parts of a state on their way to another replica: how they are written, and how long they get.
+//! The encoding and size of snapshot chunks sent to another replica.
 //!
-//! What a part takes is counted as it is sent, with the lengths of keys and values: the caller reads no more than a bound, and a part beyond it would be asked for again
-//! and again. So the bytes that are asked for ([`PART_BYTES`]), those that are sent and those that are read ([`CHUNK_BYTES_MAX`]) are tied together here.
+//! A chunk is measured by its encoded size, including the length prefixes. The receiver reads only
+//! up to a limit, so an oversized chunk would be requested forever. This module therefore ties
+//! together the requested size ([`PART_BYTES`]), the sent size and the read limit
+//! ([`CHUNK_BYTES_MAX`]).
 
 use super::bytes::{Reader, Unreadable, Writer, text_bytes};
 use super::entry::ENTRY_BYTES_MAX;
@@ -10,26 +12,30 @@ use super::network::{CHUNK_BYTES_MAX, ChunkRequest};
 use crate::storage::state::{Chunk, ReadError, View};
 use bytes::Bytes;
 
-/// What one part is asked to take: large enough that round trips do not matter, small enough that one is made in some milliseconds.
+/// The requested chunk size: large enough that round trips do not matter, and small enough to build
+/// in a few milliseconds.
 pub const PART_BYTES: usize = 1 << 20;
 
-/// Whether it is the last, before the pairs.
+/// The is-last flag that precedes the pairs.
 const HEAD_BYTES: usize = 1;
-/// A key of no group, right before that of [`Meta`].
+/// An unused key that sorts just before the key of [`Meta`].
 const BEFORE_META: &[u8] = b"l";
 
-// Each pair came with an entry, which took more than the pair does here. So one fits also alone, and no part is longer than what is asked for.
+// Every pair came from an entry that was larger than the pair's encoding here. A single pair
+// therefore always fits, and no chunk exceeds the requested size.
 const _: () = assert!(ENTRY_BYTES_MAX <= PART_BYTES);
-// A host of an older build counts keys and values alone. Its parts take less than twice what is asked for, and are read all the same.
+// Older hosts count only keys and values. Their chunks are less than twice the requested size, and
+// must still be readable.
 const _: () = assert!(2 * PART_BYTES <= CHUNK_BYTES_MAX);
 
-/// What a pair takes in a part.
+/// Returns the encoded size of a pair.
 #[must_use]
 pub fn pair_bytes(key: &[u8], value: &[u8]) -> usize {
     text_bytes(key.len()) + text_bytes(value.len())
 }
 
-/// The part of a state that is asked for, as it is sent: no longer than that, unless it is a single pair.
+/// Reads and encodes the requested chunk. It stays within the requested size unless it is a single
+/// pair.
 ///
 /// # Errors
 /// The state cannot be read.
@@ -39,7 +45,7 @@ pub fn read(view: &View, request: &ChunkRequest) -> Result<Bytes, ReadError> {
     Ok(encode(&part))
 }
 
-/// A part as it is sent.
+/// Encodes a chunk.
 #[must_use]
 pub fn encode(part: &Chunk) -> Bytes {
     let pairs = part.pairs.iter();
@@ -53,10 +59,10 @@ pub fn encode(part: &Chunk) -> Bytes {
     writer.finish()
 }
 
-/// Reads what [`encode`] wrote.
+/// Decodes the output of [`encode`].
 ///
 /// # Errors
-/// [`Unreadable`]: it is something else, or has nothing although more is to follow.
+/// [`Unreadable`] if the input is invalid, or is empty but not the last chunk.
 pub fn decode(bytes: Bytes) -> Result<Chunk, Unreadable> {
     let mut reader = Reader::new(bytes);
     let is_last = match reader.byte()? {
@@ -74,7 +80,8 @@ pub fn decode(bytes: Bytes) -> Result<Chunk, Unreadable> {
     Ok(Chunk { pairs, is_last })
 }
 
-/// Asks for a part that has [`Meta`] and hardly more, of which [`meta`] reads it: how much there is of a state is known before the rest is here.
+/// Builds a request for a chunk with little more than [`Meta`], which [`meta`] extracts. This gives
+/// the size of a state before the rest is fetched.
 #[must_use]
 pub fn ask_for_meta(index: u64) -> ChunkRequest {
     ChunkRequest {
@@ -84,7 +91,7 @@ pub fn ask_for_meta(index: u64) -> ChunkRequest {
     }
 }
 
-/// What is known of the state as a whole, if the part has it.
+/// Extracts the state's metadata, if the chunk contains it.
 #[must_use]
 pub fn meta(part: Bytes) -> Option<Meta> {
     let mut pairs = decode(part).ok()?.pairs.into_iter();
@@ -108,7 +115,8 @@ mod tests {
         view
     }
 
-    /// All parts of at most so many bytes: how long each is, and that they have all pairs in order.
+    /// Reads all chunks of at most `bytes_max` bytes, checks that they contain all pairs in order,
+    /// and returns their lengths.
     #[track_caller]
     fn parts(pairs: &Pairs, bytes_max: usize) -> Vec<usize> {
         let (view, mut after) = (view(pairs), None);
@@ -144,7 +152,7 @@ mod tests {
         let one_byte: Pairs = (0..=255)
             .map(|number| (key(number, 1), "".into()))
             .collect();
-        // `d`, the key and two lengths: of one byte each.
+        // One byte each for `d`, the key and the two lengths.
         assert_eq!(parts(&one_byte, 41), [vec![41; 25], vec![25]].concat());
         let tiny: Pairs = (0..400_000)
             .map(|number| (key(number, 4), "1".into()))
@@ -188,7 +196,7 @@ mod tests {
         let first = HEAD_BYTES + pair_bytes(&pairs[0].0, &pairs[0].1);
         let second = HEAD_BYTES + pair_bytes(&pairs[1].0, &pairs[1].1);
         assert_eq!(parts(&pairs, bytes - 1), [first, second]);
-        // One at least.
+        // A chunk has at least one pair.
         assert_eq!(parts(&pairs, 1), [first, second]);
     }
 

@@ -1,4 +1,4 @@
-//! What a group shows to those who only read: its committed state, and how far it is.
+//! The data that a group publishes to readers: its committed state and its log position.
 
 use super::keyspace::Meta;
 use super::slices::{Record, Stage};
@@ -14,23 +14,25 @@ use tokio::sync::watch;
 pub struct Snapshot {
     /// The state.
     pub view: View,
-    /// What is known of it as a whole.
+    /// The state's metadata.
     pub meta: Meta,
-    /// The last entry in it.
+    /// The index of the last entry included.
     pub index: u64,
-    /// Which partition it is of, if the service is divided.
+    /// The partition number, if the service is partitioned.
     pub partition: Option<u32>,
 }
 
-/// What cannot be read counts as absent here; the group stops its host when it meets that.
+/// Unreadable data is treated as absent here. The group stops its host when it encounters such
+/// data.
 impl Snapshot {
-    /// What the partition has of a slice.
+    /// Returns the stage of a slice in this partition.
     #[must_use]
     pub fn stage(&self, slice: Slice) -> Option<Stage> {
         Some(self.record(slice)?.stage)
     }
 
-    /// What a query of `slice` sees; none if that is not served here.
+    /// Returns the snapshot that a query in `slice` sees, or `None` if this partition does not
+    /// serve the slice.
     #[must_use]
     pub fn confined(self: Arc<Self>, slice: Option<Slice>) -> Option<Arc<Self>> {
         let Some(slice) = slice else {
@@ -43,7 +45,8 @@ impl Snapshot {
         }))
     }
 
-    /// One for each state that calls see here: the whole one, or the slices that the partition owns.
+    /// Returns the metadata of each state that calls see here: the whole state, or each slice that
+    /// the partition owns.
     #[must_use]
     pub fn states(&self) -> Vec<Meta> {
         let Some(partition) = self.partition else {
@@ -59,14 +62,14 @@ impl Snapshot {
     }
 }
 
-/// A handle to the newest snapshot of a group; clones show the same one.
+/// A shared handle to the newest snapshot of a group.
 #[derive(Clone)]
 pub struct Published {
     newest: Arc<ArcSwapOption<Snapshot>>,
-    /// Whether somebody looked who did not ask first, since the last time.
+    /// Whether a reader took the snapshot without a read index since the last check.
     was_seen: Arc<AtomicBool>,
     position: watch::Sender<u64>,
-    /// Where the positions of all groups of the service add up, if it has several.
+    /// The sum of the positions of all of the service's groups, if it has several.
     sum: Option<watch::Sender<u64>>,
 }
 
@@ -82,7 +85,7 @@ impl Default for Published {
 }
 
 impl Published {
-    /// That of one of several groups of a service, whose positions add up to that of `whole`.
+    /// Creates the handle for one of a service's groups, whose positions sum to that of `whole`.
     #[must_use]
     pub fn part_of(whole: &Self) -> Self {
         Self {
@@ -91,7 +94,8 @@ impl Published {
         }
     }
 
-    /// That of the whole service: itself, or the sum of which it is a part, which has a position and shows no state.
+    /// Returns the handle for the whole service: this one, or the sum that it is part of, which has
+    /// a position but no state.
     #[must_use]
     pub fn whole(&self) -> Self {
         match &self.sum {
@@ -103,21 +107,24 @@ impl Published {
         }
     }
 
-    /// The newest snapshot that is shown; none before the group is recovered. Of a group with several replicas it may be a moment older than what those
-    /// see who [ask](Self::asked) first.
+    /// Returns the newest published snapshot, or `None` before the group is recovered. With several
+    /// replicas, it may be slightly older than what a reader sees after [requesting a read
+    /// index](Self::asked).
     #[must_use]
     pub fn newest(&self) -> Option<Arc<Snapshot>> {
         self.was_seen.store(true, Ordering::Relaxed);
         self.newest.load_full()
     }
 
-    /// The same, for whoever has asked the group, which has shown what is new enough.
+    /// Returns the newest snapshot for a reader that obtained a read index, after which the group
+    /// has published a recent enough state.
     #[must_use]
     pub fn asked(&self) -> Option<Arc<Snapshot>> {
         self.newest.load_full()
     }
 
-    /// Whether somebody would see a newer snapshot without asking: waits for one, or has looked since this was asked last.
+    /// Whether any reader would see a newer snapshot without a read index: one is waiting for a
+    /// change, or has read since the last call.
     #[must_use]
     pub fn is_watched(&self) -> bool {
         let is_waited_for = |position: &watch::Sender<u64>| position.receiver_count() > 0;
@@ -126,28 +133,28 @@ impl Published {
             || self.sum.as_ref().is_some_and(is_waited_for)
     }
 
-    /// Shows a newer one.
+    /// Publishes a newer snapshot.
     pub fn publish(&self, snapshot: Snapshot) {
         let index = snapshot.index;
         self.newest.store(Some(Arc::new(snapshot)));
         self.moved(index);
     }
 
-    /// Shows none any more.
+    /// Withdraws the published snapshot.
     pub fn clear(&self) {
         self.newest.store(None);
     }
 
-    /// Says how far the group is, which those who wait for it see, and shows no newer state.
+    /// Publishes the group's position to waiters, without publishing a newer state.
     pub fn moved(&self, index: u64) {
         let before = self.position.send_replace(index);
         if let Some(sum) = &self.sum {
-            // What this group has added so far is part of it.
+            // The sum already includes this group's previous position.
             sum.send_modify(|sum| *sum = *sum - before + index);
         }
     }
 
-    /// Where the group is, and waiting for it to go on.
+    /// Subscribes to the group's position.
     #[must_use]
     pub fn position(&self) -> watch::Receiver<u64> {
         self.position.subscribe()

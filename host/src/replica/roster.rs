@@ -1,6 +1,8 @@
-//! Who belongs to a group, and on which hosts. Part of the group's state, so every snapshot says whose it is.
+//! The members of a group and their hosts. The roster is part of the group's state, so every
+//! snapshot identifies its members.
 //!
-//! A replica's number is never used again: a host that lost its disk comes back under a new one, since what it promised under the old one is gone.
+//! Replica IDs are never reused. A host that lost its disk rejoins under a new ID, because the
+//! votes and acknowledgements of the old one are lost.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::founding::Founding;
@@ -10,26 +12,27 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
 const FORMAT: u8 = 2;
-/// In the place of a number: the host's replicas are removed, and it does not join again by itself.
+/// A sentinel ID: the host's replicas are removed, and it does not rejoin automatically.
 pub const KEPT_OUT: u64 = 0;
-/// Members of a group, at most, those that come and go included. The configuration allows 7 replicas.
+/// Maximum members of a group, including those joining and leaving. The configuration allows 7
+/// replicas.
 pub const MEMBERS_MAX: usize = 64;
 
 /// The members of a group and their hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Roster {
-    /// Who votes, and who only listens.
+    /// The voters and learners.
     pub members: Members,
     /// The host of each member.
     pub hosts: BTreeMap<u64, HostName>,
-    /// The number of the next replica that is added.
+    /// The ID for the next added replica.
     pub next_id: u64,
-    /// Hosts whose replicas were removed by an operator: they do not join again by themselves.
+    /// Hosts whose replicas an operator removed. They do not rejoin automatically.
     pub kept_out: BTreeSet<HostName>,
 }
 
 impl Roster {
-    /// Nobody: what a replica knows that is to be added to a group.
+    /// Creates an empty roster, for a replica that is about to join a group.
     #[must_use]
     pub fn empty() -> Self {
         Self {
@@ -46,13 +49,13 @@ impl Roster {
         }
     }
 
-    /// The first members of a group: one on each host, numbered from 1 in their order.
+    /// Creates a group's initial roster: one replica per host, numbered in order from 1.
     #[must_use]
     pub fn first<'a>(hosts: impl IntoIterator<Item = &'a HostName>) -> Self {
         Self::from_number(1, hosts)
     }
 
-    /// The same with other numbers.
+    /// Creates an initial roster numbered from `first`.
     #[must_use]
     pub fn from_number<'a>(first: u64, hosts: impl IntoIterator<Item = &'a HostName>) -> Self {
         let mut roster = Self::empty();
@@ -65,38 +68,39 @@ impl Roster {
         roster
     }
 
-    /// The identity of the group.
+    /// Returns the group's founding.
     #[must_use]
     pub fn founding(&self) -> Founding {
         Founding::of(self.next_id)
     }
 
-    /// The number of a host's replica; of several the newest.
+    /// Returns the ID of a host's newest replica.
     #[must_use]
     pub fn id_of(&self, host: &HostName) -> Option<u64> {
         let mut hosts = self.hosts.iter().rev();
         hosts.find(|(_, known)| *known == host).map(|(id, _)| *id)
     }
 
-    /// Whether `id` is a member, of whatever kind.
+    /// Whether `id` is a member of any kind.
     #[must_use]
     pub fn has(&self, id: u64) -> bool {
         self.all().any(|member| member == id)
     }
 
-    /// Whether `id` was a member, and is none any more. Of a number that this roster does not know yet nothing can be said.
+    /// Whether `id` is a former member. False for an ID that this roster has not assigned yet.
     #[must_use]
     pub fn has_lost(&self, id: u64) -> bool {
         id < self.next_id && !self.has(id) && !self.hosts.is_empty()
     }
 
-    /// Whether `id` is the only one whose agreement counts.
+    /// Whether `id` is the only voter.
     #[must_use]
     pub fn is_alone(&self, id: u64) -> bool {
         self.members.voters == [id] && self.members.outgoing.is_empty()
     }
 
-    /// Whether two majorities count, because the membership is changing.
+    /// Whether the group is in joint consensus, which requires two majorities during a membership
+    /// change.
     #[must_use]
     pub fn is_joint(&self) -> bool {
         !self.members.outgoing.is_empty()
@@ -114,10 +118,10 @@ impl Roster {
         lists.into_iter().flatten().copied()
     }
 
-    /// Takes a change in: the new members, and the hosts of those that were added.
+    /// Applies a change: the new members, and the hosts of the added ones.
     ///
     /// # Errors
-    /// [`Unreadable`]: `added` is not what [`added`] made.
+    /// [`Unreadable`] if `added` was not produced by [`added`].
     pub fn change(&mut self, members: Members, added: Bytes) -> Result<(), Unreadable> {
         let mut reader = Reader::new(added);
         while !reader.is_at_end() {
@@ -136,7 +140,7 @@ impl Roster {
         Ok(())
     }
 
-    /// As it is kept.
+    /// Encodes the roster for storage.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
         let mut writer = Writer::with_capacity(64);
@@ -166,10 +170,10 @@ impl Roster {
         writer.finish()
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote.
+    /// Decodes the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
-    /// [`Unreadable`]: something else did.
+    /// [`Unreadable`] if the input is not a valid roster.
     pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
         let mut reader = Reader::new(bytes);
         if reader.byte()? != FORMAT {
@@ -210,7 +214,8 @@ impl Roster {
     }
 }
 
-/// The hosts of members that are added, as they travel with the change; [`KEPT_OUT`] with a host that is to stay away.
+/// Encodes the hosts of added members as the context of a change. The ID [`KEPT_OUT`] marks a host
+/// that must not rejoin.
 #[must_use]
 pub fn added<'a>(hosts: impl IntoIterator<Item = (u64, &'a HostName)>) -> Bytes {
     let mut writer = Writer::default();

@@ -1,13 +1,14 @@
-//! What a group has to do at some time, in order: timers that are due, messages to be sent. Each is tried until it is done.
+//! An ordered schedule of a group's pending work: due timers and messages to send. Each item is
+//! retried until it completes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// After a failure a thing is tried again after this long, then after twice as long, up to the maximum.
+/// The initial retry delay, which doubles up to the maximum.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(60);
 
-/// Things to be done, each known by a key, in the order of their keys.
+/// Pending items, ordered by key.
 pub struct Schedule<K> {
     ready: BTreeSet<K>,
     busy: BTreeSet<K>,
@@ -32,14 +33,14 @@ impl<K> Default for Schedule<K> {
 }
 
 impl<K: Ord + Clone> Schedule<K> {
-    /// Adds a thing.
+    /// Adds an item.
     pub fn add(&mut self, key: K) {
         if !self.busy.contains(&key) && !self.failures.contains_key(&key) {
             self.ready.insert(key);
         }
     }
 
-    /// A thing is done, or not to be done any more.
+    /// Removes a completed or cancelled item.
     pub fn remove(&mut self, key: &K) {
         self.ready.remove(key);
         self.busy.remove(key);
@@ -48,7 +49,7 @@ impl<K: Ord + Clone> Schedule<K> {
         }
     }
 
-    /// Takes the first thing that can be done now and that `accepts` accepts; it is busy from then on.
+    /// Returns the first ready item if `accepts` accepts it, and marks it busy.
     pub fn take(&mut self, now: Duration, accepts: impl FnOnce(&K) -> bool) -> Option<K> {
         while let Some((until, key)) = self.later.first()
             && *until <= now
@@ -62,7 +63,7 @@ impl<K: Ord + Clone> Schedule<K> {
         Some(key)
     }
 
-    /// A busy thing could not be done: it is tried again later.
+    /// Schedules a failed busy item for a retry with backoff.
     pub fn failed(&mut self, key: &K, now: Duration) {
         if !self.busy.remove(key) {
             return;
@@ -78,14 +79,15 @@ impl<K: Ord + Clone> Schedule<K> {
         self.later.insert((until, key.clone()));
     }
 
-    /// A busy thing was not done, through no fault of its own: it is to be done as before.
+    /// Makes a busy item ready again without counting a failure.
     pub fn release(&mut self, key: &K) {
         if self.busy.remove(key) {
             self.ready.insert(key.clone());
         }
     }
 
-    /// Nothing is busy any more, and nothing has failed: everything is to be done, by somebody else perhaps.
+    /// Makes every item ready and clears the failure counts. Another replica may end up doing the
+    /// work.
     pub fn reset(&mut self) {
         self.later.clear();
         let failed = std::mem::take(&mut self.failures).into_keys();
@@ -93,31 +95,31 @@ impl<K: Ord + Clone> Schedule<K> {
         self.ready.extend(failed);
     }
 
-    /// How many things are busy.
+    /// Returns the number of busy items.
     #[must_use]
     pub fn busy(&self) -> usize {
         self.busy.len()
     }
 
-    /// How many there are.
+    /// Returns the total number of items.
     #[must_use]
     pub fn len(&self) -> usize {
         self.ready.len() + self.busy.len() + self.later.len()
     }
 
-    /// Whether there is none.
+    /// Whether there are no items.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The first thing that is ready.
+    /// Returns the first ready item.
     #[must_use]
     pub fn first_ready(&self) -> Option<&K> {
         self.ready.first()
     }
 
-    /// When the next failed thing is tried again.
+    /// Returns the time of the next retry.
     #[must_use]
     pub fn next_retry(&self) -> Option<Duration> {
         self.later.first().map(|(until, _)| *until)

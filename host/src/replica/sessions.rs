@@ -1,7 +1,9 @@
-//! Answers kept by idempotency key, so that a call that is repeated has one effect and gets the same answer.
+//! Results stored by idempotency key, so that a repeated call has one effect and gets the same
+//! result.
 //!
-//! An answer is kept for a time and in bounded room; of older keys only the fact that they were used is kept, for much longer. A key that was
-//! used is therefore never executed again, as long as it is remembered at all (see [`EXPIRED_AGES`] and [`EXPIRED_MAX`]).
+//! Results are limited in age and total size. After a result expires, only the fact that its key
+//! was used is stored, for much longer. A used key is therefore never executed again while it is
+//! remembered (see [`EXPIRED_AGES`] and [`EXPIRED_MAX`]).
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
@@ -14,20 +16,21 @@ use crate::config::Replicated;
 use crate::storage::state::View;
 use bytes::Bytes;
 
-/// How often the time for which answers are kept fits into that for which used keys are.
+/// The retention of used keys, as a multiple of the retention of results.
 const EXPIRED_AGES: u64 = 7;
-/// Used keys without an answer that are kept, at most: about 100 MiB of the state store.
+/// Maximum used keys without a result: about 100 MiB in the state store.
 const EXPIRED_MAX: u64 = 1_000_000;
-/// Sessions that one entry throws away, at most, so that it stays small. More than the one it adds, so it catches up.
+/// Maximum sessions evicted per entry, to keep entries small. An entry adds only one session, so
+/// eviction catches up.
 const EVICTIONS_MAX: usize = 4;
-/// What a session takes besides its answer, about.
+/// Approximate overhead of a session, excluding its result.
 const SESSION_BYTES: u64 = 160;
 
-/// First byte of a session with an answer, and of one without.
+/// Tag bytes for sessions with and without a result.
 const ANSWERED: u8 = 1;
 const EXPIRED: u8 = 2;
 
-/// A call's idempotency key, and what it calls.
+/// A call's idempotency key and the call that it identifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SessionKey {
     /// Hash of the key.
@@ -36,7 +39,7 @@ pub struct SessionKey {
     pub call: KeyHash,
 }
 
-/// An answer, as bytes of the type that its hash names.
+/// A stored result, encoded as the type that `type_hash` identifies.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recorded {
     /// Hash of the type of the results.
@@ -45,30 +48,31 @@ pub struct Recorded {
     pub reply: Bytes,
 }
 
-/// What is known of a key.
+/// The result of looking up an idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
-    /// Nothing: the call is executed.
+    /// The key is unknown, so the call is executed.
     New,
-    /// It was executed, and this was the answer.
+    /// The call was executed and had this result.
     Answered(Recorded),
-    /// The key stands for another call.
+    /// The key belongs to a different call.
     Reused,
-    /// It was executed, and the answer is gone.
+    /// The call was executed, and its result has expired.
     Expired,
 }
 
-/// How long and in how much room answers are kept.
+/// Age and size limits for stored results.
 #[derive(Debug, Clone, Copy)]
 pub struct Bounds {
-    /// Milliseconds of the group's time.
+    /// Maximum age in milliseconds of group time.
     pub age_ms: u64,
-    /// Bytes in all.
+    /// Maximum total size.
     pub bytes: u64,
 }
 
 impl Bounds {
-    /// Those of a service's configuration. A service that the configuration has no more gets no calls, and throws nothing away.
+    /// Returns the limits from a service's configuration. A service that is no longer configured
+    /// gets no calls and evicts nothing.
     #[must_use]
     pub fn of(replicated: Option<&Replicated>) -> Self {
         replicated.map_or(
@@ -84,22 +88,22 @@ impl Bounds {
     }
 }
 
-/// What a leader knows of the order in which answers are thrown away, so that it need not look at each call.
+/// The leader's cached time of the oldest stored result, which avoids a scan on every call.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Oldest(Option<u64>);
 
 impl Oldest {
-    /// Whether an answer may have to go at `time_ms`.
+    /// Whether a result may need to be evicted at `time_ms`.
     fn may_go(self, session_bytes: u64, time_ms: u64, bounds: Bounds) -> bool {
         let is_old = |at_ms: u64| at_ms.saturating_add(bounds.age_ms) <= time_ms;
         session_bytes > bounds.bytes || self.0.is_none_or(is_old)
     }
 }
 
-/// Looks a key up.
+/// Looks up a key.
 ///
 /// # Errors
-/// The state cannot be read, or holds something else there.
+/// The state cannot be read, or the session is invalid.
 pub fn find(view: &View, key: &SessionKey) -> Result<Found, DraftError> {
     let Some(bytes) = view.get(&prefixed(SESSION, &key.hash))? else {
         return Ok(Found::New);
@@ -121,24 +125,24 @@ pub fn find(view: &View, key: &SessionKey) -> Result<Found, DraftError> {
     })
 }
 
-/// What is kept of a session, as an operator sees it.
+/// A summary of a stored session, for operators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kept {
-    /// An answer.
+    /// A stored result.
     Answer {
-        /// When it was given, in the group's time.
+        /// The group time of the call.
         time_ms: u64,
-        /// How long it is.
+        /// The size of the result.
         bytes: usize,
     },
-    /// Only that the key was used.
+    /// Only the fact that the key was used.
     Used,
 }
 
-/// Reads what is kept under the key of a session.
+/// Summarizes a stored session.
 ///
 /// # Errors
-/// [`Unreadable`]: it is something else.
+/// [`Unreadable`] if `value` is not a session.
 pub fn kept(value: Bytes) -> Result<Kept, Unreadable> {
     let mut reader = Reader::new(value);
     Ok(match reader.byte()? {
@@ -154,7 +158,8 @@ pub fn kept(value: Bytes) -> Result<Kept, Unreadable> {
     })
 }
 
-/// Keeps an answer, and throws away what there is no room or time for any more. `oldest` is as the last call on the same state left it, or new.
+/// Stores a result and evicts sessions that exceed the age or size limit. `oldest` must come from
+/// the previous call on the same state, or be the default.
 ///
 /// # Errors
 /// See [`find`].
@@ -185,10 +190,10 @@ pub fn record(
     forget(draft, time_ms, bounds)
 }
 
-/// Takes over a session of another partition.
+/// Imports a session from another partition.
 pub(super) fn adopt(draft: &mut Draft<'_>, hash: &[u8], session: Bytes) -> Result<(), DraftError> {
     match kept(session.clone())? {
-        // One that filled an entry by itself leaves no room for what a move notes.
+        // A result that filled an entire entry leaves no space for the move's own records.
         Kept::Answer { time_ms, bytes } if bytes <= ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED => {
             keep_answer(draft, hash, session, time_ms, bytes);
         }
@@ -212,7 +217,7 @@ fn keep_used(draft: &mut Draft<'_>, hash: &[u8], at_ms: u64) {
     draft.meta.expired_sessions += 1;
 }
 
-/// Throws answers away. Returns what is known of the oldest that stays.
+/// Evicts results, and returns the time of the oldest remaining one if known.
 fn expire(draft: &mut Draft<'_>, time_ms: u64, bounds: Bounds) -> Result<Oldest, DraftError> {
     for (order, size) in draft.first(SESSION_ORDER, EVICTIONS_MAX)? {
         let (at_ms, hash) = split_numbered(&order)?;
@@ -230,7 +235,7 @@ fn expire(draft: &mut Draft<'_>, time_ms: u64, bounds: Bounds) -> Result<Oldest,
     Ok(Oldest::default())
 }
 
-/// Forgets used keys.
+/// Evicts used keys.
 pub(super) fn forget(
     draft: &mut Draft<'_>,
     time_ms: u64,

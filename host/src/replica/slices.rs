@@ -1,7 +1,8 @@
-//! Which slices of a divided service a partition has.
+//! Tracks which slices of a partitioned service a partition holds.
 //!
-//! The first partition begins with all of them. A slice only ever moves to a later partition, and each partition notes its own part of that in its own
-//! log: [`moves`] says what comes next, [`mirror`] copies.
+//! The first partition starts with all slices. A slice only ever moves to a later partition, and
+//! each partition records its side of the move in its own log. [`moves`] decides the next step, and
+//! [`mirror`] copies the data.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
@@ -13,25 +14,26 @@ use bytes::Bytes;
 mod mirror;
 pub mod moves;
 
-/// What a partition has of a slice, in the order in which that comes about.
+/// The stage of a slice in a partition, in lifecycle order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// Nothing.
+    /// The partition has none of the slice.
     Absent,
-    /// A part of a copy. The owner goes on serving.
+    /// A partial copy. The owner continues to serve the slice.
     Copying,
-    /// A copy that lacks only what was changed meanwhile.
+    /// A copy that lacks only the changes made while copying.
     Ready,
-    /// The slice itself: its calls run here.
+    /// The partition owns the slice and runs its calls.
     Owned,
-    /// Its last state, which that partition is taking over. No call of it runs here any more.
+    /// The final state, which the given partition is taking over. The slice's calls no longer run
+    /// here.
     Given(u32),
-    /// Nothing any more: that partition took it over.
+    /// Deleted, after the given partition took it over.
     Gone(u32),
 }
 
 impl Stage {
-    /// The partition that the slice went to.
+    /// Returns the partition that the slice moved to.
     #[must_use]
     pub fn successor(self) -> Option<u32> {
         match self {
@@ -45,19 +47,19 @@ impl Stage {
     }
 }
 
-/// What a partition keeps about a slice.
+/// A partition's record of a slice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// What it has of it.
+    /// The slice's stage in this partition.
     pub stage: Stage,
-    /// As [`Meta::form`]: each slice is migrated by itself.
+    /// Like [`Meta::form`]. Each slice is migrated separately.
     pub form: u64,
-    /// The key at which copying or deleting goes on; empty at the beginning of a stage.
+    /// The key at which copying or deleting resumes. Empty at the start of a stage.
     cursor: Bytes,
 }
 
 impl Record {
-    /// That of one slice in the state of `partition`.
+    /// Reads the record of one slice from the state of `partition`.
     ///
     /// # Errors
     /// The state cannot be read.
@@ -68,7 +70,7 @@ impl Record {
         })
     }
 
-    /// Those of all slices, in their order.
+    /// Reads the records of all slices, in order.
     ///
     /// # Errors
     /// The state cannot be read.
@@ -82,7 +84,8 @@ impl Record {
         Ok(records)
     }
 
-    /// A partition's `meta` as calls of the slice see it; none unless they run there.
+    /// Returns the partition's `meta` as the slice's calls see it, or `None` if the partition does
+    /// not own the slice.
     #[must_use]
     pub fn confine(&self, meta: Meta, slice: Slice) -> Option<Meta> {
         (self.stage == Stage::Owned).then_some(Meta {
@@ -92,7 +95,7 @@ impl Record {
         })
     }
 
-    /// At the beginning of a stage.
+    /// Creates a record at the start of a stage.
     pub(super) fn new(stage: Stage, form: u64) -> Self {
         Self {
             stage,
@@ -144,7 +147,8 @@ impl Record {
     }
 }
 
-/// The partition, of `count`, to ask for a slice, by the `stage` that a host's replica of each shows. Where that is out of date the partition refuses.
+/// Picks which of `count` partitions to call for a slice, based on the `stage` that this host's
+/// replica of each reports. If that is out of date, the partition refuses the call.
 pub fn locate(slice: Slice, count: u32, stage: impl Fn(u32) -> Option<Stage>) -> u32 {
     let home = slice.home(count);
     if stage(home) == Some(Stage::Owned) {

@@ -1,25 +1,25 @@
-//! A replica's part in its group, as the rest of the host sees it.
+//! A replica's role in its group, as seen by the rest of the host.
 
 use crate::config::HostName;
 use std::fmt;
 
-/// What a replica does in its group.
+/// A replica's role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Role {
-    /// It follows a leader, or waits for one.
+    /// Follows a leader, or is waiting for one.
     #[default]
     Follower,
-    /// It asks the others to elect it.
+    /// Is requesting votes.
     Candidate,
-    /// It was elected.
+    /// Was elected leader.
     Leader,
-    /// It follows, and has no vote.
+    /// Follows the leader but has no vote.
     Learner,
-    /// It takes part no more.
+    /// No longer participates.
     Removed,
 }
 
-/// As `status` shows it.
+/// The name shown by `status`.
 impl fmt::Display for Role {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
@@ -32,23 +32,24 @@ impl fmt::Display for Role {
     }
 }
 
-/// A replica's part in its group.
+/// A replica's role and its view of the group's leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Standing {
-    /// What it does.
+    /// The Raft role.
     pub role: Role,
-    /// It leads, and has applied everything of earlier leaders: it takes commands.
+    /// Whether the replica accepts commands: it is the leader and has applied all entries from
+    /// earlier leaders.
     pub serves: bool,
-    /// The newest term that it knows; a leader is that of a term.
+    /// The newest known term.
     pub term: u64,
-    /// The host of that term's leader, if it knows it.
+    /// The host of that term's leader, if known.
     pub leader: Option<HostName>,
-    /// Whether others have a vote, so that one of them could lead in its place.
+    /// Whether there are other voters that could take over as leader.
     pub has_others: bool,
 }
 
 impl Standing {
-    /// Of the only replica of its group.
+    /// Returns the standing of a group's only replica.
     #[must_use]
     pub fn alone(host: &HostName) -> Self {
         Self {

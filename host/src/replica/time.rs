@@ -1,29 +1,30 @@
-//! A group's time: never goes back, and follows cluster time (`os/clock/cluster.rs`) on the host that leads it.
+//! Group time: it never goes backwards, and follows cluster time (`os/clock/cluster.rs`) on the
+//! leader's host.
 
 use crate::os::clock::cluster::Confirmation;
 use std::time::Duration;
 
-/// The clocks at one moment.
+/// A reading of the clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
     /// Time since an arbitrary moment before the host started.
     pub monotonic: Duration,
-    /// Cluster time, in milliseconds since 1970-01-01T00:00:00Z.
+    /// Cluster time, in milliseconds since the Unix epoch.
     pub wall_ms: u64,
     /// Whether other hosts have confirmed `wall_ms`.
     pub confirmation: Confirmation,
 }
 
-/// The time of a group, in milliseconds since 1970-01-01T00:00:00Z.
+/// A group's time, in milliseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy)]
 pub struct GroupTime {
     last_ms: u64,
-    /// When that was, by the monotonic clock; none before this host first asked.
+    /// The monotonic time of `last_ms`, or `None` before the first reading on this host.
     seen: Option<Duration>,
 }
 
 impl GroupTime {
-    /// The time of a group whose last entry was made at `last_ms`.
+    /// Creates the clock of a group whose last entry has the time `last_ms`.
     #[must_use]
     pub fn new(last_ms: u64) -> Self {
         Self {
@@ -32,16 +33,18 @@ impl GroupTime {
         }
     }
 
-    /// The time at `now`.
+    /// Returns the group time at `now`.
     ///
-    /// Cluster time, unless that is behind the group's time. The group's time then runs at half speed until they meet, so its timers do not stop.
+    /// This is cluster time, unless that is behind the group's time. Group time then runs at half
+    /// speed until they meet, so that timers do not stop.
     pub fn at(&mut self, now: Now) -> u64 {
         let elapsed = now
             .monotonic
             .saturating_sub(self.seen.unwrap_or(now.monotonic));
         let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
         let ms = now.wall_ms.max(self.last_ms.saturating_add(elapsed_ms / 2));
-        // Only when it moved: many looks within a millisecond must not each lose the part of it that has passed.
+        // Update only when the time advanced. Otherwise frequent readings would each lose their
+        // fraction of a millisecond.
         if ms > self.last_ms || self.seen.is_none() {
             self.seen = Some(now.monotonic);
             self.last_ms = ms;

@@ -1,4 +1,4 @@
-//! Timers as they are kept: one record by key, and one line by time.
+//! Timer storage: one record by key, and one index entry by time.
 
 use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
@@ -7,10 +7,10 @@ use super::work::Alarm;
 use crate::storage::state::View;
 use bytes::Bytes;
 
-/// Time in milliseconds, and key.
+/// A timer's due time in milliseconds, and its key.
 pub type Timer = (u64, Bytes);
 
-/// The key and payload of a timer that is still set for that time.
+/// Returns the key and payload of a timer, if it is still set for that time.
 ///
 /// # Errors
 /// The state cannot be read.
@@ -26,7 +26,7 @@ pub fn read(view: &View, (due_ms, key): &Timer) -> Result<Option<(String, Bytes)
     Ok(Some((key, alarm.payload)))
 }
 
-/// Reads the record of a timer.
+/// Decodes a timer record.
 pub(super) fn alarm(bytes: Bytes) -> Result<Alarm, Unreadable> {
     let mut reader = Reader::new(bytes);
     Ok(Alarm {
@@ -35,7 +35,7 @@ pub(super) fn alarm(bytes: Bytes) -> Result<Alarm, Unreadable> {
     })
 }
 
-/// A timer has gone off.
+/// Removes a timer that has fired.
 ///
 /// # Errors
 /// The state cannot be read.

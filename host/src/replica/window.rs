@@ -1,28 +1,30 @@
-//! The part of a group's log that is in memory: everything after the last compaction, so that a leader never reads the disk for its followers.
+//! The in-memory part of a group's log. It holds everything after the last compaction, so a leader
+//! never reads the disk for its followers.
 //!
-//! The consensus engine's imports read it. Its bound is the one of the log: checkpoints compact both.
+//! Raft reads it through its imports. It is bounded in the same way as the log, since checkpoints
+//! compact both.
 
 use super::wit::{self, EntryKind};
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// An entry. Its data is shared with the log and the state.
+/// A log entry. Its data is shared with the log and the state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// Its place in the log.
+    /// The log index.
     pub index: u64,
-    /// The term of the leader that made it.
+    /// The term of the leader that created the entry.
     pub term: u64,
-    /// What it is for.
+    /// The entry's kind.
     pub kind: EntryKind,
-    /// What it says.
+    /// The payload.
     pub data: Bytes,
 }
 
-/// Entries of a group, without gaps.
+/// A contiguous range of a group's entries.
 #[derive(Debug)]
 pub struct Window {
-    /// The entry before the first one.
+    /// The index and term of the entry before the first one.
     start: (u64, u64),
     entries: VecDeque<Entry>,
     bytes: usize,
@@ -30,7 +32,7 @@ pub struct Window {
 }
 
 impl Window {
-    /// Without entries, after one that had this index and this term.
+    /// Creates an empty window that follows the entry with `index` and `term`.
     #[must_use]
     pub fn new(index: u64, term: u64) -> Self {
         Self {
@@ -45,19 +47,19 @@ impl Window {
         }
     }
 
-    /// The index of the first entry; one more than the last if there is none.
+    /// Returns the index of the first entry, or `last() + 1` if the window is empty.
     #[must_use]
     pub fn first(&self) -> u64 {
         self.start.0 + 1
     }
 
-    /// The index of the last entry; of the one before the first if there is none.
+    /// Returns the index of the last entry, or of the preceding entry if the window is empty.
     #[must_use]
     pub fn last(&self) -> u64 {
         self.start.0 + self.entries.len() as u64
     }
 
-    /// What the entries' data takes.
+    /// Returns the total size of the entries' data.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.bytes
@@ -67,13 +69,13 @@ impl Window {
         usize::try_from(index.checked_sub(self.first())?).ok()
     }
 
-    /// An entry.
+    /// Returns the entry at `index`.
     #[must_use]
     pub fn get(&self, index: u64) -> Option<&Entry> {
         self.entries.get(self.position(index)?)
     }
 
-    /// The term of an entry, or of the one before the first.
+    /// Returns the term of an entry, including the one just before the window.
     #[must_use]
     pub fn term(&self, index: u64) -> Option<u64> {
         if index == self.start.0 {
@@ -82,17 +84,17 @@ impl Window {
         self.get(index).map(|entry| entry.term)
     }
 
-    /// Entries after an index.
+    /// Iterates over the entries after `index`.
     pub fn after(&self, index: u64) -> impl Iterator<Item = &Entry> {
         let skipped = index.saturating_sub(self.start.0);
         let skipped = usize::try_from(skipped).unwrap_or(usize::MAX);
         self.entries.iter().skip(skipped)
     }
 
-    /// Adds an entry. It takes the place of the one with its index and of all after that.
+    /// Adds an entry, replacing any entries from its index on.
     ///
     /// # Panics
-    /// Entries between would be missing, or it was compacted: bugs of the host.
+    /// If the entry would leave a gap or its index was compacted. Both are host bugs.
     pub fn push(&mut self, entry: Entry) {
         let kept = self.position(entry.index);
         let kept = kept.filter(|kept| *kept <= self.entries.len());
@@ -104,10 +106,10 @@ impl Window {
         self.entries.push_back(entry);
     }
 
-    /// Adds entries of the engine.
+    /// Adds entries from Raft.
     ///
     /// # Panics
-    /// As [`push`](Self::push).
+    /// See [`push`](Self::push).
     pub fn append(&mut self, entries: Vec<wit::Entry>) {
         for entry in entries {
             self.push(Entry {
@@ -119,10 +121,10 @@ impl Window {
         }
     }
 
-    /// Lets go of everything up to and including an entry.
+    /// Drops all entries up to and including `through`.
     ///
     /// # Panics
-    /// It has no such entry: a bug of the host.
+    /// If there is no such entry, which is a host bug.
     pub fn compact(&mut self, through: u64) {
         let term = self.term(through).expect("what is compacted was there");
         let count = through - self.start.0;
@@ -135,13 +137,14 @@ impl Window {
         self.start = (through, term);
     }
 
-    /// Begins anew after the state of another replica.
+    /// Resets the window to start after a snapshot from another replica.
     pub fn restart(&mut self, snapshot: wit::Snapshot) {
         *self = Self::new(snapshot.index, snapshot.term);
         self.offered = snapshot;
     }
 
-    /// Through which entry to compact so that about so many bytes are left; always at least as many, if there are.
+    /// Returns the index to compact through so that at least `keep_bytes` remain, or all entries if
+    /// they are smaller than that.
     #[must_use]
     pub fn trailing(&self, keep_bytes: usize) -> u64 {
         let mut kept = 0;
@@ -156,7 +159,7 @@ impl Window {
         through
     }
 
-    /// Entries from `low` on and below `high`, as many as fit into `bytes_max`, at least one.
+    /// Returns the entries in `low..high` that fit in `bytes_max`, but at least one.
     #[must_use]
     pub fn slice(&self, low: u64, high: u64, bytes_max: u64) -> Vec<wit::Entry> {
         let mut bytes = 0;
@@ -179,7 +182,8 @@ impl Window {
         slice
     }
 
-    /// The terms of the entries, and of the one before the first.
+    /// Returns the run-length encoded terms of the entries, including the one just before the
+    /// window.
     #[must_use]
     pub fn runs(&self) -> Vec<wit::TermRun> {
         let (index, term) = self.start;
@@ -195,13 +199,13 @@ impl Window {
         runs
     }
 
-    /// The state that other replicas are sent now.
+    /// Returns the snapshot currently offered to other replicas.
     #[must_use]
     pub fn offered(&self) -> &wit::Snapshot {
         &self.offered
     }
 
-    /// Sets the state that other replicas are sent.
+    /// Sets the snapshot offered to other replicas.
     pub fn offer(&mut self, snapshot: wit::Snapshot) {
         self.offered = snapshot;
     }

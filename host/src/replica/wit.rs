@@ -1,4 +1,4 @@
-//! The consensus engine's interface as Rust, made from `wit/replica`: what is said there counts.
+//! Rust bindings for the consensus engine, generated from `wit/replica`, which is authoritative.
 
 #![allow(
     missing_docs,

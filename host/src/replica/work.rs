@@ -1,7 +1,8 @@
-//! What one call does to its service's state: reads of a snapshot, and changes that nobody sees until the call is done.
+//! One call's transaction on its service's state: reads from a snapshot, and changes that stay
+//! private until the call completes.
 //!
-//! Made for each call by whoever runs it, worked on by the guest's imports, and turned into [`Effects`] when the call succeeds.
-//! Dropping it undoes everything.
+//! The code that runs a call creates it, and the guest's imports operate on it. It becomes
+//! [`Effects`] when the call succeeds. Dropping it rolls everything back.
 
 use super::entry::{ENTRY_BYTES_MAX, write_bytes};
 use super::keyspace::{DATA, MIGRATED, Meta, TIMER, prefixed, sliced};
@@ -15,29 +16,32 @@ mod effects;
 
 pub use effects::{Alarm, Effects, Message};
 
-/// Longest key of the service's own, in bytes: the state store's bound, less the group's prefix.
+/// Maximum length of a service key in bytes: the state store's limit minus the group's prefix.
 pub const KEY_BYTES_MAX: usize = 4_000;
-/// Longest key of a timer, in bytes.
+/// Maximum length of a timer key in bytes.
 pub const TIMER_KEY_BYTES_MAX: usize = 256;
-/// Longest payload of a timer, in bytes.
+/// Maximum length of a timer payload in bytes.
 pub const TIMER_PAYLOAD_BYTES_MAX: usize = 64 << 10;
-/// Timers that a service may have set: as many as fit into about 100 MiB of memory of the host that fires them.
+/// Maximum pending timers per service: as many as fit in about 100 MiB of memory on the host that
+/// fires them.
 pub const TIMERS_MAX: u64 = 200_000;
-/// Longest tag of a message, in bytes.
+/// Maximum length of a message tag in bytes.
 pub const TAG_BYTES_MAX: usize = 256;
-/// Bytes of messages on their way. A service whose callee is gone for long stops here, instead of filling the disk.
+/// Maximum bytes of pending messages. During a long outage of a callee, a service hits this limit
+/// instead of filling the disk.
 pub const MESSAGES_BYTES_MAX: u64 = 64 << 20;
-/// Part of an entry that the group needs for itself: the session's keys, and what it throws away for them.
+/// Space reserved in each entry for the group: the session's keys, and the evictions that make
+/// space for them.
 pub(super) const ENTRY_BYTES_RESERVED: usize = 16 << 10;
-/// Bytes that the changes of one call may take in its entry.
+/// Maximum bytes of one call's changes in its entry.
 const CHANGES_BYTES_MAX: usize = ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED;
-/// What a pair takes besides its key and value, about; counts towards `limits.storage`.
+/// Approximate overhead per pair. Counts towards `limits.storage`.
 const PAIR_BYTES: u64 = 64;
 
-/// Why a change or a read is refused. The call has no effect.
+/// The reason a write or read is refused. The call has no effect.
 #[derive(Debug, thiserror::Error)]
 pub enum WorkError {
-    /// A query wrote.
+    /// A query tried to write.
     #[error(
         "it is configured as a query (replicated.queries) and may only read, but it writes; take it out of the list"
     )]
@@ -45,11 +49,11 @@ pub enum WorkError {
     /// A key, payload or tag is too long.
     #[error("{what} has {bytes} bytes, {max} are allowed")]
     TooLong {
-        /// What it is.
+        /// The item that is too long.
         what: &'static str,
-        /// Its bytes.
+        /// The actual length.
         bytes: usize,
-        /// The most.
+        /// The maximum length.
         max: usize,
     },
     /// All changes together are too large for an entry.
@@ -60,10 +64,10 @@ pub enum WorkError {
         /// Bytes so far.
         bytes: usize,
     },
-    /// The service has as much as it may.
+    /// The service has reached a quota.
     #[error("{0}")]
     Full(String),
-    /// What is kept cannot be read. The host stops.
+    /// The stored state cannot be read. The host stops.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
@@ -71,13 +75,13 @@ pub enum WorkError {
 /// Whether a call may write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// A command, alone with the state.
+    /// A command, which has exclusive access to the state.
     Write,
-    /// A query, beside others.
+    /// A query, which runs concurrently with others.
     Read,
 }
 
-/// The work of one call.
+/// One call's transaction.
 pub struct Work {
     view: View,
     meta: Meta,
@@ -87,14 +91,15 @@ pub struct Work {
     writes: BTreeMap<Bytes, Option<Bytes>>,
     timers: BTreeMap<String, Option<Alarm>>,
     messages: Vec<Message>,
-    /// The form that the state gets, if it is migrated.
+    /// The new form of the state, if this call migrates it.
     form: Option<u64>,
-    /// Room in the entry that the changes take.
+    /// The size of the changes in the entry.
     bytes: usize,
 }
 
 impl Work {
-    /// Begins on `view`, at `time_ms` of the group, for a service that may store `data_bytes_max`.
+    /// Starts a transaction on `view` at group time `time_ms`, for a service with a quota of
+    /// `data_bytes_max`.
     #[must_use]
     pub fn new(view: View, meta: Meta, time_ms: u64, data_bytes_max: u64, access: Access) -> Self {
         Self {
@@ -111,14 +116,14 @@ impl Work {
         }
     }
 
-    /// The same before anything was changed.
+    /// Returns a fresh transaction on the same state, without this one's changes.
     #[must_use]
     pub fn begin_anew(&self) -> Self {
         let (view, meta) = (self.view.clone(), self.meta);
         Self::new(view, meta, self.time_ms, self.data_bytes_max, self.access)
     }
 
-    /// Goes on with what another call has changed of the same state.
+    /// Adds the changes that another call made to the same state.
     ///
     /// # Errors
     /// [`WorkError::TooLarge`].
@@ -135,13 +140,13 @@ impl Work {
         Ok(())
     }
 
-    /// The form of the state that the call began with.
+    /// Returns the form of the state at the start of the call.
     #[must_use]
     pub fn form(&self) -> u64 {
         self.meta.form
     }
 
-    /// The digest of the version that migrated the state last.
+    /// Returns the digest of the version that last migrated the state.
     ///
     /// # Errors
     /// [`WorkError::Read`].
@@ -150,7 +155,7 @@ impl Work {
         Ok(digest.map(|digest| String::from_utf8_lossy(&digest).into_owned()))
     }
 
-    /// Notes that the version with this digest has migrated the state, which has its form now.
+    /// Records that the version with `digest` has migrated the state to `form`.
     ///
     /// # Errors
     /// See [`WorkError`].
@@ -160,7 +165,7 @@ impl Work {
         self.write(self.key(MIGRATED, &[]), Some(digest))
     }
 
-    /// The group's time: the same throughout the call.
+    /// Returns the group time, which is constant throughout the call.
     #[must_use]
     pub fn time_ms(&self) -> u64 {
         self.time_ms
@@ -172,13 +177,13 @@ impl Work {
         self.access == Access::Write
     }
 
-    /// What the service's own keys took when the call began, and what they may take, in bytes.
+    /// Returns the service's storage usage at the start of the call and its quota, in bytes.
     #[must_use]
     pub fn usage(&self) -> (u64, u64) {
         (self.meta.data_bytes, self.data_bytes_max)
     }
 
-    /// The value of `key`, as this call left it.
+    /// Returns the value of `key`, including this call's writes.
     ///
     /// # Errors
     /// [`WorkError::Read`].
@@ -199,7 +204,7 @@ impl Work {
         self.write(self.key(DATA, key), Some(value.into()))
     }
 
-    /// Deletes `key`; whether there was a value.
+    /// Deletes `key` and returns whether it existed.
     ///
     /// # Errors
     /// See [`WorkError`].
@@ -212,7 +217,8 @@ impl Work {
         Ok(true)
     }
 
-    /// The first `limit` keys from `low` up to, but not including, `high`, with their values; the last ones, downwards, if `reverse`.
+    /// Returns the first `limit` pairs from `low` (inclusive) to `high` (exclusive). With
+    /// `reverse`, returns the last ones in descending order.
     ///
     /// # Errors
     /// [`WorkError::Read`].
@@ -264,7 +270,7 @@ impl Work {
                 continue;
             }
             if let Some((key, value)) = next_written {
-                // What the call wrote takes the place of what was there.
+                // The call's own write shadows the stored value.
                 if matches!(kept.peek(), Some(Ok((old, _))) if old == key) {
                     kept.next();
                 }
@@ -300,7 +306,7 @@ impl Work {
         self.change_timer(self.timer_key(key), Some(alarm))
     }
 
-    /// Cancels a timer; whether it was set.
+    /// Cancels a timer and returns whether it was set.
     ///
     /// # Errors
     /// See [`WorkError`].
@@ -317,7 +323,7 @@ impl Work {
         Ok(was_set)
     }
 
-    /// Sends a message when the call takes effect.
+    /// Queues a message, which is sent when the call takes effect.
     ///
     /// # Errors
     /// See [`WorkError`].
@@ -329,17 +335,18 @@ impl Work {
         Ok(())
     }
 
-    /// What the call changes.
+    /// Returns the call's changes.
     ///
     /// # Errors
-    /// [`WorkError::Full`]: the service would keep more than it may, and more than before. [`WorkError::Read`].
+    /// [`WorkError::Full`] if the service's usage would grow and exceed a quota, or
+    /// [`WorkError::Read`].
     pub fn finish(self) -> Result<Effects, WorkError> {
         let mut change = Change {
             before: self.meta.data_bytes,
             after: self.meta.data_bytes,
             ..Change::default()
         };
-        // What the host notes beside them takes no room of the service.
+        // The host's own records do not count towards the service's quota.
         let own = self
             .writes
             .iter()
@@ -395,7 +402,7 @@ impl Work {
 
     fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), WorkError> {
         self.check_writable()?;
-        // What is written again counts once.
+        // An overwritten key counts once.
         let before = self.writes.get(&key);
         let before = before.map_or(0, |before| write_bytes(&key, before.as_ref()));
         self.change_room(before, write_bytes(&key, value.as_ref()))?;
@@ -405,7 +412,7 @@ impl Work {
 
     fn change_timer(&mut self, key: String, alarm: Option<Alarm>) -> Result<(), WorkError> {
         self.check_writable()?;
-        // The key is written twice, and what it replaces is taken away twice.
+        // The key appears in two writes, and in two deletions for the timer that it replaces.
         let room = |alarm: &Option<Alarm>| {
             64 + 4 * key.len() + alarm.as_ref().map_or(0, |alarm| alarm.payload.len())
         };
@@ -415,7 +422,7 @@ impl Work {
         Ok(())
     }
 
-    /// Something takes other room in the entry than before.
+    /// Updates the entry size when an item changes from `before` to `after` bytes.
     fn change_room(&mut self, before: usize, after: usize) -> Result<(), WorkError> {
         let bytes = self.bytes.saturating_sub(before).saturating_add(after);
         if bytes > CHANGES_BYTES_MAX {
@@ -442,7 +449,7 @@ fn check_length(what: &'static str, bytes: usize, max: usize) -> Result<(), Work
     }
 }
 
-/// What a pair counts towards `limits.storage`; the key with its prefix.
+/// Returns the size that a pair counts towards `limits.storage`. `key` includes its prefix.
 #[must_use]
 pub fn pair_bytes(key: &Bytes, value: &Bytes) -> u64 {
     PAIR_BYTES + (key.len() + value.len()) as u64

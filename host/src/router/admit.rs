@@ -1,4 +1,5 @@
-//! What a call waits for before it runs on this host: a permit of its service and, for a query, cluster time.
+//! Preconditions for running a call on this host: a permit from its service and, for a query,
+//! cluster time.
 
 use super::Router;
 use super::failures::late;
@@ -9,13 +10,14 @@ use crate::services::Slot;
 use crate::services::admission::{Permit, Refusal};
 use std::time::Duration;
 
-/// Shortest wait asked of a caller that was refused: less would only make it knock again before anything changed.
+/// Minimum retry delay for a refused caller. With less, the caller would retry before anything has
+/// changed.
 const RETRY_AFTER_MIN: Duration = Duration::from_millis(10);
-/// How often a query checks whether the first probes of this host have ended.
+/// How often a query checks whether this host's first probes have finished.
 const CLOCK_POLL: Duration = Duration::from_millis(5);
 
 impl Router {
-    /// Lets a call in, at once or when others have ended.
+    /// Admits a call, either immediately or after others have finished.
     pub(super) async fn admit(
         &self,
         slot: &Slot,
@@ -37,13 +39,15 @@ impl Router {
         })
     }
 
-    /// Whether a query may rely on cluster time. A query that accepts a stale state does not wait for other hosts.
+    /// Whether a query may rely on cluster time. A query that accepts stale state does not wait for
+    /// other hosts.
     pub(super) fn knows_time(&self, slot: &Slot, envelope: &Envelope) -> bool {
         let confirmation = cluster::now(self.os.clock.as_ref()).confirmation;
         envelope.is_stale_ok || confirmation.suffices(slot.service.config.has_several_replicas())
     }
 
-    /// Waits until [`knows_time`](Self::knows_time), which is false only shortly after this host has started.
+    /// Waits until [`knows_time`](Self::knows_time), which is false only shortly after this host
+    /// has started.
     pub(super) async fn wait_for_time(
         &self,
         slot: &Slot,
@@ -64,7 +68,7 @@ impl Router {
     }
 }
 
-/// How long the calls that wait now will take, by the mean of those that were.
+/// Estimates how long the queued calls will take, from the mean latency so far.
 fn retry_after(slot: &Slot) -> Duration {
     let limits = &slot.service.config.limits;
     let rounds = limits.queue / limits.concurrency.max(1) + 1;

@@ -1,4 +1,4 @@
-//! Failures of calls in the caller's terms.
+//! Builds the errors that callers see.
 
 use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
@@ -8,7 +8,8 @@ use crate::os::task;
 use crate::services::Slot;
 use std::time::Duration;
 
-/// Whether the configuration lets whoever calls do so. HTTP requests come to a service by its `http`.
+/// Checks that the configuration allows this caller. HTTP requests are governed by the service's
+/// `http` setting instead.
 pub(super) fn may_call(slot: &Slot, envelope: &Envelope) -> Result<(), CallError> {
     let Service { name, config, .. } = &*slot.service;
     match config.callers.refusal(name, &envelope.caller) {
@@ -27,7 +28,7 @@ pub(super) fn too_far(slot: &Slot) -> CallError {
     }
 }
 
-/// Nobody waits for the answer any more, so the work is not even begun.
+/// The caller has stopped waiting, so the call is not started.
 pub(super) fn too_late(slot: &Slot) -> CallError {
     CallError::DeadlineExceeded {
         service: slot.service.name.to_string(),
@@ -48,7 +49,8 @@ pub(super) fn late(
     started: Duration,
     deadline: Duration,
 ) -> CallError {
-    // Rounded up: the moments between a call's entry and its start here would make 99 of the 100 ms that were configured.
+    // Round up, or the delay between a call's arrival and its start here would turn a configured
+    // 100 ms into 99.
     let milliseconds = deadline.saturating_sub(started).as_micros().div_ceil(1_000);
     CallError::DeadlineExceeded {
         service: service.name.to_string(),
@@ -56,7 +58,7 @@ pub(super) fn late(
     }
 }
 
-/// What went wrong in a call, if anything did.
+/// Returns the call's error message, if it failed.
 pub(super) fn failure(called: &Result<Result<(), CallError>, Elapsed>) -> Option<String> {
     match called {
         Ok(Ok(())) => None,

@@ -1,4 +1,4 @@
-//! The body of an HTTP answer that its handler is still producing.
+//! The body of an HTTP response that its handler is still producing.
 
 use super::handler::Handling;
 use crate::call::pace::Pace;
@@ -11,17 +11,19 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use wasmtime_wasi_http::Error;
 
-/// The body that a guest is still producing. A client that goes away before its end cancels the guest.
+/// A body that a guest is still producing. A client that disconnects before the end cancels the
+/// guest.
 ///
-/// Its end leaves when the handler has said that it is one: with a length, that is true of the last bytes too, since they are an end to whoever counts.
+/// The end is sent only after the handler has confirmed that the body is complete. With a
+/// `Content-Length`, the last bytes are held back too, since they signal the end to the client.
 pub(super) struct GuestBody {
     body: Body,
     pace: Arc<Pace>,
-    /// The handler, until all of its answer is out.
+    /// The handler, held until its whole response is sent.
     handling: Option<Handling>,
-    /// Bytes that are still to come, if the answer says how many it has.
+    /// The remaining bytes, if the response has a `Content-Length`.
     missing: Option<u64>,
-    /// The last of them, until the end is certain.
+    /// The final frame, held until the end is confirmed.
     last: Option<Frame<Bytes>>,
     is_over: bool,
 }
@@ -38,7 +40,7 @@ impl GuestBody {
         }
     }
 
-    /// All was said; the handler may still go on, bounded by its pace and counted by its permit.
+    /// Ends the body. The handler may keep running, bounded by its pace and counted by its permit.
     fn end(&mut self) {
         self.is_over = true;
         self.pace.answer_ends();
@@ -52,7 +54,7 @@ impl GuestBody {
             let frame = match Pin::new(&mut self.body).poll_frame(context) {
                 Poll::Ready(Some(Ok(frame))) => frame,
                 Poll::Ready(Some(Err(error))) => {
-                    // The handler says that its answer is not whole, which the client must see too.
+                    // The handler reports an incomplete response, which the client must also see.
                     self.end();
                     return Poll::Ready(Some(Err(error)));
                 }
@@ -60,7 +62,8 @@ impl GuestBody {
                     self.end();
                     return Poll::Ready(self.last.take().map(Ok));
                 }
-                // Either nothing is there yet, or the guest was ended, which drops its body and looks like an end.
+                // Either no data is ready yet, or the guest was terminated, which drops its body
+                // and looks like a normal end.
                 Poll::Ready(None) | Poll::Pending => return self.poll_handling(context),
             };
             self.pace.answer_moves();
@@ -79,7 +82,8 @@ impl GuestBody {
         }
     }
 
-    /// Nothing came from the handler: it is still at work, or will write no more.
+    /// Polls the handler when it has produced no frame: it is either still running or will write no
+    /// more.
     fn poll_handling(
         &mut self,
         context: &mut Context<'_>,
@@ -90,14 +94,14 @@ impl GuestBody {
         {
             return Poll::Pending;
         }
-        // The client must not take the part it has for the whole.
+        // The client must not mistake a partial body for a complete one.
         self.is_over = true;
         self.handling = None;
         Poll::Ready(Some(Err(Error::HttpResponseIncomplete)))
     }
 }
 
-/// How long an answer says that it is.
+/// Parses the response's `Content-Length`.
 fn length(head: &HeaderMap) -> Option<u64> {
     head.get(header::CONTENT_LENGTH)?
         .to_str()

@@ -1,4 +1,5 @@
-//! Runs HTTP handlers. A handler has a task of its own, which outlives its answer; its time is kept by a [`Pace`].
+//! Runs HTTP handlers. Each handler has a dedicated task, which outlives its response. A [`Pace`]
+//! enforces its time limits.
 
 use super::guest_body::GuestBody;
 use super::{Router, failures};
@@ -21,14 +22,14 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// A handler at work. Dropping it ends the handler: its client has left.
+/// A running handler. Dropping it, when the client has disconnected, cancels the handler.
 pub(super) struct Handling {
     task: Option<Task<Result<(), CallError>>>,
     service: Arc<Service>,
 }
 
 impl Handling {
-    /// Waits for the handler's end. Nothing may be asked after that.
+    /// Polls for the handler's completion. Do not poll again after it is ready.
     pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<Result<(), CallError>> {
         let Some(task) = &mut self.task else {
             return Poll::Ready(Ok(()));
@@ -41,7 +42,7 @@ impl Handling {
         })
     }
 
-    /// Lets the handler run to its own end.
+    /// Detaches the handler so that it runs to completion.
     pub(super) fn release(mut self) {
         if let Some(task) = self.task.take() {
             task.release();
@@ -58,7 +59,8 @@ impl Drop for Handling {
 }
 
 impl Router {
-    /// Runs an HTTP handler. The answer may begin long before the handler ends, so figures and permit stay with the task.
+    /// Runs an HTTP handler. The response may start long before the handler finishes, so the task
+    /// owns the permit and records the metrics.
     pub(super) async fn serve(
         self: Arc<Self>,
         slot: &Slot,
@@ -89,7 +91,7 @@ impl Router {
             };
             let dispatch: Arc<dyn Dispatch> = Arc::clone(&router) as Arc<dyn Dispatch>;
             let served = tokio::select! {
-                // Work that is done is not thrown away.
+                // Prefer a finished result over a timeout.
                 biased;
                 served = pool::serve(version, invocation, request, reply, &kept, dispatch) => served,
                 over = kept.over(others_wait) => Err(ended(&service, over, deadline.saturating_sub(started))),
@@ -104,7 +106,7 @@ impl Router {
             service: slot.service.name.to_string(),
             message,
         };
-        // A guest that fails drops its end of the reply, so waiting for the reply alone never hangs.
+        // A failing guest drops the reply sender, so waiting only for the reply cannot hang.
         match pass.wait_for(replied).await {
             Ok(Ok(response)) => Ok(Payload::Response(answer(response, &method, pace, handling))),
             Ok(Err(code)) => {
@@ -119,14 +121,14 @@ impl Router {
     }
 }
 
-/// Whether a browser asks if a page may send a request. It needs the service's answer to show the page any other, also one that says that the service has too much
-/// to do.
+/// Whether this is a CORS preflight request. A browser needs the service's response to it before it
+/// shows the page any other response, including an overload error.
 pub(super) fn is_preflight(request: &Request<Body>) -> bool {
     let asks = header::ACCESS_CONTROL_REQUEST_METHOD;
     request.method() == Method::OPTIONS && request.headers().contains_key(asks)
 }
 
-/// Tells the operator what the client of a request is not told, under the trace that the client gets.
+/// Logs the details that the client does not see, under the trace ID that the client receives.
 pub(super) fn report(service: &Service, error: &CallError, trace_id: u128) {
     if error.blames_callee() {
         service.figures.faulted();
@@ -150,7 +152,7 @@ pub(super) fn report(service: &Service, error: &CallError, trace_id: u128) {
     }
 }
 
-/// The answer as it leaves. The handler goes on writing it, and with what it does after that.
+/// Builds the outgoing response. The handler continues writing the body, and any work that follows.
 fn answer(
     response: Response<Body>,
     method: &Method,
@@ -163,13 +165,14 @@ fn answer(
     if has_body {
         return Response::from_parts(head, body.boxed_unsync());
     }
-    // Nobody asks for a body that is not sent. The handler may write one all the same, and waits until it is taken.
+    // The server never polls a body that it does not send. The handler may still write one, and
+    // blocks until it is consumed.
     task::spawn(async move { while body.frame().await.is_some() {} }).release();
     let nothing = Empty::new().map_err(|never| match never {});
     Response::from_parts(head, nothing.boxed_unsync())
 }
 
-/// Whether the body of an answer is sent (RFC 9112, section 6.3).
+/// Whether the response body is sent (RFC 9112, section 6.3).
 fn has_body(method: &Method, response: &Response<Body>) -> bool {
     let status = response.status();
     let is_empty = response.headers().get(header::CONTENT_LENGTH);
@@ -180,7 +183,7 @@ fn has_body(method: &Method, response: &Response<Body>) -> bool {
         || is_empty.is_some_and(|length| length == "0"))
 }
 
-/// Why a handler was ended, `time` after it was called if its answer had not begun.
+/// Builds the error for a terminated handler. `time` is how long it had to start its response.
 fn ended(service: &Service, over: Over, time: Duration) -> CallError {
     let limits = &service.config.limits;
     let message = match over {
@@ -201,14 +204,15 @@ fn ended(service: &Service, over: Over, time: Duration) -> CallError {
     }
 }
 
-/// Counts a call whose answer had begun, and reports what went wrong since. Others are counted by whoever waits for the answer.
+/// Records metrics for a call whose response has started, and logs any later failure. Other calls
+/// are recorded by the code that waits for the response.
 fn conclude(
     service: &Service,
     pace: &Pace,
     served: Result<(), CallError>,
 ) -> Result<(), CallError> {
     let Some(latency) = pace.latency() else {
-        // A handler that fails because its client broke off has no fault.
+        // A handler is not at fault if it fails because its client aborted the request.
         return served.map_err(|error| match pace.is_request_broken() {
             true => CallError::Cancelled,
             false => error,

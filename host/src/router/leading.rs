@@ -1,7 +1,9 @@
-//! Commands and queries of services with several replicas: a command goes to the replica that leads, wherever it entered; a query sees
-//! everything that was answered before it began.
+//! Commands and queries for services with several replicas. A command goes to the leader,
+//! regardless of which host received it. A query sees every command that was acknowledged before
+//! the query started.
 //!
-//! Nothing waits longer than its deadline for a leader, and a command is made again only if it was not executed or carries an idempotency key.
+//! No call waits for a leader beyond its deadline. A command is retried only if it was not executed
+//! or carries an idempotency key.
 
 use super::{Called, Router, report, types};
 use crate::call::call_error::CallError;
@@ -24,25 +26,28 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// Calls of one thread that wait for a leader or its word, at once: twice what one connection carries. More would only make an election
-/// longer for those that wait already.
+/// Maximum calls per thread that wait for a leader or a read index: twice the capacity of one
+/// connection. More would only prolong an election for the calls that are already waiting.
 const UNDECIDED_MAX: u32 = 4096;
-/// How often those are looked for anew that wait for a leader, where no event tells: a host that comes back is one.
+/// The polling interval of calls that wait for a leader. Some changes, such as a host coming back
+/// up, produce no event.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// Where to go with a command.
+/// The destination of a command.
 #[derive(Debug, PartialEq, Eq)]
 enum Target {
     /// The replica on this host.
     Here,
     /// Another host.
     Peer(usize),
-    /// Nowhere until something changes.
+    /// No destination until something changes.
     Nobody,
 }
 
-/// Where to go. `serves_here`: the replica on this host takes commands. `leader`: the host that leads, if it can be asked. `others`: hosts that may
-/// know, looked for only where this one has no replica. Nobody is asked twice without a pause, so redirects cannot go in circles.
+/// Chooses a command's destination. `serves_here` means that the local replica accepts commands.
+/// `leader` returns the leader's host if it is reachable. `others` returns hosts that may know the
+/// leader, and is used only if this host has no replica. No host is tried twice without a pause, so
+/// redirects cannot loop.
 fn choose(
     own: usize,
     serves_here: bool,
@@ -61,7 +66,7 @@ fn choose(
 }
 
 impl Router {
-    /// Has a command executed by the replica that leads.
+    /// Executes a command on the leader.
     pub(super) async fn run_on_leader(
         self: Arc<Self>,
         slot: &Slot,
@@ -79,7 +84,8 @@ impl Router {
         executed.map(Payload::Values)
     }
 
-    /// Another host takes this one for the leader. If it is not, that host hears who is.
+    /// Handles a command from a host that believes this one is the leader. If it is not, redirects
+    /// that host to the leader.
     async fn run_as_leader(
         &self,
         slot: &Slot,
@@ -91,7 +97,7 @@ impl Router {
             return Err(not_running(slot));
         };
         let mut standing = group.standing();
-        // Elected, and about to take commands: the caller could only ask again.
+        // Wait if this replica is elected but not yet serving, since the caller could only retry.
         let settled = async {
             let settled = standing.wait_for(|it| it.role != Role::Leader || it.serves);
             settled.await.is_ok()
@@ -123,14 +129,14 @@ impl Router {
         let (mut asked, mut last, mut was_maybe_executed) = (Vec::new(), None, false);
         let (mut place, mut met_move) = (None, false);
         loop {
-            // Each time anew: the slice may have moved.
+            // Locate it on every attempt, because the slice may have moved.
             let partition = slot.locate(slice);
             let mut watching = self.outgoing.watch(slot, partition);
             let group = slot.group(partition);
             let serves_here = watching.serves_here();
             let leader = || self.outgoing.reachable(&mut watching);
             let others = || match group {
-                // The replica here hears of a leader as soon as anybody.
+                // The local replica learns of a leader as soon as any other does.
                 Some(group) if !group.is_removed() => Vec::new(),
                 Some(_) | None => self.outgoing.others(slot, &envelope),
             };
@@ -154,7 +160,8 @@ impl Router {
                     let has_key = envelope.idempotency_key.is_some();
                     match self.execute_here(slot, group, called, started).await {
                         Ok(values) => Attempted::Done(values),
-                        // One that lost its place meanwhile knows no better than the others.
+                        // A replica that lost leadership during the call knows no more than the
+                        // others.
                         Err(error) => Attempted::failed(error, group.serves(), has_key),
                     }
                 }
@@ -234,7 +241,7 @@ impl Router {
         })
     }
 
-    /// The state that a query is to see. Waits while its slice is between two partitions.
+    /// Returns the state for a query. Waits while its slice is moving between partitions.
     pub(super) async fn read(
         &self,
         slot: &Slot,
@@ -279,8 +286,9 @@ impl Router {
         read.unwrap_or_else(|Elapsed| Err(unread(slot)))
     }
 
-    /// The state that a query is to see and the version that reads it, where that is not the one which serves: while a version takes the place of another one
-    /// whose state it migrates, that is the one before, or the next one a moment later.
+    /// Returns the state for a query and a version that can read it, when the serving version
+    /// cannot. During a swap that migrates the state, this is either the previous version or,
+    /// shortly afterwards, the new one.
     pub(super) async fn read_soon(
         &self,
         slot: &Slot,
@@ -310,7 +318,8 @@ impl Router {
     }
 }
 
-/// Whether `slice` may be moving to or from `partition`. A host without a replica cannot rule that out.
+/// Whether `slice` may be moving to or from `partition`. A host without a replica cannot rule that
+/// out.
 fn may_move(slot: &Slot, partition: u32, slice: Option<Slice>) -> bool {
     let Some(slice) = slice else {
         return false;
@@ -349,7 +358,7 @@ fn unread(slot: &Slot) -> CallError {
     }
 }
 
-/// What a host answers that was taken for the leader.
+/// Builds the response of a host that was mistaken for the leader.
 fn elsewhere(slot: &Slot, standing: &Standing) -> CallError {
     match &standing.leader {
         Some(leader) if standing.role != Role::Leader => CallError::Redirected {

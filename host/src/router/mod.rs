@@ -1,7 +1,9 @@
-//! Decides where a call runs, and sees it through: admission, deadline, figures, and the failure as a [`CallError`].
+//! Decides where a call runs and drives it to completion: admission, deadline, metrics, and
+//! failures as a [`CallError`].
 //!
-//! Called by `http`, `api`, `admin`, peers and guests' imports through [`Dispatch`]. Owns no instances and no connections: a call runs on
-//! this host if the service runs here, and otherwise goes to another one by way of `transport`.
+//! Called by `http`, `api`, `admin`, peers and guest imports through [`Dispatch`]. The router owns
+//! no instances or connections. A call runs on this host if the service runs here, and otherwise
+//! goes to another host through `transport`.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Address, Answer, Dispatch, Invocation, Position, ServiceId, Wait};
@@ -48,13 +50,13 @@ use failures::{failure, host_failed, late, may_call, not_an_argument, too_far, t
 use route::Route;
 use turnstile::Turnstile;
 
-/// Carries out calls. Each thread that makes calls has one, with the connections that thread uses.
+/// Executes calls. Each thread that makes calls has its own router and connections.
 pub struct Router {
     services: Arc<Services>,
     outgoing: Outgoing,
-    /// Calls that wait for a leader, or for its word.
+    /// Number of calls waiting for a leader or a read index.
     undecided: AtomicU32,
-    /// One for each service.
+    /// One per service.
     turnstiles: Box<[Turnstile]>,
     recorder: Recorder,
     os: Os,
@@ -93,7 +95,7 @@ impl Dispatch for Router {
 }
 
 impl Router {
-    /// A router over a table of services, some of which run elsewhere.
+    /// Creates a router over a table of local and remote services.
     #[must_use]
     pub fn new(services: Arc<Services>, outgoing: Outgoing, recorder: Recorder, os: Os) -> Self {
         Self {
@@ -137,7 +139,8 @@ impl Router {
             let pace = Pace::new(clock, started, deadline, limits.time, limits.stall);
             request_body::watch(request, pace);
         }
-        // Rare and large ways are boxed, so that other calls do not make room for them. Those that return here are counted where they are executed.
+        // Rare, large futures are boxed to keep the common one small. Branches that return early
+        // are counted where they execute.
         let router = Arc::clone(&self);
         let called = match self.route(slot, &invocation)? {
             Route::Local(version) => match slot.canary() {
@@ -177,7 +180,7 @@ impl Router {
         })
     }
 
-    /// Runs a call on the version whose share it belongs to.
+    /// Runs a call on the stable or the canary version, according to the traffic split.
     async fn split(
         self: Arc<Self>,
         slot: &Slot,
@@ -243,7 +246,7 @@ impl Router {
             Box::pin(self.wait_for_time(slot, envelope)).await?;
         }
         if !version.reads(&snapshot.meta) {
-            // Boxed, so that other calls do not make room for it.
+            // Boxed to keep the future small for other calls.
             (version, snapshot) = Box::pin(self.read_soon(slot, slice, function, envelope)).await?;
         }
         self.run(slot, version, Some(snapshot), invocation, started)
@@ -270,7 +273,7 @@ impl Router {
         executed.await.map(Payload::Values)
     }
 
-    /// Runs a function or an HTTP handler on an instance of this host.
+    /// Runs a function or an HTTP handler on a local instance.
     async fn run(
         self: Arc<Self>,
         slot: &Slot,
@@ -302,7 +305,8 @@ impl Router {
         }
     }
 
-    /// Runs a function. Its results may come before it ends (an `async` one may go on), so the permit stays with the task.
+    /// Runs a function. An `async` function may keep running after it returns its results, so the
+    /// task owns the permit.
     async fn run_function(
         self: Arc<Self>,
         slot: &Slot,
@@ -324,11 +328,12 @@ impl Router {
         let (clock, service) = (Arc::clone(&self.os.clock), Arc::clone(&slot.service));
         let dispatch: Arc<dyn Dispatch> = Arc::clone(&self) as Arc<dyn Dispatch>;
         let (reply, replied) = oneshot::channel();
-        // The callee gets a task of its own, since the engine does not allow one store to be polled inside another's poll.
+        // The callee needs a separate task, because wasmtime does not allow polling one store
+        // inside another store's poll.
         let mut task = task::spawn(async move {
             let _permit = permit;
             let mut reply = Some(reply);
-            // Awaited where it is made: a name for it would be room for it twice in every call.
+            // Await in place. Binding the future to a variable would store it twice in every call.
             let called = timeout_at(
                 clock.as_ref(),
                 deadline,
@@ -347,7 +352,8 @@ impl Router {
         if let Ok(results) = replied.await {
             let latency = self.os.clock.monotonic().saturating_sub(started);
             slot.service.figures.completed(latency);
-            // All was said; the guest may still go on, bounded by its deadline and counted by its permit.
+            // The results are complete. The guest may keep running, bounded by its deadline and
+            // counted by its permit.
             task.release();
             let results = match &fit {
                 Some(fit) => fit.results(results),
@@ -366,7 +372,8 @@ impl Router {
         })
     }
 
-    /// Has a command of a replicated service executed, and waits until what it rests on is safe.
+    /// Executes a command of a replicated service, and waits until everything that it depends on is
+    /// committed.
     async fn execute(
         &self,
         slot: &Slot,
@@ -410,16 +417,16 @@ impl Router {
     }
 }
 
-/// What a function is called with, and the state that it sees if that is replicated.
+/// A function's arguments and, for a replicated service, the state that it sees.
 struct Query {
     arguments: Vec<Val>,
     snapshot: Option<Arc<Snapshot>>,
 }
 
-/// A call of a command.
+/// A command invocation.
 struct Called {
     function: Arc<FunctionName>,
-    /// As the caller knows it.
+    /// The signature that the caller was built with.
     types: Option<Arc<Signature>>,
     envelope: Envelope,
     arguments: Vec<Val>,
@@ -441,7 +448,7 @@ impl Called {
     }
 }
 
-/// The function as the caller knows it, or else as this host knows its service.
+/// Returns the caller's signature of the function, or else this host's.
 fn types(slot: &Slot, invocation: &Invocation) -> Result<Arc<Signature>, CallError> {
     match &invocation.types {
         Some(types) => Ok(Arc::clone(types)),
@@ -449,7 +456,7 @@ fn types(slot: &Slot, invocation: &Invocation) -> Result<Arc<Signature>, CallErr
     }
 }
 
-/// Tells the operator about failures that are not the caller's doing. Refusals are in the figures, not one line each.
+/// Logs failures that the caller did not cause. Refusals appear only in the metrics.
 fn report(service: &Service, error: &CallError) {
     if error.blames_callee() {
         service.figures.faulted();

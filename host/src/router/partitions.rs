@@ -1,4 +1,5 @@
-//! Queries that ask all slices of a service: they run where all of its replicas are, once for each slice, and their answers are joined.
+//! Queries across all slices of a service. They run once per slice, on a host that has all of the
+//! service's replicas, and their results are joined.
 
 use super::Router;
 use crate::call::call_error::CallError;
@@ -12,13 +13,14 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-/// Slices that one query asks at once: each takes a place of the service, and other calls want some too.
+/// Maximum slices that one query reads concurrently. Each takes one of the service's slots, which
+/// other calls also need.
 const AT_ONCE_MAX: usize = 8;
 
 type Asking<'a> = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send + 'a>>;
 
 impl Router {
-    /// Asks all slices.
+    /// Runs a query on all slices.
     pub(super) async fn across(
         self: Arc<Self>,
         slot: &Slot,
@@ -26,7 +28,7 @@ impl Router {
         mut invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        // What it calls in one slice is not what it calls in another.
+        // The query makes different nested calls in each slice, so they cannot share a key.
         invocation.envelope.idempotency_key = None;
         let Payload::Values(arguments) = &invocation.arguments else {
             return Err(super::not_an_argument(slot));
@@ -66,7 +68,7 @@ impl Router {
     }
 }
 
-/// What all answer, in their order, or the first failure, with which the others end.
+/// Awaits all results in order. The first failure is returned and cancels the rest.
 async fn all(mut asking: Vec<Asking<'_>>) -> Result<Vec<Payload>, CallError> {
     let mut answers: Vec<Option<Payload>> = asking.iter().map(|_| None).collect();
     std::future::poll_fn(|context| {

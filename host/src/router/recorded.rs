@@ -1,4 +1,5 @@
-//! Counts calls for their callers, and records them: of traces that were chosen where they began all, of others the first one if it failed.
+//! Counts calls per caller and records trace spans. A sampled trace records every call. Any other
+//! trace records only its first call, and only if that fails.
 
 use super::Router;
 use super::route::is_command;
@@ -17,15 +18,15 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The error of a call that was dropped before it had an answer.
+/// The error of a call that was dropped before it had a result.
 const CANCELLED: &str = "cancelled";
 
-/// A call that is under way and will be recorded, however it ends.
+/// An in-flight call that is recorded however it ends.
 pub(super) struct Recorded {
     router: Arc<Router>,
     service: ServiceId,
     function: Arc<FunctionName>,
-    /// Of a request.
+    /// Set for HTTP requests.
     target: Option<(Method, Uri)>,
     trace_id: u128,
     span_id: u64,
@@ -34,14 +35,15 @@ pub(super) struct Recorded {
     began: Duration,
     enters: Entry,
     about: Identities,
-    /// None if it is recorded only if it fails.
+    /// `None` if the call is recorded only on failure.
     notes: Option<Arc<Notes>>,
     error: Option<Cow<'static, str>>,
     status: Option<u16>,
 }
 
 impl Router {
-    /// Decides whether a trace is recorded that begins with a call of this service, unless that was decided.
+    /// Makes the sampling decision for a trace that starts with a call to this service, unless it
+    /// was already made.
     pub(super) fn decide(&self, service: ServiceId, envelope: &mut Envelope) {
         if envelope.recording == Recording::Undecided {
             let now = self.os.clock.monotonic();
@@ -52,7 +54,7 @@ impl Router {
         }
     }
 
-    /// What is needed to record a call; none for most calls of a trace that was not chosen.
+    /// Starts recording a call. Returns `None` for most calls in an unsampled trace.
     pub(super) fn begin_record(self: &Arc<Self>, invocation: &mut Invocation) -> Option<Recorded> {
         let envelope = &mut invocation.envelope;
         if envelope.recording == Recording::Nothing {
@@ -92,7 +94,7 @@ impl Router {
         })
     }
 
-    /// Makes a call, and counts it for its caller if it begins here.
+    /// Makes a call, and counts it for its caller if it originates on this host.
     pub(super) async fn counted(
         self: Arc<Self>,
         invocation: Invocation,
@@ -115,7 +117,7 @@ impl Router {
         called
     }
 
-    /// Makes a call and records what became of it.
+    /// Makes a call and records its outcome.
     pub(super) async fn recorded(
         self: Arc<Self>,
         mut recorded: Recorded,
@@ -135,7 +137,8 @@ impl Router {
         called
     }
 
-    /// What a call is about. One that only reads changes nothing that it is about, and is left out: people look at an order very often.
+    /// Returns the identities in a call's arguments. Queries are skipped: they change nothing, and
+    /// lookups such as viewing an order are very frequent.
     fn about(&self, invocation: &Invocation) -> Identities {
         let Payload::Values(arguments) = &invocation.arguments else {
             return Identities::default();
@@ -151,7 +154,7 @@ impl Router {
         {
             return Identities::default();
         }
-        // As the caller knows them: what it was built with may have other parameters.
+        // Use the caller's signature, since it may have been built with different parameters.
         let signature = invocation.types.as_ref().unwrap_or(&known.signature);
         let names = signature.types.arguments.parts().iter();
         identities(names.map(|(name, _)| name.as_str()).zip(arguments))
@@ -164,7 +167,8 @@ impl Recorded {
         notes.map(|notes| notes.parts.take()).unwrap_or_default()
     }
 
-    /// A part of the call as a span below it, or below the part that it is within. One that is not done ends with the call.
+    /// Converts a part of the call to a child span of the call or of its enclosing part. An
+    /// unfinished part ends with the call.
     fn part(&self, place: u32, part: Timed, service: &Arc<str>, now: Duration) -> Span {
         let recorder = &self.router.recorder;
         let ended = part.ended.unwrap_or(now);

@@ -1,4 +1,5 @@
-//! The body of an HTTP request on its way to its handler, which tells the call's [`Pace`] when the client is waited for.
+//! Wraps an HTTP request body to notify the call's [`Pace`] when the handler is waiting for the
+//! client.
 
 use crate::call::pace::Pace;
 use crate::values::payload::Body;
@@ -15,7 +16,8 @@ struct RequestBody {
     pace: Arc<Pace>,
 }
 
-/// Has `pace` know how the body of `request` moves, and everybody who gets the request find the pace.
+/// Reports the progress of the request body to `pace`, and stores `pace` in the request's
+/// extensions.
 pub(super) fn watch(request: &mut Request<Body>, pace: Arc<Pace>) {
     if !request.body().is_end_stream() {
         let nothing = Empty::new().map_err(|never| match never {});
@@ -54,7 +56,7 @@ impl http_body::Body for RequestBody {
 
 impl Drop for RequestBody {
     fn drop(&mut self) {
-        // Whoever does not want the rest does not wait for it.
+        // A handler that drops the body is no longer waiting for it.
         self.pace.request_moves();
     }
 }

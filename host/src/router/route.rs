@@ -1,4 +1,5 @@
-//! Where a call runs. Decided once, here; the other files of the router carry the decision out.
+//! Decides where a call runs. The decision is made once, here, and the rest of the router executes
+//! it.
 
 use super::Router;
 use crate::call::call_error::CallError;
@@ -11,26 +12,26 @@ use crate::values::partition::Slice;
 use crate::values::payload::Payload;
 use std::sync::Arc;
 
-/// The ways that a call can take.
+/// The possible routes of a call.
 pub(super) enum Route<'a> {
-    /// An instance on this host, of this version or of its canary.
+    /// A local instance of this version or of its canary.
     Local(Arc<Version>),
-    /// An instance on this host, on the state of its replica once that is current.
+    /// A local instance, reading the local replica's state once it is current.
     Query(Arc<Version>, Option<Slice>),
-    /// A query of every slice.
+    /// A query across all slices.
     Across(Arc<Version>),
-    /// A command of the only replica, which is here.
+    /// A command for the only replica, which is on this host.
     Command(Arc<Version>, &'a GroupHandle),
-    /// A command for the leader of several replicas or of a partition, here or elsewhere.
+    /// A command for the local or remote leader of a multi-replica group or a partition.
     Leader(Option<Slice>),
-    /// Another host, if possible the leader of this partition.
+    /// Another host, preferably the leader of this partition.
     Remote(u32),
     /// The service runs on no host that this call may reach.
     Nowhere,
 }
 
 impl Router {
-    /// Fails if the call lacks the argument by which its service is divided.
+    /// Chooses the route. Fails if the call lacks the argument that its service is partitioned by.
     pub(super) fn route<'a>(
         &self,
         slot: &'a Slot,
@@ -40,7 +41,7 @@ impl Router {
             Reach::Cluster if self.outgoing.has_places(slot) => Route::Remote(partition),
             Reach::Cluster | Reach::Here => Route::Nowhere,
         };
-        // A replica that was removed knows nothing of what is committed now.
+        // A removed replica does not know what is currently committed.
         let Extent::One(slice) = extent(slot, invocation)? else {
             let has_all = !slot.groups.iter().any(GroupHandle::is_removed);
             let running = slot.running().filter(|_| has_all);
@@ -66,7 +67,8 @@ impl Router {
     }
 }
 
-/// Which slices a call concerns. A request concerns none, and is not made to services that have any.
+/// Returns the slices that a call affects. An HTTP request affects none, and is never sent to a
+/// partitioned service.
 fn extent(slot: &Slot, invocation: &Invocation) -> Result<Extent, CallError> {
     let is_divided = slot.service.config.partitions().is_some();
     match &invocation.arguments {
@@ -77,7 +79,8 @@ fn extent(slot: &Slot, invocation: &Invocation) -> Result<Extent, CallError> {
     }
 }
 
-/// Whether a call may change replicated state. Of a service that does not run here only the configuration tells.
+/// Whether a call may change replicated state. For a service that does not run here, only the
+/// configuration is available.
 pub(super) fn is_command(slot: &Slot, version: Option<&Version>, invocation: &Invocation) -> bool {
     match version {
         Some(version) => version

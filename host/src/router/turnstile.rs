@@ -1,8 +1,9 @@
-//! Lets a busy thread go on with the requests that it has begun before it begins more.
+//! Lets a busy thread advance the requests that it has started before it starts more.
 //!
-//! Tasks run in the order in which they became ready. Sixty requests that begin together therefore take each step together, and the instances of one have
-//! left the processor's caches before its next step. A turnstile staggers them. It is no limit on requests under way: one that waits for anything gives
-//! its pass back.
+//! Tasks run in the order in which they became ready. Sixty requests that start together therefore
+//! advance in lockstep, and each one's instances are evicted from the CPU caches before its next
+//! step. The turnstile staggers them. It does not limit requests in flight: a request that waits
+//! for anything releases its pass.
 
 use crate::os::clock::{Clock, timeout};
 use crate::os::task;
@@ -10,14 +11,14 @@ use std::pin::pin;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Requests that begin in one turn of the thread, beside those that are answered within it.
+/// Requests started per scheduler turn, not counting those that complete within the turn.
 const PASSES: usize = 1;
-/// After this a request begins without a pass: guests that compute for long make the turns long.
+/// After this delay a request starts without a pass, since compute-heavy guests make turns long.
 const WAIT_MAX: Duration = Duration::from_millis(200);
-/// Nor does it wait for more than this part of the time that it has left.
+/// A request also waits no longer than its remaining time divided by this.
 const WAIT_DIVISOR: u32 = 10;
 
-/// Of one service on one thread.
+/// The turnstile of one service on one thread.
 pub(super) struct Turnstile(Semaphore);
 
 impl Turnstile {
@@ -25,7 +26,7 @@ impl Turnstile {
         Self(Semaphore::new(PASSES))
     }
 
-    /// Waits for a pass, but not for long.
+    /// Waits a bounded time for a pass.
     pub async fn enter(&self, clock: &dyn Clock, deadline: Duration) -> Pass<'_> {
         if let Ok(permit) = self.0.try_acquire() {
             return Pass {
@@ -40,13 +41,14 @@ impl Turnstile {
     }
 }
 
-/// Keeps the next request back.
+/// Holds back the next request.
 pub(super) struct Pass<'a> {
     _permit: Option<SemaphorePermit<'a>>,
 }
 
 impl Pass<'_> {
-    /// Waits for `answer`. The next request begins when that is there, or when this turn of the thread is over.
+    /// Waits for `answer`. The next request starts when it is ready, or when the current scheduler
+    /// turn ends.
     pub async fn wait_for<T>(self, answer: impl Future<Output = T>) -> T {
         let mut answer = pin!(answer);
         tokio::select! {

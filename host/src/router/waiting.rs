@@ -1,4 +1,4 @@
-//! Waiting for a replicated service to change, here or on the host that has its state.
+//! Waits for a replicated service to change, locally or on a host that has its state.
 
 use super::Router;
 use super::failures::may_call;

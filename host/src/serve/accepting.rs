@@ -1,5 +1,5 @@
-//! Takes connections from a listening socket, for as long as it takes: none of the host's servers ends or spins because the process has no file
-//! descriptors left.
+//! An accept loop that keeps retrying, so that no server exits or spins when the process runs out
+//! of file descriptors.
 
 use crate::os::Os;
 use crate::os::clock::sleep;
@@ -8,12 +8,13 @@ use crate::telemetry::Log;
 use std::io;
 use std::time::Duration;
 
-/// How long to wait after an accept failed. The connection stays in the kernel's queue, so trying again at once would fail at once.
+/// The delay after a failed accept. The connection stays in the kernel's queue, so an immediate
+/// retry would fail again.
 const PAUSE: Duration = Duration::from_millis(50);
-/// How often that is said.
+/// Minimum interval between warnings about failed accepts.
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
-/// A socket that connections come to.
+/// A listener with accept error handling.
 pub struct Accepting {
     listener: TcpListener,
     os: Os,
@@ -22,7 +23,7 @@ pub struct Accepting {
 }
 
 impl Accepting {
-    /// Takes connections from `listener`.
+    /// Wraps `listener`.
     #[must_use]
     pub fn new(listener: TcpListener, os: Os, log: Log) -> Self {
         Self {
@@ -33,11 +34,11 @@ impl Accepting {
         }
     }
 
-    /// The next connection, whenever there is one.
+    /// Waits for the next connection.
     pub async fn next(&mut self) -> TcpStream {
         loop {
             match self.listener.accept().await {
-                // It only fails if the client has left already.
+                // This fails only if the client has already disconnected.
                 Ok((stream, _)) if stream.set_nodelay(true).is_ok() => return stream,
                 Ok(_) => {}
                 Err(error) if is_of_client(&error) => {}
@@ -49,7 +50,7 @@ impl Accepting {
         }
     }
 
-    /// The next connection if it is there already.
+    /// Returns the next connection if one is already queued.
     pub async fn waiting(&mut self) -> Option<TcpStream> {
         tokio::select! {
             biased;
@@ -71,7 +72,7 @@ impl Accepting {
     }
 }
 
-/// Whether a connection ended before it was taken.
+/// Whether the connection ended before it was accepted.
 fn is_of_client(error: &io::Error) -> bool {
     matches!(
         error.kind(),

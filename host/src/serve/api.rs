@@ -1,14 +1,16 @@
-//! The endpoint for programs outside the cluster, at each host's `api` address: calls by name, and what can be called.
+//! The API for clients outside the cluster, served at each host's `api` address. It calls functions
+//! by name and lists them.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
-//! | `POST /call/{interface or service}/{function}` | calls it; the forms of arguments and results are in [`form`] |
-//! | `GET /functions` | everything that can be called, with signatures |
-//! | `GET /types/{interface or service}/{function}` | one function: signature, types for the binary form |
-//! | `GET /` | what this is |
+//! | `POST /call/{interface or service}/{function}` | calls the function; see [`form`] for the encodings |
+//! | `GET /functions` | all callable functions, with signatures |
+//! | `GET /types/{interface or service}/{function}` | one function's signature, and its types for the binary encoding |
+//! | `GET /` | a description of the endpoint |
 //!
-//! Resolves names and converts values; where a call runs is decided behind [`Dispatch`], so a service need not be placed on this host.
-//! [`server`] speaks the protocol and calls [`Api::answer`].
+//! This module resolves names and converts values. [`Dispatch`] decides where a call runs, so the
+//! service need not be placed on this host. [`server`] handles the protocol and calls
+//! [`Api::answer`].
 
 use crate::call::dispatch::{Dispatch, Invocation, Reach};
 use crate::call::envelope::Envelope;
@@ -44,16 +46,17 @@ use form::Form;
 use options::Options;
 use path::Path;
 
-/// Who is at the other end of a connection.
+/// The client of a connection.
 #[derive(Debug, Clone)]
 pub enum Caller {
-    /// A program on this machine, in the clear. It may be a browser, so each request is looked at for signs of a page.
+    /// A plaintext client on this machine. It may be a browser, so each request is checked for
+    /// signs that a web page sent it.
     Local,
-    /// Whoever holds a certificate of this cluster, as the services that it calls are told: `client:NAME`.
+    /// The holder of a cluster certificate, under the name that services see: `client:NAME`.
     Certified(Arc<str>),
 }
 
-/// What every request needs.
+/// State shared by all requests.
 pub struct Api {
     /// The whole configuration.
     config: Arc<Config>,
@@ -67,7 +70,7 @@ pub struct Api {
 }
 
 impl Api {
-    /// The endpoint of `host`.
+    /// Creates the endpoint of `host`.
     #[must_use]
     pub fn new(
         config: Arc<Config>,
@@ -87,7 +90,7 @@ impl Api {
         }
     }
 
-    /// Answers one request of `caller`. Dropping this cancels the call.
+    /// Handles one request from `caller`. Dropping the future cancels the call.
     pub async fn answer<B>(&self, request: Request<B>, caller: &Caller) -> Response<Full<Bytes>>
     where
         B: http_body::Body<Data = Bytes> + Unpin,
@@ -123,7 +126,7 @@ impl Api {
         }
     }
 
-    /// A call and its trace: the answer names it, whether it succeeded or not.
+    /// Handles a call. The response identifies the trace whether or not the call succeeded.
     async fn call<B>(
         &self,
         found: &Found<'_>,
@@ -140,7 +143,7 @@ impl Api {
             Err(error) => return error.response(),
         };
         envelope.follow(&parts.headers);
-        // The answer says whether the trace is recorded.
+        // Decide now, because the response reports whether the trace is sampled.
         self.dispatch.choose(found.slot.service.id, &mut envelope);
         let trace_parent = envelope.trace_parent().to_string();
         let form = Form::of(&parts.headers);
@@ -191,7 +194,7 @@ impl Api {
         let read = timeout_at(clock, envelope.deadline, read).await;
         let bytes = read.map_err(|_elapsed| late(found))??;
         let arguments = form.arguments(found, &parts.headers, &bytes)?;
-        // The bytes are no longer needed while the call runs, and others may use their room.
+        // Release the body's memory budget for other requests while the call runs.
         drop(bytes);
         let invocation = Invocation {
             service: found.slot.service.id,

@@ -1,7 +1,8 @@
-//! Whether a connection has brought its first request.
+//! Tracks whether a connection has delivered its first request.
 //!
-//! A client that has just connected has its request on the way. A host that stops must not close such a connection unread: nothing
-//! could have told the client not to come. The servers of this host (`http`, `api`, `admin`) ask here before they end a connection.
+//! A client that has just connected has a request in transit, and had no way to know that the host
+//! is stopping. The host must not close such a connection unread. The `http`, `api` and `admin`
+//! servers check here before they close a connection.
 
 use crate::os::clock::{self, Clock, timeout};
 use std::sync::Arc;
@@ -9,36 +10,38 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 
-/// How long a stopping host waits for the first request of a connection: a client sends it together with the connection, so this is
-/// what a slow network takes. A connection that was opened in advance is closed after it, as an idle one is.
+/// How long a stopping host waits for a connection's first request. Clients send it right after
+/// connecting, so this allows for a slow network. A pre-opened connection is then closed like an
+/// idle one.
 const FIRST_REQUEST_WITHIN: Duration = Duration::from_millis(500);
 
-/// Of one connection. Clones are of the same one.
+/// The first-request flag of one connection. Clones share it.
 #[derive(Clone, Default)]
 pub struct Arrival(Arc<(AtomicBool, Notify)>);
 
 impl Arrival {
-    /// A request is here.
+    /// Records that a request has arrived.
     pub fn mark_first_request(&self) {
         let (has_come, waiting) = &*self.0;
-        // Of all requests of a connection only the first one wakes anybody.
+        // Only the first request on a connection wakes the waiter.
         if !has_come.swap(true, Ordering::AcqRel) {
             waiting.notify_one();
         }
     }
 
-    /// Waits until the host stops and the connection may end, which is so once its first request is here.
+    /// Waits until the host is stopping and the connection may close, which is once its first
+    /// request has arrived.
     pub async fn may_end(&self, stop: &mut watch::Receiver<bool>, clock: &dyn Clock) {
-        // The end of the sender means the same as its word.
+        // A dropped sender also means stop.
         let _ = stop.wait_for(|stop| *stop).await;
         self.wait(clock).await;
     }
 
-    /// Waits for the first request; not long, and not at all if it came before.
+    /// Waits briefly for the first request, unless it has already arrived.
     async fn wait(&self, clock: &dyn Clock) {
         let (has_come, waiting) = &*self.0;
         if !has_come.load(Ordering::Acquire) {
-            // Whether it came or not, the connection may end now.
+            // The connection may close whether or not the request arrived.
             let _: Result<(), clock::Elapsed> =
                 timeout(clock, FIRST_REQUEST_WITHIN, waiting.notified()).await;
         }

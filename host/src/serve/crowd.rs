@@ -1,7 +1,8 @@
-//! The room that a host has for connections of customers. What is left of its file descriptors is for its log and its peers.
+//! The limit on a host's client connections. The remaining file descriptors are reserved for its
+//! log and its peers.
 //!
-//! Whoever comes when there is no room takes the place of those who have waited the longest without a request. A connection says in its
-//! [`Seat`] what it is doing.
+//! At the limit, a new connection evicts the longest-idle ones. Each connection reports through its
+//! [`Seat`] whether it is idle.
 
 use crate::os::Clock;
 use crate::os::clock::timeout;
@@ -10,12 +11,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
-/// How long a new connection waits for one that is asked to go. That takes a turn of its thread, so longer means that nobody can go.
+/// How long a new connection waits for an evicted one to close. Closing takes one turn of its
+/// thread, so a longer wait means that none can be evicted.
 const LEAVE_WITHIN: Duration = Duration::from_millis(100);
-/// Of the idle connections one in so many is asked to go at once, so that each new one does not have to look for the next.
+/// One in this many idle connections is evicted per batch, so that not every new connection has to
+/// scan for a victim.
 const LEAVING_SHARE: usize = 64;
 
-/// All connections of customers.
+/// All client connections.
 pub struct Crowd {
     room: Arc<Semaphore>,
     seats: Mutex<Seats>,
@@ -27,7 +30,7 @@ struct Seats {
     taken: BTreeMap<u64, Arc<Place>>,
 }
 
-/// The place of one connection, until it is dropped.
+/// One connection's slot, held until dropped.
 pub struct Seat {
     crowd: Arc<Crowd>,
     number: u64,
@@ -36,7 +39,7 @@ pub struct Seat {
 }
 
 struct Place {
-    /// Since when the host waits for a request; `None` while it is at work on one.
+    /// When the connection became idle, or `None` while a request is being handled.
     idle_since: Mutex<Option<Duration>>,
     asked_to_leave: Notify,
 }
@@ -54,7 +57,7 @@ impl Place {
 }
 
 impl Crowd {
-    /// Room for `max` connections.
+    /// Creates a limit of `max` connections.
     #[must_use]
     pub fn new(max: usize) -> Arc<Self> {
         Arc::new(Self {
@@ -63,7 +66,7 @@ impl Crowd {
         })
     }
 
-    /// A place for a new connection; `None` if all others are at work.
+    /// Acquires a slot for a new connection. Returns `None` if all connections are busy.
     pub async fn enter(self: &Arc<Self>, clock: &dyn Clock) -> Option<Seat> {
         let room = match Arc::clone(&self.room).try_acquire_owned() {
             Ok(room) => room,
@@ -109,21 +112,21 @@ impl Crowd {
 }
 
 impl Seat {
-    /// The host is at work on a request of this connection.
+    /// Marks the connection as busy with a request.
     pub fn works(&self) {
         *self.place.lock() = None;
     }
 
-    /// It waits for the next one since `now`.
+    /// Marks the connection as idle since `now`.
     pub fn waits(&self, now: Duration) {
         *self.place.lock() = Some(now);
     }
 
-    /// Resolves when the connection has to make room, which it only has while it waits.
+    /// Resolves when the connection is evicted, which happens only while it is idle.
     pub async fn has_to_leave(&self) {
         loop {
             self.place.asked_to_leave.notified().await;
-            // Its request may have come just then.
+            // A request may have arrived at the same moment.
             if self.place.idle_since().is_some() {
                 return;
             }

@@ -1,8 +1,10 @@
-//! The HTTP front: connections in, one [`Invocation`] per request, the component's answer out.
+//! The HTTP front end: accepts connections, makes one [`Invocation`] per request, and sends the
+//! component's response.
 //!
-//! It speaks HTTP/1.1, which is what browsers and load balancers use in the clear; `api` and hosts among themselves speak HTTP/2.
-//! Each serving thread has a [`Front`] of its own, and runs [`connection`] for the connections it is given; a request never leaves that thread.
-//! Nobody is called before it is clear whom a request is for and, unless it is large, before all of it is here.
+//! It uses HTTP/1.1, as browsers and load balancers do over plaintext. `api` and host-to-host
+//! traffic use HTTP/2. Each serving thread has a dedicated [`Front`], and runs [`connection`] for
+//! its connections. A request never leaves that thread. No service is called until the request's
+//! target is validated and, unless the body is large, the whole request has arrived.
 
 use crate::call::dispatch::{Dispatch, Invocation, Reach, ServiceId};
 use crate::call::envelope::Envelope;
@@ -38,50 +40,51 @@ mod stream;
 mod target;
 pub mod uploads;
 
-/// Bytes of request line and headers together.
+/// Maximum combined size of the request line and headers.
 const HEADER_BYTES_MAX: usize = 64 << 10;
-/// What is written before it is known whose limits hold, which is little, has to be taken within this time.
+/// The write timeout for the little that is written before a service's limits are known.
 const STALL_MAX: Duration = Duration::from_secs(30);
-/// When a client that has its share of a service's places may come again: by then some of its requests may be whole.
+/// The retry delay for a client that has used its share of a service's slots. Some of its uploads
+/// may be complete by then.
 const UPLOAD_RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// A service that serves HTTP below a path.
+/// A service that serves HTTP under a path prefix.
 #[derive(Debug, Clone)]
 pub struct Route {
     /// The path prefix, `/` for everything.
     pub prefix: String,
-    /// Who serves it.
+    /// The service that handles the prefix.
     pub service: ServiceId,
-    /// Its limits; `time` is how long it may take to answer.
+    /// The service's limits. `time` is the response timeout.
     pub limits: Limits,
 }
 
-/// What a front is made with.
+/// Settings for a [`Front`].
 pub struct Options {
-    /// Who serves what.
+    /// The routing table.
     pub routes: Vec<Route>,
     /// The services with `http.deduplicate`.
     pub deduplicating: Vec<ServiceId>,
-    /// Carries out calls.
+    /// Executes calls.
     pub dispatch: Arc<dyn Dispatch>,
-    /// Calls in a chain.
+    /// Maximum length of a call chain.
     pub hops_max: u8,
-    /// How long a connection is kept without a request.
+    /// How long an idle connection stays open.
     pub idle_timeout: Duration,
-    /// The large requests that are coming in, on all threads.
+    /// The large uploads in progress, across all threads.
     pub uploads: Uploads,
-    /// The outside.
+    /// The operating system interface.
     pub os: Os,
 }
 
-/// What every request needs.
+/// State shared by all requests.
 pub struct Front {
     options: Options,
     function: Arc<FunctionName>,
     caller: Arc<str>,
 }
 
-/// Where a request came from.
+/// The client connection of a request.
 struct Visitor {
     address: IpAddr,
     course: Course,
@@ -91,10 +94,10 @@ struct Visitor {
 }
 
 impl Front {
-    /// A front that hands requests for its routes to `dispatch`.
+    /// Creates a front that passes requests for its routes to `dispatch`.
     #[must_use]
     pub fn new(mut options: Options) -> Self {
-        // The first prefix that fits is the longest one.
+        // Sort so that the first matching prefix is the longest.
         options
             .routes
             .sort_by_key(|route| std::cmp::Reverse(route.prefix.len()));
@@ -109,13 +112,14 @@ impl Front {
         }
     }
 
-    /// Answers a request, and says in the answer if the connection cannot be used again.
+    /// Handles a request, and marks the response if the connection cannot be reused.
     async fn answer(&self, request: Request<Incoming>, visitor: &Visitor) -> Response<Body> {
         let answered = self.serve(request, visitor).await;
         let mut response = answered.unwrap_or_else(|refusal| *refusal);
         answer::disable_proxy_buffering(response.headers_mut());
         if !visitor.course.is_whole() {
-            // The rest of the request may never be read, and nobody could tell it from the next one.
+            // The rest of the request may never be read, and could not be distinguished from the
+            // next request.
             let close = HeaderValue::from_static("close");
             response.headers_mut().insert(header::CONNECTION, close);
         }
@@ -127,7 +131,8 @@ impl Front {
         mut request: Request<Incoming>,
         visitor: &Visitor,
     ) -> Result<Response<Body>, Box<Response<Body>>> {
-        // The connection reads on until its buffer is full, so longer ones may be here as a whole.
+        // The connection reads until its buffer is full, so an oversized head may still arrive
+        // whole.
         if target::head_bytes(&request) > HEADER_BYTES_MAX {
             let status = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
             let message =
@@ -174,7 +179,7 @@ impl Front {
         }
     }
 
-    /// The request with its body, or with what is needed to go on.
+    /// Returns the request with its complete body, or with a stream for the remainder.
     async fn receive(
         &self,
         request: Request<Incoming>,
@@ -197,7 +202,7 @@ impl Front {
             }
             Err(ReadError::Late) => return Err(refusal::timed_out().into()),
             Err(ReadError::Broken) => {
-                // Most likely nobody is there to read it.
+                // The client has most likely disconnected.
                 let message = "the request broke off";
                 let refusal = refusal::failure(StatusCode::BAD_REQUEST, "BAD_REQUEST", message);
                 return Err(refusal.into());
@@ -211,13 +216,15 @@ impl Front {
         let deadline = os.clock.monotonic().saturating_add(route.limits.time);
         let entropy = os.entropy.as_ref();
         let mut envelope = Envelope::enter(entropy, &self.caller, deadline, hops_max);
-        // Whoever traces the request finds what happened here under the same trace; without one, or with nonsense, it is our own.
+        // Continue the client's trace. If the trace header is missing or invalid, the host starts a
+        // new trace.
         envelope.follow(request.headers());
         envelope
     }
 }
 
-/// Serves one connection until it ends, has to make room for another, or until `stop` becomes true and the request it is in is answered.
+/// Serves one connection until it closes or is evicted, or until `stop` becomes true and its
+/// current request has completed.
 pub async fn connection(
     front: Arc<Front>,
     stream: TcpStream,
@@ -243,7 +250,7 @@ pub async fn connection(
     let coming = arrival.clone();
     let service = service_fn(move |request: Request<Incoming>| {
         coming.mark_first_request();
-        // At once, since the end of the client's input may be the next thing that is read.
+        // Record this immediately, since the next read may be the client's EOF.
         visitor.course.begins(!request.body().is_end_stream());
         let (front, visitor) = (Arc::clone(&front), Arc::clone(&visitor));
         async move {
@@ -255,17 +262,20 @@ pub async fn connection(
         }
     });
     let mut builder = http1::Builder::new();
-    // Without `pipeline_flush`, which keeps an answer back while there is input left: a malformed request would never get its own.
+    // Do not use `pipeline_flush`. It delays a response while input remains, so a malformed request
+    // would never get its response.
     builder
         .timer(TokioTimer::new())
-        // The stream knows better how long to wait; this only has the server read on after an answer, which is when the stream begins to count.
+        // The stream enforces the real timeouts. This setting only makes hyper keep reading after a
+        // response, which starts the stream's timer.
         .header_read_timeout(idle_timeout.saturating_add(stream::HEAD_WITHIN * 2))
         .max_buf_size(HEADER_BYTES_MAX);
     let connection = builder.serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
     tokio::select! {
         biased;
-        // Errors here are clients that went away or spoke something else; there is nobody left to tell.
+        // An error here means that the client disconnected or used another protocol, so it cannot
+        // be reported to the client.
         _ = &mut connection => return,
         () = seat.has_to_leave() => return,
         () = arrival.may_end(&mut stop, clock.as_ref()) => connection.as_mut().graceful_shutdown(),

@@ -1,4 +1,5 @@
-//! Requests from outside the cluster: HTTP for services that handle it, and `api` for programs that call any function.
+//! Requests from outside the cluster: HTTP for services that handle it, and `api` for clients that
+//! call any function.
 
 pub mod accepting;
 pub mod api;

@@ -1,38 +1,40 @@
-//! Keeps pages in browsers out: they can reach loopback too, and must not be able to call services or stop them.
+//! Blocks requests from web pages. They can reach loopback too, and must not be able to call or
+//! stop services.
 //!
-//! Shared by `api` and `admin`. A page that sends a request to another origin says so in `Origin`; one whose own name was made
-//! to point here (DNS rebinding) cannot help saying that name in `Host`. Only `admin` has a page of its own, the console, and lets that in.
+//! Shared by `api` and `admin`. A cross-origin request carries an `Origin` header. A page whose
+//! domain was pointed at this host (DNS rebinding) necessarily sends that domain in `Host`. Only
+//! `admin` serves a page, the console, and allows requests from it.
 
 use http::Request;
 use http::header::{HOST, HeaderValue, ORIGIN};
 use std::net::{IpAddr, SocketAddr};
 
-/// Where the page is from that sent a request, as seen from where it goes.
+/// The relation of the requesting page's origin to the target.
 const FETCH_SITE: &str = "sec-fetch-site";
-/// What it is sent for.
+/// The purpose of the request.
 const FETCH_MODE: &str = "sec-fetch-mode";
 
-/// Why a request is not served.
+/// The reason a request is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OriginError {
-    /// A page in a browser sent it.
+    /// A web page sent the request.
     #[error(
         "the request has an Origin header, so a page in a browser sent it; only programs are served here"
     )]
     Page,
-    /// A page that is not the console of this host sent it.
+    /// A page other than this host's console sent the request.
     #[error(
         "a page of another origin sent the request; this host answers programs, and the console that it serves itself"
     )]
     Foreign,
-    /// It came by a name.
+    /// The request was addressed to a domain name.
     #[error(
         "the Host header {0:?} is not an address; only requests to addresses and to localhost are served here"
     )]
     Name(String),
 }
 
-/// Whether a program sent the request, to an address.
+/// Checks that a non-browser client sent the request, and to an IP address or `localhost`.
 ///
 /// # Errors
 /// See [`OriginError`].
@@ -43,8 +45,9 @@ pub fn check<B>(request: &Request<B>) -> Result<(), OriginError> {
     address(request).map(drop)
 }
 
-/// Whether a program sent the request, or the page that is served at the same address: on loopback, or, with `is_secured`, over TLS. With `may_lead_here` a link
-/// of any page may lead to what is asked for, which then has to be the same for everybody.
+/// Checks that the request comes from a non-browser client or from the page served at the same
+/// address. That page must be on loopback or, with `is_secured`, use TLS. With `may_lead_here`, any
+/// page may link to the resource, which must then be the same for all users.
 ///
 /// # Errors
 /// [`OriginError::Foreign`], [`OriginError::Name`].
@@ -65,7 +68,8 @@ pub fn check_with_page<B>(
     if headers.get(ORIGIN).is_some_and(|origin| !is_own(origin)) {
         return Err(OriginError::Foreign);
     }
-    // Browsers say it of every request to loopback, also of those that have no `Origin`: images, scripts, links. Another port is another origin.
+    // Browsers send these headers on every request to loopback, including those without `Origin`:
+    // images, scripts and links. A different port is a different origin.
     let says = |name: &str, values: &[&str]| {
         let value = headers.get(name);
         value.map(|value| values.iter().any(|it| value == it))
@@ -77,10 +81,10 @@ pub fn check_with_page<B>(
     }
 }
 
-/// The address by which a request came.
+/// Returns the address that the request was sent to.
 fn address<B>(request: &Request<B>) -> Result<&str, OriginError> {
     let (headers, uri) = (request.headers(), request.uri());
-    // HTTP/2 has the host in the request line.
+    // HTTP/2 carries the host in the URI's authority.
     let host = match (headers.get(HOST), uri.authority()) {
         (Some(host), _) => host.to_str().unwrap_or_default(),
         (None, Some(authority)) => authority.as_str(),
@@ -155,7 +159,8 @@ mod tests {
         }
     }
 
-    /// Asks 127.0.0.1:9101, or another host, as a page would.
+    /// Checks a request to 127.0.0.1:9101, or another host, with the headers that a page would
+    /// send.
     #[track_caller]
     fn check_page(headers: &[(&str, &str)], is_served: [bool; 2]) {
         let mut request = Request::get("/").header(HOST, "127.0.0.1:9101");
@@ -219,7 +224,7 @@ mod tests {
         ] {
             check_page(&[("origin", origin)], [false, false]);
         }
-        // A name that was made to point here is the page's own origin.
+        // With DNS rebinding, the name is the page's own origin.
         check_page(
             &[
                 ("host", "evil.example:9101"),
@@ -241,7 +246,7 @@ mod tests {
             ],
             [false, false],
         );
-        // Images, scripts and forms of other pages, the shop's among them, whose port is another.
+        // Images, scripts and forms of other pages, including the shop's, which uses another port.
         check_page(
             &[
                 ("sec-fetch-site", "cross-site"),

@@ -1,4 +1,4 @@
-//! Finds the function that a message is for, among the types of all loaded services.
+//! Resolves the target function of an outbox message among the types of all loaded services.
 
 use super::{FunctionType, Services, Slot};
 use crate::call::dispatch::Address;
@@ -10,11 +10,11 @@ use std::sync::Arc;
 use wasmtime::component::Val;
 
 impl Services {
-    /// The function of an interface, and the service that `from` reaches it on: by its links, or the only one that exports it.
-    /// Checks the arguments, a JSON array.
+    /// Resolves a function of an interface, and the service through which `from` reaches it: the
+    /// linked service, or the only exporter. Validates the arguments, which are a JSON array.
     ///
     /// # Errors
-    /// What is wrong and what to do, for people to read.
+    /// A human-readable description of the problem and its fix.
     pub fn address(
         &self,
         from: &ServiceConfig,
@@ -91,12 +91,13 @@ fn find(slot: &Slot, target: &str, function: &str) -> Option<Arc<FunctionType>> 
         .cloned()
 }
 
-/// The arguments of a function from a JSON array that was kept since its types may have been others: fields that they do not have any more are dropped.
+/// Parses a function's arguments from a stored JSON array. The types may have changed since it was
+/// stored, so fields that no longer exist are dropped.
 ///
 /// # Errors
-/// What does not fit, for people to read.
+/// A human-readable description of the mismatch.
 pub fn kept_arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, String> {
-    // Nearly always the types are as they were.
+    // The types are almost always unchanged.
     arguments(types, text).or_else(|refusal| {
         let items: Result<Vec<Value>, _> = serde_json::from_str(text);
         let mut items = items.map_err(|_| refusal)?;
@@ -107,10 +108,10 @@ pub fn kept_arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, Stri
     })
 }
 
-/// The arguments of a function, from a JSON array.
+/// Parses a function's arguments from a JSON array.
 ///
 /// # Errors
-/// What does not fit, for people to read.
+/// A human-readable description of the mismatch.
 pub fn arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, String> {
     let parameters = types.types.arguments.parts();
     if !text.trim_start().starts_with('[') {
@@ -124,7 +125,7 @@ pub fn arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, String> {
             parameters.len()
         ),
         ArgumentsError::Wrong(place, error) => format!("{}: {error}", parameters[place].0),
-        // Of an object, or beyond a limit.
+        // These occur only for an object, or with a size limit.
         ArgumentsError::NoArguments
         | ArgumentsError::Unknown(_)
         | ArgumentsError::Missing(_)

@@ -1,4 +1,5 @@
-//! How many calls a service may have: so many at once, so many more waiting, and a clear refusal for the rest.
+//! Admission control for a service: a concurrency limit, a bounded queue, and an explicit refusal
+//! for the rest.
 
 use crate::os::Clock;
 use crate::os::clock::timeout_at;
@@ -7,10 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Urgent calls that wait beyond a full queue. They take next to no time, so a few are no burden.
+/// Extra queue slots for urgent calls. They take almost no time, so a few more are harmless.
 const URGENT_MAX: u32 = 64;
 
-/// The gate of one service.
+/// The admission control of one service.
 pub struct Admission {
     running: Arc<Semaphore>,
     running_max: u32,
@@ -18,17 +19,18 @@ pub struct Admission {
     waiting_max: u32,
 }
 
-/// The right to run one call; given back when it is dropped.
+/// Permission to run one call, released on drop.
 pub struct Permit {
     _permit: OwnedSemaphorePermit,
 }
 
-/// A permit that the caller of a command shares with whoever executes it. It is given back as soon as one of them lets go: the caller because it does not wait any
-/// more, the other because the command ran and only waits to be safe.
+/// A permit shared by a command's caller and its executor. It is released as soon as either drops
+/// it: the caller when it stops waiting, or the executor when the command has run and only awaits
+/// its commit.
 pub struct Shared(Arc<Mutex<Option<Permit>>>);
 
 impl Permit {
-    /// The two that have it.
+    /// Splits the permit between its two holders.
     #[must_use]
     pub fn share(self) -> (Shared, Shared) {
         let permit = Arc::new(Mutex::new(Some(self)));
@@ -38,16 +40,16 @@ impl Permit {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        // Given back outside the lock, since it may wake somebody.
+        // Release outside the lock, since that may wake a waiter.
         let permit = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
         drop(permit);
     }
 }
 
-/// Why a call was not admitted. It had no effect.
+/// The reason a call was not admitted. The call had no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// As many calls run and wait as may.
+    /// All slots and the queue are full.
     #[error("the queue is full")]
     Full,
     /// The call's deadline passed while it waited.
@@ -56,7 +58,7 @@ pub enum Refusal {
 }
 
 impl Admission {
-    /// Lets `running_max` calls run at once and `waiting_max` wait.
+    /// Allows `running_max` concurrent calls and `waiting_max` queued ones.
     #[must_use]
     pub fn new(running_max: u32, waiting_max: u32) -> Self {
         Self {
@@ -67,7 +69,7 @@ impl Admission {
         }
     }
 
-    /// Waits for the right to run, first come first served, until `deadline` of `clock`.
+    /// Waits for a permit in FIFO order, until `deadline` on `clock`.
     ///
     /// # Errors
     /// See [`Refusal`].
@@ -75,7 +77,8 @@ impl Admission {
         self.enter_within(clock, deadline, self.waiting_max).await
     }
 
-    /// The same for a call that has to wait where others are refused, since the refusal of others could not be understood without its answer.
+    /// Like [`enter`](Self::enter), but may queue beyond the limit. For a call whose response the
+    /// client needs in order to interpret the refusal of other calls.
     ///
     /// # Errors
     /// See [`Refusal`].
@@ -94,7 +97,7 @@ impl Admission {
         deadline: Duration,
         waiting_max: u32,
     ) -> Result<Permit, Refusal> {
-        // The usual case takes no timer and counts nothing.
+        // The fast path needs no timer and no queue accounting.
         if let Ok(permit) = Arc::clone(&self.running).try_acquire_owned() {
             return Ok(Permit { _permit: permit });
         }
@@ -108,22 +111,22 @@ impl Admission {
         }
     }
 
-    /// Calls running now.
+    /// Returns the number of running calls.
     #[must_use]
     pub fn running(&self) -> u32 {
-        // The semaphore began with a u32.
+        // The semaphore was created from a u32.
         self.running_max
             - u32::try_from(self.running.available_permits()).unwrap_or(self.running_max)
     }
 
-    /// Calls waiting now.
+    /// Returns the number of queued calls.
     #[must_use]
     pub fn waiting(&self) -> u32 {
         self.waiting.load(Ordering::Relaxed)
     }
 }
 
-/// A place in the queue, left however the wait ends.
+/// A queue slot, released however the wait ends.
 struct Waiting<'a>(&'a AtomicU32);
 
 impl<'a> Waiting<'a> {

@@ -1,6 +1,8 @@
-//! Instances that are made before there is a call for them, so that the first calls of a new version need not wait for a heavy runtime to start.
+//! Prewarms instances, so that the first calls to a new version do not wait for a heavy language
+//! runtime to start.
 //!
-//! Only for pooled services: an instance that serves one call would be thrown away by the time it pays.
+//! This applies only to pooled services. A single-use instance would be discarded before prewarming
+//! paid off.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Answer, Dispatch, Invocation};
@@ -11,12 +13,13 @@ use crate::services::pool;
 use crate::services::version::Version;
 use std::sync::Arc;
 
-/// How many: a client and its next request, while the service makes the others as it needs them.
+/// Instances to prewarm: enough for one client and its next request, while the service creates more
+/// on demand.
 pub const INSTANCES: u32 = 2;
-/// Who calls, as the component sees it while it starts.
+/// The caller name that the component sees during startup.
 const CALLER: &str = "host";
 
-/// Nobody: a component that calls others while it starts has no caller to do it for.
+/// A dispatcher that fails every call, because a prewarming component has no caller to act for.
 struct Nobody;
 
 impl Dispatch for Nobody {
@@ -29,7 +32,8 @@ impl Dispatch for Nobody {
     }
 }
 
-/// Makes instances of a version that is about to serve. One that cannot be made is left to the first call, which says why.
+/// Prewarms instances of a version that is about to serve. A failure is left for the first call to
+/// report.
 pub async fn prepare(version: &Version) {
     let service = &version.service;
     let is_pooled = matches!(service.config.instance, InstanceMode::Pooled { .. });

@@ -1,5 +1,5 @@
-//! A second version of a service, which gets a share of its calls beside the active one: one on trial, or the one before, which shows for a while how long
-//! calls take now.
+//! A second version of a service that gets a share of the calls alongside the active one. It is
+//! either a canary on trial, or the previous version, kept for a while as a latency baseline.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::ServiceId;
@@ -16,29 +16,30 @@ use std::time::Duration;
 pub struct Canary {
     /// The version.
     pub version: Arc<Version>,
-    /// Whether it was active before the one that is, and is here to be compared with. Otherwise it is on trial.
+    /// Whether this is the previous version, kept for comparison. Otherwise it is on trial.
     pub is_former: bool,
-    /// Its share of the calls, 1 to 99.
+    /// The percentage of calls, 1 to 99.
     pub percent: u32,
-    /// What came of calls since it is there, whatever its share was.
+    /// Call outcomes since this version was added, across all changes of its share.
     pub sides: Arc<Sides>,
 }
 
-/// What came of the calls of the two versions.
+/// Call metrics of the two versions.
 #[derive(Default)]
 pub struct Sides {
-    /// The active one.
+    /// The active version.
     pub stable: Figures,
-    /// The other one.
+    /// The second version.
     pub canary: Figures,
 }
 
 impl Canary {
-    /// Whether it has a function as its caller knows it. Callers were linked to one on trial before it came; the one before may lack what is new.
+    /// Whether this version has the function with the caller's signature. Callers are linked
+    /// against a trial version in advance, but the previous version may lack new functions.
     #[must_use]
     pub fn has(&self, function: &FunctionName, caller: Option<&Signature>) -> bool {
         let fits = || self.version.fit(function, caller).is_ok();
-        // A request is for whichever handler a version has.
+        // An HTTP request goes to whichever handler the version has.
         let has = || match function.interface == HTTP_INTERFACE {
             true => self.version.http.is_some(),
             false => self.version.exports.contains_key(function),
@@ -46,18 +47,20 @@ impl Canary {
         !self.is_former || (has() && fits())
     }
 
-    /// Whether it gets a call of this trace. All calls of a request to one service go the same way, and so do those of a request that is repeated with
-    /// its trace; which way, differs from service to service.
+    /// Whether this version gets the calls of a trace. All calls of one request to one service go
+    /// to the same version, as do those of a retry with the same trace. The choice differs between
+    /// services.
     #[must_use]
     pub fn takes(&self, service: ServiceId, trace_id: u128) -> bool {
         place(service, trace_id) < self.percent
     }
 }
 
-/// One of a hundred places, each as likely as the others.
+/// Hashes a trace uniformly into one of 100 buckets.
 fn place(service: ServiceId, trace_id: u128) -> u32 {
     let halves = (trace_id >> 64) as u64 ^ trace_id as u64;
-    // Callers choose traces, and may choose them one after the other: this is the finaliser of SplitMix64 (Steele et al., 2014), which spreads those too.
+    // Callers choose trace IDs and may use sequential ones. The SplitMix64 finaliser (Steele et
+    // al., 2014) spreads those too.
     let mut mixed = halves ^ (u64::from(service.0) << 32);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -65,7 +68,8 @@ fn place(service: ServiceId, trace_id: u128) -> u32 {
     (((mixed >> 32) * 100) >> 32) as u32
 }
 
-/// Counts a call of one side. What was refused before the version was asked is nobody's fault.
+/// Records a call for one version. A call that was refused before it reached the version is not
+/// counted against it.
 pub fn count(side: &Figures, called: &Result<Payload, CallError>, latency: Duration) {
     match called {
         Ok(_) => side.completed(latency),

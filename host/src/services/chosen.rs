@@ -1,4 +1,5 @@
-//! Leaders that an operator chose with `group transfer`. Balancing leaves such a leader alone until its term ends.
+//! Leaders that an operator chose with `group transfer`. Balancing leaves such a leader alone until
+//! its term ends.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -19,7 +20,8 @@ impl ChosenTerms {
         self.lock().get(group) == Some(&term)
     }
 
-    /// All records. Probes carry them to the leaders, because any host may take the operator's request.
+    /// Returns all records. Probes carry them to the leaders, because any host may receive the
+    /// operator's request.
     #[must_use]
     pub fn all(&self) -> BTreeMap<String, u64> {
         self.lock().clone()
@@ -31,7 +33,7 @@ impl ChosenTerms {
 }
 
 impl super::Services {
-    /// Keeps those records of another host that are about a current term of a replica on this host.
+    /// Adopts another host's records that concern the current term of a replica on this host.
     pub fn learn_chosen(&self, heard: &BTreeMap<String, u64>) {
         for (name, term) in heard {
             let group = name.parse::<crate::config::GroupName>().ok();

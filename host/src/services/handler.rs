@@ -1,7 +1,9 @@
-//! The HTTP handler of a component, of WASI 0.2 or 0.3: how each is given a request, and when its answer leaves.
+//! A component's WASI 0.2 or 0.3 HTTP handler: how each receives a request, and when its response
+//! is sent.
 //!
-//! One of 0.2 hands its answer to the host and goes on (`component::imports::answer` sees to what takes effect when). One of 0.3 returns its answer,
-//! and its tasks go on with the body, whose end is asked for here.
+//! A 0.2 handler passes its response to the host and keeps running. `component::imports::answer`
+//! controls when its changes take effect. A 0.3 handler returns its response while its tasks keep
+//! writing the body, and this module commits at the end of that body.
 
 use crate::component::imports::{HasCallState, StoreData};
 use crate::component::linker::HANDLERS;
@@ -25,24 +27,25 @@ use wasmtime_wasi_http::{Error, WasiHttpView, p3};
 
 mod returned;
 
-/// Where the handler of a component is in each of its instances.
+/// The export indices of a component's handler, valid for all of its instances.
 pub enum HandlerIndices {
-    /// Of WASI 0.2.
+    /// WASI 0.2.
     Old(ProxyIndices),
-    /// Of WASI 0.3.
+    /// WASI 0.3.
     New(ServiceIndices),
 }
 
 /// The handler of an instance.
 pub enum Handler {
-    /// Of WASI 0.2.
+    /// WASI 0.2.
     Old(Proxy),
-    /// Of WASI 0.3.
+    /// WASI 0.3.
     New(Service),
 }
 
 impl HandlerIndices {
-    /// The handler among these functions; that of 0.2 where there are both, since it was there first.
+    /// Finds the handler among `functions`. If both versions are exported, the older 0.2 takes
+    /// precedence.
     #[must_use]
     pub fn find<'a>(
         pre: &InstancePre<StoreData>,
@@ -57,10 +60,10 @@ impl HandlerIndices {
         indices.ok().map(Self::New)
     }
 
-    /// The handler of an instance.
+    /// Loads the handler of an instance.
     ///
     /// # Errors
-    /// What the engine says.
+    /// Returns wasmtime's error.
     pub fn load(
         &self,
         store: &mut Store<StoreData>,
@@ -74,10 +77,11 @@ impl HandlerIndices {
 }
 
 impl Handler {
-    /// Hands it a request, and returns when it is done. The answer leaves through `reply`, possibly long before.
+    /// Handles a request and returns when the handler is done. The response is sent through
+    /// `reply`, possibly much earlier.
     ///
     /// # Errors
-    /// What ended it.
+    /// The error that terminated the handler.
     pub async fn serve(
         &self,
         store: &mut Store<StoreData>,
@@ -105,7 +109,7 @@ impl Handler {
     }
 }
 
-/// One call of a handler that returns its answer.
+/// Makes one call to a handler that returns its response (WASI 0.3).
 async fn returning(
     service: &Service,
     accessor: &Accessor<StoreData>,
@@ -142,7 +146,8 @@ async fn returning(
     finish(accessor, ended).await
 }
 
-/// Waits for the end of the answer, which makes what was done until then take effect, and for that of the handler's tasks.
+/// Waits for the end of the response, which commits the changes made so far, and then for the
+/// handler's tasks to finish.
 async fn finish(
     accessor: &Accessor<StoreData>,
     mut ended: oneshot::Receiver<oneshot::Sender<()>>,
@@ -151,7 +156,7 @@ async fn finish(
     poll_fn(|context| {
         if !is_ended && let Poll::Ready(asked) = Pin::new(&mut ended).poll(context) {
             is_ended = true;
-            // Nobody asks for the end of an answer that broke off.
+            // An aborted response never requests the commit.
             if let Ok(took_effect) = asked {
                 accessor.with(|mut access| access.data_mut().state_mut().end_answer())?;
                 let _ = took_effect.send(());
@@ -165,7 +170,7 @@ async fn finish(
     .await
 }
 
-/// The request with the address that it was sent to in its URL, where a handler looks for it.
+/// Adds the scheme and authority to the request's URL, where a handler expects them.
 fn addressed(mut request: Request<Body>) -> wasmtime::Result<Request<Body>> {
     let mut parts = std::mem::take(request.uri_mut()).into_parts();
     if parts.authority.is_none() {
@@ -174,7 +179,7 @@ fn addressed(mut request: Request<Body>) -> wasmtime::Result<Request<Body>> {
         parts.authority = Some(Authority::try_from(host.as_bytes())?);
     }
     parts.scheme = Some(Scheme::HTTP);
-    // That of a request for the whole server.
+    // A request for the whole server has no path.
     parts
         .path_and_query
         .get_or_insert_with(|| PathAndQuery::from_static("/"));

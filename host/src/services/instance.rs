@@ -1,4 +1,5 @@
-//! One call in one store: limits set, instance made, function called, failure put into words.
+//! One call in one store: sets the limits, instantiates, calls the function, and explains any
+//! failure.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::Dispatch;
@@ -23,17 +24,20 @@ use tokio::sync::oneshot;
 use wasmtime::component::{Accessor, Instance as Instantiated, ResourceTableError, Val};
 use wasmtime::{Store, Trap, UpdateDeadline};
 
-/// Ticks of the epoch after which a guest lets others run. One tick is about a millisecond.
+/// Epoch ticks after which a guest yields. One tick is about a millisecond.
 const YIELD_TICKS: u64 = 1;
-/// Host memory that one byte of a guest's list may become while it is between two stores (a dynamic value of the engine).
+/// Host memory that one byte of a guest's list may occupy while it passes between two stores as a
+/// dynamic wasmtime value.
 const VALUE_BYTES_PER_GUEST_BYTE: usize = size_of::<Val>();
-/// Room for field names and the like, which count too, so that small limits still let small records through.
+/// An allowance for field names and similar overhead, so that small limits still admit small
+/// records.
 const VALUE_BYTES_BASE: usize = 1 << 20;
 
-/// Why a call of a function has no results.
+/// The reason a function call has no results.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// Another call changed what this one read from storage. It had no effect and is to run again.
+    /// Another call changed what this one read from storage. This call had no effect and must be
+    /// rerun.
     #[error("another call changed what this one read")]
     Conflict,
     /// The call failed.
@@ -41,30 +45,31 @@ pub enum Failure {
     Call(#[from] CallError),
 }
 
-/// How results leave a function: possibly before it is done.
+/// The channel for a function's results, which may be sent before the function finishes.
 pub type CallReply = oneshot::Sender<Vec<Val>>;
 
-/// An HTTP answer that has begun, or the handler's word that there is none: the error that it answered with.
+/// An HTTP response that has started, or the error that the handler returned instead.
 pub type HttpAnswer = Result<http::Response<Body>, String>;
 
-/// How an HTTP answer leaves the guest: before the call is over, and once, however often the call runs.
+/// The channel for a guest's HTTP response. It is used before the call ends, and only once even if
+/// the call is rerun.
 pub struct HttpReply(Arc<Mutex<Option<HttpSender>>>);
 
 type HttpSender = oneshot::Sender<HttpAnswer>;
 
 impl HttpReply {
-    /// Answers by way of `sender`.
+    /// Creates a reply that responds through `sender`.
     #[must_use]
     pub fn new(sender: HttpSender) -> Self {
         Self(Arc::new(Mutex::new(Some(sender))))
     }
 
-    /// What a handler answers by, whichever run of the call it belongs to.
+    /// Returns a callback through which any run of the call can respond.
     pub fn callback(&self) -> impl FnOnce(HttpAnswer) + Send + Sync + 'static {
         let sender = Arc::clone(&self.0);
         move |answer| {
             let sender = sender.lock().unwrap_or_else(PoisonError::into_inner).take();
-            // A client that has gone away is noticed by the owner of this task.
+            // The owner of this task detects a disconnected client.
             if let Some(sender) = sender {
                 let _ = sender.send(answer);
             }
@@ -74,7 +79,8 @@ impl HttpReply {
 
 impl Drop for HttpReply {
     fn drop(&mut self) {
-        // A handler may have kept its way to answer, in an instance that is used again; nobody is to wait for that.
+        // A reused instance may still hold its callback. Close the channel so that the caller does
+        // not wait for it.
         let sender = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
         drop(sender);
     }
@@ -84,18 +90,19 @@ impl Drop for HttpReply {
 pub struct Instance {
     store: Store<StoreData>,
     instance: Instantiated,
-    /// None if it answers no HTTP.
+    /// `None` if the component does not serve HTTP.
     handler: Option<Handler>,
     meter: Arc<CpuMeter>,
-    /// Calls it may still serve before it is dropped.
+    /// Remaining calls before the instance is dropped.
     pub calls_left: u32,
 }
 
 impl Instance {
-    /// Makes an instance of `version` for a first call.
+    /// Instantiates `version` for a first call.
     ///
     /// # Errors
-    /// [`CallError::Trapped`]: its start function failed. [`CallError::Unavailable`]: the engine has no room.
+    /// [`CallError::Trapped`] if its start function failed, or [`CallError::Unavailable`] if
+    /// wasmtime's instance pool is exhausted.
     pub async fn new(
         version: &Version,
         envelope: Envelope,
@@ -136,48 +143,50 @@ impl Instance {
         self.store.set_epoch_deadline(YIELD_TICKS);
     }
 
-    /// Lets go of the request that it served: whoever keeps it for that request would otherwise keep the request too.
+    /// Releases the request scope. The scope holds this instance, so they would otherwise keep each
+    /// other alive.
     pub fn rest(&mut self) {
         self.store.data_mut().state_mut().envelope.scope = Scope::default();
     }
 
-    /// Lets the next call work on this state, as a command.
+    /// Gives the next call this transaction, as a command.
     pub fn give(&mut self, work: Work) {
         self.store.data_mut().state_mut().kept = Kept::Replicated(Box::new(work));
     }
 
-    /// Lets the next call see this state, as a query.
+    /// Gives the next call this snapshot, as a query.
     pub fn show(&mut self, snapshot: Option<Arc<Snapshot>>) {
         self.store.data_mut().state_mut().snapshot = snapshot;
     }
 
-    /// The last call is over, and the next one writes lines of its own.
+    /// Ends the last call's unfinished log lines, so that the next call starts new ones.
     pub fn end_lines(&self) {
         self.store.data().state().end_lines();
     }
 
-    /// What the last call changed, if it was a command and succeeded.
+    /// Takes the changes of the last call, if it was a successful command.
     pub fn take_effects(&mut self) -> Option<Effects> {
         self.store.data_mut().state_mut().effects.take()
     }
 
-    /// What its memories take, of which it may not have touched all.
+    /// Returns the size of the instance's memories, including untouched pages.
     #[must_use]
     pub fn memory_bytes(&self) -> u64 {
         self.store.data().state().memory.used_bytes() as u64
     }
 
-    /// The meter that measures this instance's calls.
+    /// Returns the meter that measures this instance's calls.
     #[must_use]
     pub fn meter(&self) -> Arc<CpuMeter> {
         Arc::clone(&self.meter)
     }
 
-    /// Calls an exported function and sends its results through `reply`, which is taken then. An `async` function may go on
-    /// after that; this returns when it is done. After an error the instance must not be used again.
+    /// Calls an exported function, then takes `reply` and sends the results through it. An `async`
+    /// function may keep running after that, and this returns when it is done. The instance must
+    /// not be reused after an error.
     ///
     /// # Errors
-    /// [`CallError::Incompatible`], [`CallError::Trapped`], and whatever a failed import of the guest came from.
+    /// [`CallError::Incompatible`], [`CallError::Trapped`], or the cause of a failed guest import.
     pub async fn call(
         &mut self,
         export: &Export,
@@ -227,11 +236,12 @@ impl Instance {
         })
     }
 
-    /// Hands an HTTP request to the guest. The answer leaves through `reply`, possibly long before this returns.
-    /// After an error the instance must not be used again.
+    /// Passes an HTTP request to the guest. The response is sent through `reply`, possibly long
+    /// before this returns. The instance must not be reused after an error.
     ///
     /// # Errors
-    /// [`Failure::Conflict`], before the answer began; [`CallError::Trapped`], and whatever a failed import of the guest came from.
+    /// [`Failure::Conflict`] before the response has started, [`CallError::Trapped`], or the cause
+    /// of a failed guest import.
     pub async fn serve(
         &mut self,
         request: http::Request<Body>,
@@ -245,7 +255,7 @@ impl Instance {
         let state = self.store.data_mut().state_mut();
         state.answering = Some(Answering::new(Arc::clone(pace), is_head));
         let served = handler.serve(&mut self.store, request, reply).await;
-        // A handler that returns without an answer has failed, and has no effect.
+        // A handler that returns without a response has failed, and has no effect.
         let served = match served {
             Ok(()) if pace.latency().is_some() => self
                 .store
@@ -274,7 +284,8 @@ impl Instance {
     }
 }
 
-/// A store with the limits of a service. What runs in it yields to others at every tick, and ends when it has used up its `budget`, if it has one.
+/// Creates a store with a service's limits. The guest yields at every tick, and is terminated once
+/// it exceeds its CPU `budget`, if it has one.
 pub(crate) fn store(
     version: &Version,
     envelope: Envelope,
@@ -301,8 +312,8 @@ pub(crate) fn store(
         {
             return Err(CpuExceeded.into());
         }
-        // tokio runs a task that yielded this way only after it has looked for input, so a guest that computes
-        // without end delays its neighbours by a tick, not by sixty.
+        // tokio polls for I/O before it resumes a task that yielded this way. A guest in an endless
+        // loop therefore delays its neighbours by one tick, not by sixty.
         Ok(UpdateDeadline::YieldCustom(
             YIELD_TICKS,
             Box::pin(task::yield_now()),
@@ -311,7 +322,7 @@ pub(crate) fn store(
     store
 }
 
-/// The result is larger than the service may answer with.
+/// The result exceeds the service's limit.
 #[derive(Debug, thiserror::Error)]
 #[error("its result takes {bytes} bytes, the limit is {limit}; raise limits.result")]
 struct ResultTooLarge {
@@ -319,7 +330,7 @@ struct ResultTooLarge {
     limit: u64,
 }
 
-/// Makes a successful call take effect, and sends its results.
+/// Commits a successful call and sends its results.
 fn answer(
     state: &mut CallState,
     results: Vec<Val>,
@@ -334,19 +345,21 @@ fn answer(
     }
     state.commit()?;
     if let Some(reply) = reply.take() {
-        // A caller that has gone away is noticed by the owner of this task.
+        // The owner of this task detects a caller that has gone.
         let _ = reply.send(results);
     }
     Ok(())
 }
 
-/// Puts what ended a guest into words. The engine's own words are for its developers.
+/// Converts the error that ended a guest into a user-facing one. wasmtime's own messages are aimed
+/// at its developers.
 pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMeter) -> CallError {
     let service = state.service.name.to_string();
     let limits = &state.service.config.limits;
     if let Some(failed) = error.downcast_ref::<FailedCall>() {
         return match &failed.error {
-            // The callee is the one to look at; this service merely had no place for the answer.
+            // The fault is in the callee. This service's result type just had no way to represent
+            // the error.
             CallError::Trapped { .. }
             | CallError::Incompatible { .. }
             | CallError::NotFound { .. }
@@ -354,7 +367,8 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
                 service,
                 message: format!("{failed}: {}", failed.error),
             },
-            // The callee did nothing, but this service had begun, and whoever calls it again must know.
+            // The callee did nothing, but this service had already started, which a retrying caller
+            // must know.
             CallError::Unavailable {
                 service, message, ..
             } => CallError::Unavailable {
@@ -371,7 +385,7 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
             | CallError::Cancelled
             | CallError::Redirected { .. }
             | CallError::HopLimit { .. }
-            // The callee's key was made from that of this call, so what is wrong with the one is wrong with the other.
+            // The callee's key is derived from this call's key, so the error applies to both.
             | CallError::KeyReused { .. }
             | CallError::KeyExpired { .. } => failed.error.clone(),
         };
@@ -428,7 +442,7 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
     CallError::Trapped { service, message }
 }
 
-/// What a call was not allowed to do to the state of its service, in the caller's terms.
+/// Converts a refused state operation into the caller's error.
 fn refused(error: &WorkError, service: String) -> CallError {
     let message = error.to_string();
     match error {
@@ -443,7 +457,7 @@ fn refused(error: &WorkError, service: String) -> CallError {
     }
 }
 
-/// The engine has no public type for this failure, only its text.
+/// wasmtime has no public type for this failure, so match its message.
 fn is_too_large(error: &wasmtime::Error) -> bool {
     error.chain().any(|cause| {
         cause
@@ -452,7 +466,7 @@ fn is_too_large(error: &wasmtime::Error) -> bool {
     })
 }
 
-/// The innermost cause, without the backtrace that the engine puts around it.
+/// Returns the root cause, without the backtrace that wasmtime wraps around it.
 fn reason(error: &wasmtime::Error) -> String {
     error.root_cause().to_string()
 }

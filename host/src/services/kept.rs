@@ -1,4 +1,5 @@
-//! Instances that a request keeps for its next call of the same service (`instance = "per-request"`).
+//! Instances that a request retains for its next call to the same service
+//! (`instance = "per-request"`).
 
 use crate::call::scope::Scope;
 use crate::services::instance::Instance;
@@ -6,32 +7,34 @@ use crate::services::version::Version;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// An instance that is kept, and what it is an instance of.
+/// A retained instance and its version.
 struct Kept {
-    /// There until it is taken back.
+    /// `Some` until the instance is reused.
     instance: Option<Instance>,
     version: Arc<Version>,
 }
 
 impl Drop for Kept {
     fn drop(&mut self) {
-        // It gives back its memory before its place is free.
+        // Free the memory before releasing the slot.
         drop(self.instance.take());
         self.version.kept.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-/// The instance of `version` that this request kept, if there is one.
+/// Takes the instance of `version` that this request retained, if any.
 pub fn take(version: &Arc<Version>, scope: &Scope) -> Option<Instance> {
     let mut kept = scope.take(|kept: &Kept| Arc::ptr_eq(&kept.version, version))?;
     kept.instance.take()
 }
 
-/// Keeps an instance until the request ends. It is dropped if a service has as many kept ones as it may have calls, for which the engine has room.
+/// Retains an instance until the request ends. The instance is dropped if the service already
+/// retains as many as its concurrency limit, which is what wasmtime's pool has capacity for.
 pub fn keep(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     let max = version.service.config.limits.concurrency;
     let kept = version.kept.fetch_add(1, Ordering::Relaxed);
-    // Counted before it is kept, and let go of by its end, so no two threads take the last place.
+    // The count rises before the instance is retained and falls on drop, so two threads cannot both
+    // take the last slot.
     let is_kept = kept < max;
     if is_kept {
         instance.rest();

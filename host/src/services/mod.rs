@@ -1,4 +1,4 @@
-//! The table of services: what the router reads on every call and the supervisor alone changes.
+//! The service table. The router reads it on every call, and only the supervisor changes it.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::ServiceId;
@@ -43,21 +43,22 @@ use remote_types::Foreign;
 pub use types::{FunctionType, ServiceTypes};
 use waits::Waits;
 
-/// How often it is looked for lines that nobody ends: a good part of the time that they wait.
+/// How often to check for unterminated log lines: a sizeable fraction of the time that they may
+/// wait.
 const TEND_EVERY: Duration = Duration::from_millis(500);
 
 /// Whether and how a service runs on this host.
 #[derive(Clone)]
 pub enum State {
-    /// It is placed on other hosts only.
+    /// The service is placed only on other hosts.
     Elsewhere,
-    /// It is being loaded.
+    /// The service is being loaded.
     Starting,
-    /// It serves calls.
+    /// The service is serving calls.
     Running(Arc<Version>),
-    /// An operator stopped it.
+    /// An operator stopped the service.
     Stopped,
-    /// It could not be loaded; it is tried again.
+    /// The service could not be loaded, and loading is retried.
     Failed {
         /// The reason, with its causes.
         reason: String,
@@ -67,7 +68,7 @@ pub enum State {
 }
 
 impl State {
-    /// One word for `status`.
+    /// Returns the name shown by `status`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -81,27 +82,29 @@ impl State {
     }
 }
 
-/// One service of the cluster, seen from this host.
+/// One of the cluster's services, as seen from this host.
 pub struct Slot {
-    /// What does not change while the host runs.
+    /// The data that stays constant while the host runs.
     pub service: Arc<Service>,
-    /// Bounds its calls.
+    /// Limits the service's calls.
     pub admission: Admission,
-    /// What executes its commands, if it is replicated and its state is on this host: one for each partition.
+    /// The local groups that execute its commands, one per partition. Empty unless the service is
+    /// replicated on this host.
     pub groups: Vec<GroupHandle>,
-    /// Its daemon, where its component is one.
+    /// The service's daemon, if its component is one.
     pub daemon: Arc<Daemon>,
     state: ArcSwap<State>,
-    /// What ran before, as long as the state may be in a form that only that reads.
+    /// The previous version, retained while the state may be in a form that only it can read.
     former: ArcSwapOption<Version>,
-    /// The form that the state gets from a version which takes the place of this one when the turn of this host comes; 0 if there is none.
+    /// The state form of the version that will replace this one when it is this host's turn, or 0
+    /// if there is none.
     next_form: AtomicU64,
     canary: ArcSwapOption<Canary>,
     types: ArcSwapOption<ServiceTypes>,
 }
 
 impl Slot {
-    /// A service that is not loaded yet.
+    /// Creates the slot of a service that is not loaded yet.
     #[must_use]
     pub fn new(service: Arc<Service>, state: State, groups: Vec<GroupHandle>) -> Self {
         let limits = &service.config.limits;
@@ -118,19 +121,19 @@ impl Slot {
         }
     }
 
-    /// The group of one partition, if its state is on this host.
+    /// Returns the group of one partition, if its state is on this host.
     #[must_use]
     pub fn group(&self, partition: u32) -> Option<&GroupHandle> {
         self.groups.get(partition as usize)
     }
 
-    /// The state now.
+    /// Returns the current state.
     #[must_use]
     pub fn state(&self) -> Arc<State> {
         self.state.load_full()
     }
 
-    /// The version that serves now.
+    /// Returns the currently serving version.
     #[must_use]
     pub fn running(&self) -> Option<Arc<Version>> {
         match &**self.state.load() {
@@ -143,7 +146,8 @@ impl Slot {
         }
     }
 
-    /// The version that reads a state, and has the function that is to read it: the one that serves, or the one before it for as long as nothing was migrated.
+    /// Returns the version that can read a state with `function`: the serving version, or the
+    /// previous one until the state is migrated.
     #[must_use]
     pub fn reader(&self, meta: &Meta, function: &FunctionName) -> Option<Arc<Version>> {
         let reads = |version: &Arc<Version>| version.reads(meta);
@@ -153,7 +157,8 @@ impl Slot {
         })
     }
 
-    /// The version that goes on with a state of this form. None where a newer one is about to serve, which has made the state its own on the host that led before.
+    /// Returns the version that can write a state of this form. Returns `None` if a newer version
+    /// is about to serve and has already migrated the state on the previous leader's host.
     #[must_use]
     pub fn writer(&self, form: u64) -> Option<Arc<Version>> {
         let is_next = form != 0 && form == self.next_form.load(Ordering::Relaxed);
@@ -161,37 +166,37 @@ impl Slot {
             .filter(|version| version.form == form || (version.goes_on_with(form) && !is_next))
     }
 
-    /// The version before the one that serves, if the state may be in its form.
+    /// Returns the previous version, if the state may still be in its form.
     #[must_use]
     pub fn former(&self) -> Option<Arc<Version>> {
         self.former.load_full()
     }
 
-    /// Keeps the version before the one that serves, or lets it go.
+    /// Retains or releases the previous version.
     pub fn set_former(&self, former: Option<Arc<Version>>) {
         if let Some(old) = self.former.swap(former) {
             old.idle.clear();
         }
     }
 
-    /// Says which form the state gets from a version that is about to serve; 0: none is.
+    /// Sets the state form of the version that is about to serve, or 0 if there is none.
     pub fn set_next_form(&self, form: u64) {
         self.next_form.store(form, Ordering::Relaxed);
     }
 
-    /// Whether this host waits to swap the service, or is swapping it.
+    /// Whether this host is swapping the service or waiting to do so.
     #[must_use]
     pub fn is_swapping(&self) -> bool {
         self.next_form.load(Ordering::Relaxed) != 0
     }
 
-    /// The version that gets a share of the calls; none most of the time.
+    /// Returns the canary, which gets a share of the calls. Usually `None`.
     #[must_use]
     pub fn canary(&self) -> Option<Arc<Canary>> {
         self.canary.load_full()
     }
 
-    /// Replaces it. Only the supervisor does.
+    /// Replaces the canary. Only the supervisor calls this.
     pub fn set_canary(&self, canary: Option<Canary>) {
         let old = self.canary.swap(canary.map(Arc::new));
         let still = self.canary();
@@ -200,42 +205,43 @@ impl Slot {
                 .as_ref()
                 .is_some_and(|still| Arc::ptr_eq(&still.version, &old.version))
         };
-        // Instances that wait for calls of a version that gets none any more.
+        // Drop the idle instances of a version that no longer gets calls.
         if let Some(old) = old.filter(|old| !is_still(old)) {
             old.version.idle.clear();
         }
     }
 
-    /// What can be called; none while its component could not be loaded. Also of services that run elsewhere or are stopped.
+    /// Returns the callable functions, or `None` if the component has not been loaded. Also
+    /// available for remote and stopped services.
     #[must_use]
     pub fn types(&self) -> Option<Arc<ServiceTypes>> {
         self.types.load_full()
     }
 
-    /// Replaces the types. Only the supervisor does, when it has loaded the component.
+    /// Replaces the types. Only the supervisor calls this, after loading the component.
     pub fn set_types(&self, types: impl Into<Arc<ServiceTypes>>) {
         self.types.store(Some(types.into()));
     }
 
-    /// Replaces the state. Only the supervisor does.
+    /// Replaces the state. Only the supervisor calls this.
     pub fn set(&self, state: State) {
         self.state.store(Arc::new(state));
     }
 }
 
-/// All services of the cluster, in the order of the configuration.
+/// All of the cluster's services, in configuration order.
 pub struct Services {
     slots: Vec<Slot>,
-    /// Those who wait for one of them to change.
+    /// Callers waiting for a service to change.
     pub waits: Waits,
-    /// Functions as callers on other hosts know them.
+    /// Function signatures used by callers on other hosts.
     pub foreign: Foreign,
     /// Leaders that an operator chose.
     pub chosen: ChosenTerms,
 }
 
 impl Services {
-    /// `slots` in the order of their ids.
+    /// Creates the table from `slots`, ordered by ID.
     #[must_use]
     pub fn new(slots: Vec<Slot>) -> Self {
         Self {
@@ -246,24 +252,24 @@ impl Services {
         }
     }
 
-    /// The service with an id of this table.
+    /// Returns the service with `id`.
     #[must_use]
     pub fn get(&self, id: ServiceId) -> Option<&Slot> {
         self.slots.get(id.0 as usize)
     }
 
-    /// The service with a name.
+    /// Returns the service called `name`.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&Slot> {
         self.slots.iter().find(|slot| &*slot.service.name == name)
     }
 
-    /// All of them.
+    /// Iterates over all services.
     pub fn iter(&self) -> impl Iterator<Item = &Slot> {
         self.slots.iter()
     }
 
-    /// Does what is due for figures and logs now and then, for as long as the host runs.
+    /// Runs periodic maintenance of metrics and logs for as long as the host runs.
     pub async fn tend(&self, clock: &dyn Clock) {
         let mut marks_at = Duration::ZERO;
         loop {
@@ -282,7 +288,7 @@ impl Services {
         }
     }
 
-    /// Calls under way and waiting, of all services.
+    /// Counts the running and queued calls of all services.
     #[must_use]
     pub fn calls_under_way(&self) -> u32 {
         self.slots
@@ -291,7 +297,7 @@ impl Services {
             .sum()
     }
 
-    /// Daemons that have not ended.
+    /// Counts the daemons that have not ended.
     #[must_use]
     pub fn daemons_at_work(&self) -> usize {
         let at_work = |slot: &&Slot| slot.daemon.is_at_work();
@@ -299,7 +305,7 @@ impl Services {
     }
 }
 
-/// Why a service takes no calls now, and what starts it.
+/// Builds the error that explains why a service is not accepting calls, and how to start it.
 #[must_use]
 pub fn not_running(slot: &Slot) -> CallError {
     let name = &slot.service.name;
@@ -309,7 +315,7 @@ pub fn not_running(slot: &Slot) -> CallError {
         State::Stopped => format!("it was stopped; start it with `bookshop-host start {name}`"),
         State::Failed { reason } => format!("it could not be loaded: {reason}"),
         State::Stopping => "the host is shutting down".to_owned(),
-        // It began to run between the two looks at its state; the caller may simply call again.
+        // The service started between the two reads of its state. The caller can simply retry.
         State::Running(_) => "it was starting".to_owned(),
     };
     CallError::Unavailable {

@@ -1,4 +1,4 @@
-//! Which slice of a service a call concerns, and which partition has it.
+//! Maps a call to its slice, and the slice to its partition.
 
 use super::Slot;
 use crate::call::call_error::CallError;
@@ -8,20 +8,22 @@ use crate::replica::slices;
 use crate::values::partition::{Argument, Slice};
 use wasmtime::component::Val;
 
-/// What a call reads or changes.
+/// The state that a call reads or changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// One slice, or the whole state of a service that is not divided.
+    /// One slice, or the whole state of an unpartitioned service.
     One(Option<Slice>),
     /// All slices.
     All,
 }
 
 impl Slot {
-    /// Which slices a call of `function` concerns. The same on every host, whichever version of the service its caller knows.
+    /// Returns the slices that a call to `function` affects. The result is the same on every host,
+    /// whichever version of the service the caller was built against.
     ///
     /// # Errors
-    /// [`CallError::Incompatible`]: the argument is missing, which linking has refused; or a bug of whoever made the arguments.
+    /// [`CallError::Incompatible`] if the partitioning argument is missing. Linking rejects such
+    /// functions, so this may indicate a bug in the code that built the arguments.
     pub fn extent(&self, function: &Signature, arguments: &[Val]) -> Result<Extent, CallError> {
         let Some(partitions) = self.service.config.partitions() else {
             return Ok(Extent::One(None));
@@ -41,7 +43,7 @@ impl Slot {
         Ok(Extent::One(Some(Slice::of(&text))))
     }
 
-    /// How many groups its state has.
+    /// Returns the number of groups that hold the service's state.
     #[must_use]
     pub fn partitions(&self) -> u32 {
         self.service
@@ -51,7 +53,8 @@ impl Slot {
             .map_or(0, Replicated::groups)
     }
 
-    /// The place of the group to ask for a slice. A host without replicas guesses, and the one that it asks knows better.
+    /// Returns the index of the group to call for a slice. A host without replicas guesses, and the
+    /// host that it calls corrects the guess.
     #[must_use]
     pub fn locate(&self, slice: Option<Slice>) -> u32 {
         let Some(slice) = slice.filter(|_| self.partitions() > 1) else {

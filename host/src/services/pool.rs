@@ -1,7 +1,9 @@
-//! Runs a call: on a fresh instance, on one that served the same request (`instance = "per-request"`), or on one that served anybody (`instance = "pooled"`).
+//! Runs a call on a fresh instance, on one that served the same request
+//! (`instance = "per-request"`), or on one that served any caller (`instance = "pooled"`).
 //!
-//! A used instance serves one call at a time and is dropped after a failure, after a cancelled call, and after a randomised number of calls,
-//! so that instances made together are not replaced together.
+//! A reused instance serves one call at a time. It is dropped after a failure, after a cancelled
+//! call, or after a randomised number of calls, so that instances created together are not replaced
+//! together.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Dispatch, Invocation};
@@ -23,13 +25,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
-/// How often a call runs that others keep overtaking. Each time at least one of the others got through, so this is only
-/// reached where very many calls change the same key.
+/// Maximum attempts for a call that keeps conflicting. Each conflict means that another call
+/// committed, so this is reached only when very many calls change the same key.
 const ATTEMPTS_MAX: u32 = 32;
-/// Calls of one request that one instance serves: what it forgets to free is bounded too.
+/// Maximum calls of one request per instance, which also bounds any leaks.
 const REQUEST_CALLS_MAX: u32 = 64;
 
-/// Instances of one version that wait for their next call. At most as many as the service may have calls.
+/// The idle instances of one version. There are at most as many as the service's concurrency limit.
 #[derive(Default)]
 pub struct Idle(Mutex<Vec<Instance>>);
 
@@ -45,19 +47,21 @@ impl Idle {
             .push(instance);
     }
 
-    /// Drops all of them.
+    /// Drops all idle instances.
     pub fn clear(&self) {
-        // Dropped outside the lock: each gives its memory back to the pool.
+        // Drop outside the lock, since each instance returns its memory to the pool.
         let instances = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
         drop(instances);
     }
 }
 
-/// Runs a call of a function to its end; the results leave earlier, through `reply`, which is taken then.
-/// A call that read from storage what another has changed before it was done runs again. A query of a replicated service sees `snapshot`.
+/// Runs a function call to completion. The results are sent earlier, by taking `reply`. The call is
+/// rerun if another call changed what it read from storage before it committed. A query of a
+/// replicated service sees `snapshot`.
 ///
 /// # Errors
-/// [`CallError::NotFound`]: no such function. [`CallError::Unavailable`]: it was overtaken too often. Others see [`Instance::call`].
+/// [`CallError::NotFound`] if there is no such function, or [`CallError::Unavailable`] after too
+/// many conflicts. For others see [`Instance::call`].
 pub async fn call(
     version: Arc<Version>,
     invocation: Invocation,
@@ -77,7 +81,7 @@ pub async fn call(
         let scope = &invocation.envelope.scope;
         let (idle, meter) = checkout(&version, scope);
         let (envelope, dispatch) = (invocation.envelope.clone(), Arc::clone(&dispatch));
-        // Awaited where it is made: a name for it would be room for it twice in every call.
+        // Await in place. Binding the future to a variable would store it twice in every call.
         let attempted = Metered::new(Arc::clone(&meter), counters, async {
             let mut instance = ready(&version, idle, envelope, dispatch, meter).await?;
             instance.show(snapshot.clone());
@@ -99,11 +103,13 @@ pub async fn call(
     })
 }
 
-/// Runs a call as a command of a replicated service, alone with its state. Returns its results, and what it changes. If the version has to make the state
-/// its own first, that is part of it; if the call is nothing but that, it may have nothing to do.
+/// Runs a command of a replicated service, with exclusive access to its state. Returns the results
+/// and the changes. If the version must first migrate the state, the migration is part of the
+/// command. A call that is only a migration may have nothing to do.
 ///
 /// # Errors
-/// [`CallError::NotFound`]: no such function. Others see [`Instance::call`]. It changes nothing then.
+/// [`CallError::NotFound`] if there is no such function. For others see [`Instance::call`]. A
+/// failed command changes nothing.
 pub async fn command(
     version: &Arc<Version>,
     function: &FunctionName,
@@ -121,7 +127,7 @@ pub async fn command(
             message: format!("it has no function {function}"),
         })?;
     let is_migration = version.migration.as_deref() == Some(function);
-    // What a command leaves behind is in its entry, and nowhere else.
+    // Use an empty scope, so that a command leaves nothing behind except its entry.
     let scope = Scope::default();
     let (idle, meter) = checkout(version, &scope);
     let (reply, mut replied) = oneshot::channel();
@@ -131,7 +137,7 @@ pub async fn command(
         let mut instance = ready(version, idle, envelope, dispatch, meter).await?;
         let work = migrated(version, &mut instance, work).await?;
         let effects = if is_migration {
-            // A failed send drops what nobody waits for.
+            // A failed send means that no caller is waiting.
             let _ = reply.take().map(|reply| reply.send(Vec::new()));
             Some(work.finish().map_err(|error| unfinished(version, &error))?)
         } else {
@@ -158,7 +164,8 @@ pub async fn command(
     }
 }
 
-/// The work after this version has made the state its own, if another one wrote it and this one can.
+/// Returns the transaction after migrating the state, if another version wrote the state and this
+/// one has a migration.
 async fn migrated(version: &Version, instance: &mut Instance, work: Work) -> Result<Work, Failure> {
     let Some(name) = &version.migration else {
         return Ok(work);
@@ -191,11 +198,12 @@ fn unfinished(version: &Version, error: &WorkError) -> CallError {
     }
 }
 
-/// Runs a call of the HTTP handler to its end; the answer leaves earlier, through `reply`. As long as it has not begun, a call that read from storage
-/// what another has changed runs again.
+/// Runs the HTTP handler to completion. The response is sent earlier, through `reply`. Until the
+/// response starts, the call is rerun if another call changed what it read from storage.
 ///
 /// # Errors
-/// [`CallError::Unavailable`]: it was overtaken too often, or cannot run again since its request was too large to be kept. Others see [`Instance::serve`].
+/// [`CallError::Unavailable`] after too many conflicts, or if the request was too large to buffer
+/// for a rerun. For others see [`Instance::serve`].
 pub async fn serve(
     version: Arc<Version>,
     invocation: Invocation,
@@ -204,7 +212,7 @@ pub async fn serve(
     pace: &Arc<Pace>,
     dispatch: Arc<dyn Dispatch>,
 ) -> Result<(), CallError> {
-    // Nothing else makes a call run again.
+    // Only storage conflicts cause a rerun.
     let mut requests = match version.service.storage {
         Some(_) => Requests::kept(request),
         None => Requests::once(request),
@@ -237,7 +245,7 @@ pub async fn serve(
     })
 }
 
-/// The turn of a call that was overtaken, which it keeps until it is done.
+/// Acquires a turn for a call that conflicted. The call holds it until it finishes.
 async fn overtaken(version: &Version, turn: Option<Turn>) -> Option<Turn> {
     match (turn, &version.service.storage) {
         (None, Some(storage)) => storage.turn(version.service.os.clock.as_ref()).await,
@@ -274,7 +282,7 @@ async fn ready(
     instance.calls_left = match version.service.config.instance {
         InstanceMode::PerCall => 1,
         InstanceMode::PerRequest => REQUEST_CALLS_MAX,
-        // Between half and one and a half times the configured number.
+        // Between 0.5 and 1.5 times the configured number.
         InstanceMode::Pooled { retire_after } => {
             let spread = version.service.os.entropy.next() % u64::from(retire_after).max(1);
             retire_after / 2 + u32::try_from(spread).unwrap_or(retire_after)
@@ -283,7 +291,7 @@ async fn ready(
     Ok(instance)
 }
 
-/// Makes an instance that waits for its first call.
+/// Creates an idle instance ahead of its first call.
 ///
 /// # Errors
 /// See [`Instance::new`].
@@ -308,7 +316,7 @@ fn checkin(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     if instance.calls_left == 0 {
         return;
     }
-    // Nobody else is to be kept waiting for its pages.
+    // Release the snapshot, so that an idle instance does not pin its pages.
     instance.show(None);
     instance.end_lines();
     match version.service.config.instance {

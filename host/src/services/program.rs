@@ -1,4 +1,5 @@
-//! One run of a program: a component that exports `wasi:cli/run`, from its beginning to its end. Daemons are programs that a host runs.
+//! One run of a program, which is a component that exports `wasi:cli/run`. Daemons are programs
+//! that a host runs.
 
 use crate::call::call_error::CallError;
 use crate::component::imports::{HasCallState, StoreData};
@@ -11,15 +12,16 @@ use wasmtime_wasi::I32Exit;
 /// How a program ended.
 #[derive(Debug)]
 pub enum Ended {
-    /// It returned, with an error or without.
+    /// `run` returned, with or without an error.
     Returned(Result<(), ()>),
-    /// It called `exit` with this code.
+    /// The guest called `exit` with this code.
     Exited(i32),
-    /// It was ended.
+    /// The guest was terminated.
     Failed(CallError),
 }
 
-/// Runs the program of `version`, which has one, in `store`. Dropping this ends it at once.
+/// Runs the `wasi:cli/run` export of `version` in `store`. Dropping the future terminates it
+/// immediately.
 pub async fn run(version: &Version, store: &mut Store<StoreData>, meter: &CpuMeter) -> Ended {
     let ran = async {
         let instance = version.pre.instantiate_async(&mut *store).await?;

@@ -1,5 +1,6 @@
-//! Functions as callers on other hosts know them, where that is not as they are known here: a service was replaced, and not everywhere at once, or
-//! it is called by one that was built against another version of its interface.
+//! Function signatures of callers on other hosts, where they differ from the local ones. This
+//! happens while a service is being replaced host by host, or when a caller was built against
+//! another version of the interface.
 
 use super::FunctionType;
 use crate::call::signature::Signature;
@@ -9,20 +10,21 @@ use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Signatures that are kept: several versions of all functions of a large cluster. With one more all are forgotten, and told again with the next calls.
+/// Maximum cached signatures: enough for several versions of every function in a large cluster. On
+/// overflow the cache is cleared, and callers resend their types with their next calls.
 const SIGNATURES_MAX: usize = 1_024;
 
-/// The types of a function, as one host tells another.
+/// A function's types, as sent between hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SentTypes {
     /// Name and type of each parameter.
     pub arguments: Vec<(String, Shape)>,
-    /// None or one, without a name.
+    /// Zero or one unnamed result.
     pub results: Vec<(String, Shape)>,
 }
 
 impl SentTypes {
-    /// What to tell of a function.
+    /// Builds the message for a function's types.
     #[must_use]
     pub fn of(types: &FunctionTypes) -> Self {
         Self {
@@ -32,12 +34,13 @@ impl SentTypes {
     }
 }
 
-/// What was told.
+/// A cache of the signatures that other hosts have sent.
 #[derive(Default)]
 pub struct Foreign(Mutex<HashMap<(String, HeaderValue), Arc<Signature>>>);
 
 impl Foreign {
-    /// The function of a service as a caller knows it whose types have this hash; none if nobody has told.
+    /// Returns the caller's signature of a function by its type hash, or `None` if no host has sent
+    /// it.
     #[must_use]
     pub fn get(
         &self,
@@ -50,7 +53,7 @@ impl Foreign {
         known.get(&key).cloned()
     }
 
-    /// Remembers what a host tells of a function of a service.
+    /// Caches the types that a host sent for a service's function.
     pub fn learn(&self, service: &str, own: &FunctionType, told: SentTypes) {
         let types = FunctionTypes {
             arguments: MessageType::new(told.arguments),

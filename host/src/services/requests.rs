@@ -1,4 +1,5 @@
-//! One HTTP request for several runs of the same call: what a run has read of its body is kept for the next one.
+//! Replays an HTTP request across reruns of one call. The body that one run has read is buffered
+//! for the next.
 
 use crate::values::payload::Body;
 use bytes::Bytes;
@@ -9,31 +10,32 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
-/// Bytes of a body that are kept: what services take as arguments unless configured otherwise.
+/// Maximum buffered body size, equal to the default limit on a service's arguments.
 const KEPT_BYTES_MAX: usize = 1 << 20;
-/// What a piece counts besides its bytes, since a body may come in very small ones.
+/// Overhead counted per chunk, since a body may arrive in very small chunks.
 const PIECE_BYTES: usize = 64;
 
-/// A request for each run of a call.
+/// Provides the request for each run of a call.
 #[expect(
     clippy::large_enum_variant,
     reason = "there is one for each call, and a box would be one more allocation"
 )]
 pub enum Requests {
-    /// There is no second run.
+    /// The call runs only once.
     Once(Option<http::Request<Body>>),
-    /// Each run gets it from the beginning, as long as what was read is kept.
+    /// Each run gets the request from the start, as long as the buffer holds everything read so
+    /// far.
     Kept(Box<Parts>, Tape),
 }
 
-/// A body and what was read of it.
+/// A body and the buffer of what has been read from it.
 #[derive(Clone)]
 pub struct Tape(Arc<Mutex<Recording>>);
 
 struct Recording {
     read: Vec<Piece>,
     bytes: usize,
-    /// Whether more was read than is kept.
+    /// Whether the body overflowed the buffer.
     is_torn: bool,
     rest: Body,
 }
@@ -51,13 +53,13 @@ struct Playing {
 }
 
 impl Requests {
-    /// For a call that runs once.
+    /// Wraps the request of a call that runs once.
     #[must_use]
     pub fn once(request: http::Request<Body>) -> Self {
         Self::Once(Some(request))
     }
 
-    /// For a call that may run again.
+    /// Wraps the request of a call that may be rerun.
     #[must_use]
     pub fn kept(request: http::Request<Body>) -> Self {
         let (head, rest) = request.into_parts();
@@ -70,7 +72,8 @@ impl Requests {
         Self::Kept(Box::new(head), Tape(Arc::new(Mutex::new(recording))))
     }
 
-    /// The request for the next run; `None` if it cannot be had from its beginning any more. The body of the run before is of no use then.
+    /// Returns the request for the next run, or `None` if it can no longer be replayed. The
+    /// previous run's body must not be used afterwards.
     pub fn next_run(&mut self) -> Option<http::Request<Body>> {
         match self {
             Self::Once(request) => request.take(),
@@ -142,7 +145,7 @@ mod tests {
     use super::*;
     use std::collections::VecDeque;
 
-    /// A body in pieces that are there.
+    /// A body whose chunks are all ready.
     struct Pieces(VecDeque<&'static [u8]>);
 
     impl http_body::Body for Pieces {

@@ -1,6 +1,6 @@
-//! Brings services up, stops and starts them, and tries failed ones again.
+//! Loads, stops and starts services, and retries failed ones.
 //!
-//! One task owns all changes of the table of services; [`Supervisor`] is the handle to it.
+//! One task makes all changes to the service table. [`Supervisor`] is its handle.
 
 use crate::call::dispatch::ServiceId;
 use crate::component::compile::Compiler;
@@ -29,27 +29,28 @@ mod swap;
 
 pub use rehearsal::rehearse;
 
-/// Commands waiting for the supervisor. Every sender waits for its reply, so a longer queue would hide delay, not remove it.
+/// Capacity of the command queue. Every sender waits for its reply, so a longer queue would only
+/// hide delay.
 const COMMANDS_MAX: usize = 16;
-/// A failed service is tried again after this long, then after twice as long, and so on up to the maximum.
+/// The initial retry delay for a failed service, which doubles up to the maximum.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(60);
-/// How often a drain looks whether the last call is done.
+/// How often a drain checks whether the last call has finished.
 const DRAIN_POLL: Duration = Duration::from_millis(5);
 
-/// A daemon has this much longer than calls until it counts as not to be stopped.
+/// Extra time for a daemon, beyond the drain timeout, before stopping it counts as failed.
 const DAEMON_MARGIN: Duration = Duration::from_secs(1);
 
-/// Why a service could not be stopped or started.
+/// The reason a service could not be stopped or started.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum SupervisorError {
     /// No such service in the configuration.
     #[error("no service {0} in the configuration; `bookshop-host status` lists them")]
     Unknown(String),
-    /// It is placed on other hosts only.
+    /// The service is placed only on other hosts.
     #[error("service {0} is not placed on this host")]
     Elsewhere(String),
-    /// It was started and failed again.
+    /// The service was started and failed again.
     #[error("service {service} could not be loaded: {reason}")]
     Failed {
         /// The service.
@@ -57,7 +58,7 @@ pub enum SupervisorError {
         /// The reason, with its causes.
         reason: String,
     },
-    /// What it reads of this host cannot be read, so it goes on with what it had.
+    /// The service's files on this host cannot be read, so it continues with the previous ones.
     #[error("service {service} goes on with the files that it had: {reason}")]
     Unread {
         /// The service.
@@ -65,10 +66,10 @@ pub enum SupervisorError {
         /// The reason, with its causes.
         reason: String,
     },
-    /// Calls outlived the drain timeout; they keep running on the old version.
+    /// Calls outlived the drain timeout. They keep running on the old version.
     #[error("service {0} takes no new calls, but some of its calls outlived cluster.drain-timeout")]
     DrainTimeout(String),
-    /// Another component was to take the place of what runs, which goes on.
+    /// A swap was refused, and the current component keeps running.
     #[error("service {service} keeps what it runs: {reason}")]
     NotSwapped {
         /// The service.
@@ -106,7 +107,8 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    /// Lets a service take no more calls, tells its daemon to finish, and waits until both are done.
+    /// Stops a service from accepting calls, signals its daemon to stop, and waits for both to
+    /// finish.
     ///
     /// # Errors
     /// See [`SupervisorError`].
@@ -115,7 +117,8 @@ impl Supervisor {
             .await
     }
 
-    /// Loads a service again from its file and lets it take calls. One that runs keeps running; its daemon runs again if it has finished.
+    /// Reloads a service from its file and starts accepting calls. A running service keeps running,
+    /// and its daemon is rerun if it has finished.
     ///
     /// # Errors
     /// See [`SupervisorError`].
@@ -124,12 +127,13 @@ impl Supervisor {
             .await
     }
 
-    /// Puts another component in the place of what a service runs: calls that come from then on find it, those under way finish on the old one.
-    /// Where the service does not run, whoever calls it is linked to the new one. With `former_percent` the old one keeps such a share of the calls, to be
-    /// compared with, until [`Supervisor::canary`] ends that.
+    /// Hot-swaps a service's component. New calls go to the new component, and in-flight calls
+    /// finish on the old one. On a host that does not run the service, its callers are linked
+    /// against the new component. With `former_percent`, the old component keeps that share of the
+    /// calls as a baseline, until [`Supervisor::canary`] ends it.
     ///
     /// # Errors
-    /// See [`SupervisorError`]. Nothing has changed then.
+    /// See [`SupervisorError`]. Nothing changes on failure.
     pub async fn swap(
         &self,
         service: &str,
@@ -153,28 +157,28 @@ impl Supervisor {
     }
 }
 
-/// Everything the supervisor works with.
+/// The supervisor's dependencies.
 pub struct Options {
     /// The whole configuration.
     pub config: Arc<Config>,
-    /// The host this is.
+    /// This host's name.
     pub host: HostName,
-    /// The engine of this host.
+    /// This host's wasmtime engine.
     pub engine: Engine,
-    /// Makes compiled code.
+    /// Compiles components.
     pub compiler: Compiler,
-    /// The table to keep.
+    /// The service table to maintain.
     pub services: Arc<Services>,
-    /// Where to report.
+    /// The host's log.
     pub log: Log,
-    /// The outside.
+    /// The operating system interface.
     pub os: Os,
 }
 
-/// Loads every service and starts the task that supervises them. The task ends with its handle.
+/// Loads every service and starts the supervisor task, which ends when its handle is dropped.
 ///
 /// # Errors
-/// A bug of the host: its own interfaces cannot be linked.
+/// The host's own interfaces cannot be linked, which is a host bug.
 pub async fn start(options: Options) -> wasmtime::Result<(Supervisor, Task<()>)> {
     let mut owner = SupervisorTask::new(options)?;
     for (id, result) in owner.load_all().await {
@@ -187,13 +191,13 @@ pub async fn start(options: Options) -> wasmtime::Result<(Supervisor, Task<()>)>
 struct SupervisorTask {
     options: Options,
     linker: ServiceLinker,
-    /// The folder in which cargo leaves the components it builds.
+    /// The directory where cargo puts the components that it builds.
     target: PathBuf,
-    /// Services whose code is loaded, placed here or not: others are linked to their types.
+    /// Loaded services, whether placed here or not. Other services are linked against their types.
     loaded: BTreeMap<ServiceId, Loaded>,
-    /// Components that took the place of those that the configuration names.
+    /// Components that replaced the ones named in the configuration.
     pins: BTreeMap<ServiceId, Pinned>,
-    /// How many versions of each service ran here.
+    /// How many versions of each service have run here.
     versions: BTreeMap<ServiceId, u32>,
     retries: BTreeMap<ServiceId, Retry>,
 }
@@ -203,7 +207,7 @@ struct Retry {
     at: Duration,
 }
 
-/// The same with instances for its first calls.
+/// Prewarms instances for a linked version's first calls.
 async fn prepared(linked: Result<Option<Version>, String>) -> Result<Option<Version>, String> {
     if let Ok(Some(version)) = &linked {
         ahead::prepare(version).await;
@@ -240,7 +244,7 @@ impl SupervisorTask {
                 failures.insert(id, reason);
             }
         }
-        // What they export is the same for all of them.
+        // The exporters are the same for every service.
         let exporters = self.exporters();
         let link = |id: ServiceId| {
             let result = match failures.remove(&id) {
@@ -263,7 +267,7 @@ impl SupervisorTask {
             tokio::select! {
                 biased;
                 command = commands.recv() => match command {
-                    // The requester may have gone; what it asked for was done all the same.
+                    // The command takes effect even if the requester has gone.
                     Some(Command::Stop(service, reply)) => drop(reply.send(self.stop(&service).await)),
                     Some(Command::Start(service, reply)) => drop(reply.send(self.start(&service).await)),
                     Some(Command::Misfits(reply)) => {
@@ -330,7 +334,8 @@ impl SupervisorTask {
             }
         };
         let drained = timeout(clock, drain_timeout, drained).await;
-        // A daemon is ended at that time at the latest; the margin is for the turns of its thread.
+        // A daemon is terminated at the drain timeout at the latest. The margin allows for
+        // scheduling on its thread.
         let end = started.saturating_add(drain_timeout + DAEMON_MARGIN);
         let ended = timeout_at(clock, end, slot.daemon.ended()).await;
         drained
@@ -347,7 +352,7 @@ impl SupervisorTask {
                 service: service.to_owned(),
                 reason,
             })?;
-            // Instances that served before may remember what they read.
+            // Used instances may have cached the old files.
             version.idle.clear();
             slot.daemon.run_again(&version);
             return Ok(());

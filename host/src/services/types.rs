@@ -1,6 +1,7 @@
-//! What functions a service has and of which types: known on every host, wherever the service runs.
+//! A service's functions and their types, known on every host regardless of where the service runs.
 //!
-//! Made once for each loaded component. Whoever calls by name (the `api` endpoint, peers) looks here, and never at a running version.
+//! Built once per loaded component. Callers by name (the `api` endpoint and peers) look functions
+//! up here, never in a running version.
 
 use crate::call::signature::Signature;
 use crate::component::Functions;
@@ -14,9 +15,9 @@ use wasmtime::component::types::ComponentFunc;
 
 /// A function that can be called by name.
 pub struct FunctionType {
-    /// The function as its service has it.
+    /// The service's own signature of the function.
     pub signature: Arc<Signature>,
-    /// Parameters and result, for the engine's values.
+    /// The parameter and result types, for wasmtime values.
     pub ty: ComponentFunc,
 }
 
@@ -32,13 +33,14 @@ impl Deref for FunctionType {
 #[derive(Default)]
 pub struct ServiceTypes {
     functions: BTreeMap<FunctionName, Arc<FunctionType>>,
-    /// The same by their names as texts, as they come from other hosts.
+    /// The same functions, keyed by the string form of their names that other hosts send.
     by_text: HashMap<String, Arc<FunctionType>>,
 }
 
 impl ServiceTypes {
-    /// The types of the exports of a component that runs as `service`. Left out is what nobody can call by name: the interfaces of the platform,
-    /// which the host itself calls, and functions whose signature has more than values.
+    /// Collects the types of the exports of a component that runs as `service`. Omits what cannot
+    /// be called by name: platform interfaces, which only the host calls, and functions whose
+    /// signature has anything other than values.
     #[must_use]
     pub fn new(service: &str, functions: Functions) -> Self {
         let functions: BTreeMap<_, _> = functions
@@ -59,19 +61,19 @@ impl ServiceTypes {
         }
     }
 
-    /// The function of this name.
+    /// Returns the function called `name`.
     #[must_use]
     pub fn get(&self, name: &FunctionName) -> Option<&Arc<FunctionType>> {
         self.functions.get(name)
     }
 
-    /// The function whose name is written so: `INTERFACE.FUNCTION`.
+    /// Looks up a function by a string of the form `INTERFACE.FUNCTION`.
     #[must_use]
     pub fn find(&self, text: &str) -> Option<&Arc<FunctionType>> {
         self.by_text.get(text)
     }
 
-    /// All functions, in the order of their names.
+    /// Iterates over all functions in name order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<FunctionType>> {
         self.functions.values()
     }
@@ -85,7 +87,8 @@ mod tests {
     use crate::component::Loaded;
     use crate::component::engine;
 
-    /// `expected` is how many functions can be called by name of a component that exports one, in this interface.
+    /// Checks how many functions are callable by name in a component that exports one function in
+    /// `interface`.
     #[track_caller]
     fn check(interface: &str, expected: usize) {
         let text = format!(
@@ -107,7 +110,7 @@ mod tests {
         assert_eq!(types.iter().count(), expected, "{interface}");
     }
 
-    /// Programs outside and other hosts name what they call, and find only what is here.
+    /// External clients and other hosts call by name, so they can reach only these functions.
     #[test]
     fn what_the_host_calls_nobody_else_can() {
         check("bookshop:shop/order-queue@0.1.0", 1);

@@ -1,4 +1,4 @@
-//! A version of a service: linked code, what it exports, and instances kept for reuse.
+//! A version of a service: its linked code, its exports, and instances retained for reuse.
 
 use crate::call::call_error::CallError;
 use crate::call::signature::Signature;
@@ -23,20 +23,20 @@ mod fits;
 
 use fits::Fits;
 
-/// The interface of components that can read the state of other versions of their service.
+/// The interface of components that can migrate state written by other versions of their service.
 pub const MIGRATION_INTERFACE: &str = "bookshop:platform/migration@0.1";
 
 /// An exported function.
 pub struct Export {
-    /// Where the engine finds it.
+    /// The wasmtime export index.
     pub index: ComponentExportIndex,
-    /// Its type.
+    /// The function's type.
     pub ty: ComponentFunc,
-    /// Whether it changes the state of a replicated service, and has to wait for its turn.
+    /// Whether the function changes a replicated service's state, and so must run serially.
     pub is_command: bool,
-    /// What goes in and what comes out; none where that is more than values.
+    /// The argument and result types, or `None` if they include anything other than values.
     types: Option<FunctionTypes>,
-    /// How it is called with other types.
+    /// Conversions for callers with different types.
     fits: Fits,
 }
 
@@ -44,30 +44,31 @@ pub struct Export {
 pub struct Version {
     /// SHA-256 of the wasm file.
     pub digest: String,
-    /// The mark of states that it has migrated: of the digest's first bytes, and never 0, which is that of states that no version has.
+    /// The mark on states that this version has migrated, derived from the digest prefix. Never 0,
+    /// which marks unmigrated states.
     pub form: u64,
-    /// The how-manyeth version of its service on this host, from 1.
+    /// Version number on this host, starting at 1.
     pub ordinal: u32,
-    /// The service it is a version of.
+    /// The service that this is a version of.
     pub service: Arc<Service>,
-    /// Ready to be instantiated.
+    /// The linked component, ready to instantiate.
     pub pre: InstancePre<StoreData>,
-    /// The same, if it serves HTTP.
+    /// The HTTP handler, if the component serves HTTP.
     pub http: Option<HandlerIndices>,
-    /// Where the engine finds what a daemon does with its life, if it is one.
+    /// The `run` export, if the component is a daemon.
     pub run: Option<ComponentExportIndex>,
-    /// What makes the state of another version its own, if it has that.
+    /// The function that migrates another version's state, if any.
     pub migration: Option<Arc<FunctionName>>,
-    /// What can be called.
+    /// The exported functions.
     pub exports: HashMap<FunctionName, Export>,
-    /// Instances waiting for their next call, if the service is pooled.
+    /// Idle instances, if the service is pooled.
     pub idle: Idle,
-    /// How many instances requests keep for their next call.
+    /// The number of instances that requests have retained for their next call.
     pub kept: AtomicU32,
 }
 
 impl Version {
-    /// A version that can be called.
+    /// Creates a callable version.
     #[must_use]
     pub fn new(
         service: Arc<Service>,
@@ -106,7 +107,7 @@ impl Version {
             migration: migration
                 .filter(|_| service.config.replicated.is_some())
                 .map(|name| Arc::new(name.clone())),
-            // A component that answers HTTP is there for its requests, whatever else it exports.
+            // A component that serves HTTP is not a daemon, whatever else it exports.
             run: run.filter(|_| service.config.http.is_none()),
             exports,
             http: HandlerIndices::find(&pre, functions.keys()),
@@ -120,10 +121,12 @@ impl Version {
         }
     }
 
-    /// How a function is called by a caller that knows it with these types; none if they are its own. Without a caller, and for what is not there, none.
+    /// Returns the conversion for a caller with the signature `caller`. Returns `None` if the types
+    /// are identical, if there is no caller signature, or if the function does not exist.
     ///
     /// # Errors
-    /// [`CallError::Incompatible`]: they do not fit, which nobody saw before because caller and callee were replaced at the same time.
+    /// [`CallError::Incompatible`] if the types are incompatible. This goes undetected until the
+    /// call if caller and callee were replaced at the same time.
     pub fn fit(
         &self,
         function: &FunctionName,
@@ -142,7 +145,7 @@ impl Version {
         })
     }
 
-    /// Whether it exports an interface.
+    /// Whether this version exports `interface`.
     #[must_use]
     pub fn handles(&self, interface: &str) -> bool {
         self.exports
@@ -150,13 +153,14 @@ impl Version {
             .any(|function| function.interface == interface)
     }
 
-    /// The first bytes of the digest: what entries of a log are marked with.
+    /// Returns the digest prefix that log entries are marked with.
     #[must_use]
     pub fn short_digest(&self) -> [u8; 8] {
         short_digest(&self.digest)
     }
 
-    /// Whether it reads a state as it is: one in its own form, one that no version has migrated if it does not do so either, or one in which there is nothing.
+    /// Whether this version can read a state without migrating it. That holds if the state is in
+    /// its own form, is unmigrated while this version has no migration, or is empty.
     #[must_use]
     pub fn reads(&self, meta: &Meta) -> bool {
         meta.form == self.form
@@ -164,13 +168,13 @@ impl Version {
             || meta.data_bytes == 0
     }
 
-    /// Whether it can go on with a state of this form: one that it reads, or makes its own first.
+    /// Whether this version can write a state of this form, either directly or after migrating it.
     #[must_use]
     pub fn goes_on_with(&self, form: u64) -> bool {
         form == 0 || form == self.form || self.migration.is_some()
     }
 
-    /// `daemon`, `http`, `store` or `service`.
+    /// Returns `daemon`, `http`, `store` or `service`.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         if self.run.is_some() {
@@ -183,7 +187,7 @@ impl Version {
     }
 }
 
-/// The mark of states that the version with this digest has migrated. Never 0.
+/// Returns the mark on states migrated by the version with this digest. Never 0.
 #[must_use]
 pub fn form(digest: &str) -> u64 {
     u64::from_be_bytes(short_digest(digest)).max(1)
@@ -192,12 +196,12 @@ pub fn form(digest: &str) -> u64 {
 fn short_digest(digest: &str) -> [u8; 8] {
     let mut short = [0; 8];
     let digits = digest.get(..16).unwrap_or_default();
-    // A digest is hexadecimal; were it not, the mark would be zeros.
+    // A digest is always hex. Otherwise the mark would be zeros.
     let _ = hex::decode_to_slice(digits, &mut short);
     short
 }
 
-/// The exported interface whose name is compatible with `interface`.
+/// Finds the exported interface whose name is compatible with `interface`.
 fn export_index(
     component: &wasmtime::component::Component,
     engine: &Engine,

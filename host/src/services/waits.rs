@@ -1,6 +1,7 @@
-//! Waits for changes of the replicated services of this host: by its own calls and daemons, and by those of other hosts.
+//! Waits for changes to this host's replicated services, on behalf of local and remote calls and
+//! daemons.
 //!
-//! They hold no permit of a service, since they do no work; so they have a bound of their own.
+//! Waiters do no work and hold no service permit, so they have a separate limit.
 
 use crate::call::call_error::CallError;
 use crate::os::Clock;
@@ -10,12 +11,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Waits on one host at once. One takes about a kilobyte, and every change of a service wakes those that wait for it.
+/// Maximum concurrent waiters per host. Each takes about a kilobyte, and every change to a service
+/// wakes all of its waiters.
 pub const WAITS_MAX: u32 = 10_000;
-/// What those beyond the bound are asked to wait: many times what a change takes.
+/// The retry delay for waiters beyond the limit: many times the duration of a change.
 pub const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// Everybody who waits on this host.
+/// All waiters on this host.
 #[derive(Default)]
 pub struct Waits {
     taken: AtomicU32,
@@ -23,10 +25,12 @@ pub struct Waits {
 }
 
 impl Waits {
-    /// Waits until the state of `service`, shown by `published`, is beyond `after`. Returns its position; `after` itself when `within` is over.
+    /// Waits until the position of `service`, published in `published`, exceeds `after`. Returns
+    /// that position, or `after` itself if `within` elapses first.
     ///
     /// # Errors
-    /// [`CallError::Overloaded`]: there are [`WAITS_MAX`]. [`CallError::Unavailable`]: the host is shutting down.
+    /// [`CallError::Overloaded`] if there are already [`WAITS_MAX`] waiters, or
+    /// [`CallError::Unavailable`] if the host is shutting down.
     pub async fn beyond(
         &self,
         service: &str,
@@ -36,7 +40,7 @@ impl Waits {
         clock: &dyn Clock,
     ) -> Result<u64, CallError> {
         let mut position = published.position();
-        // The usual case of somebody who is behind takes no place and no timer.
+        // The common case, a caller that is behind, needs no slot and no timer.
         let now = *position.borrow();
         if now > after {
             return Ok(now);
@@ -49,7 +53,7 @@ impl Waits {
         let waited = async {
             tokio::select! {
                 biased;
-                // Neither sender ends while this is borrowed from what has it.
+                // Both senders are borrowed here, so neither can be dropped.
                 changed = position.wait_for(|position| *position > after) => changed.ok().map(|position| *position),
                 _ = closed.wait_for(|closed| *closed) => None,
             }
@@ -65,17 +69,17 @@ impl Waits {
         }
     }
 
-    /// Ends all waits, and those to come: the host is shutting down.
+    /// Ends all current and future waits, because the host is shutting down.
     pub fn close(&self) {
         self.closed.send_replace(true);
     }
 }
 
-/// One of a bounded number of places for those who wait; free again when it is dropped.
+/// One of a bounded number of waiter slots, released on drop.
 pub struct Place<'a>(&'a AtomicU32);
 
 impl<'a> Place<'a> {
-    /// A place among `max`, of which `taken` are; none if there is none.
+    /// Takes one of `max` slots, counted in `taken`. Returns `None` if all are in use.
     #[must_use]
     pub fn take(taken: &'a AtomicU32, max: u32) -> Option<Self> {
         let took = taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |taken| {

@@ -1,4 +1,4 @@
-//! Calls on their way to the groups of simulated hosts, and their answers on the way back.
+//! Delivers calls to the groups of simulated hosts, and their responses back.
 
 use super::events::{Local, SimEvent};
 use super::history::{Caller, Cause};
@@ -21,20 +21,20 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// How long the sender of a message waits for its answer.
+/// How long the sender of a message waits for its response.
 const MESSAGE_US: u64 = 3_000_000;
 
-/// What comes back from a host.
+/// A host's response.
 pub(super) enum Reply {
-    /// For the client.
+    /// A result for the client.
     Heard(Heard),
-    /// Nothing was executed; that host may know more.
+    /// Nothing was executed. The given host may be the leader.
     Elsewhere(Option<usize>),
-    /// It may take effect, or not.
+    /// The call may or may not take effect.
     Unsure,
 }
 
-/// A call, as either kind of caller makes it.
+/// A call from a client or an outbox.
 struct Call<'a> {
     service: &'a str,
     interface: &'a str,
@@ -168,7 +168,7 @@ impl World<'_> {
         self.step(host, group, Input::Group(event))
     }
 
-    /// A replica's state has everything that a query must see.
+    /// Runs a query once the replica's state has everything that the query must see.
     pub(super) fn read(&mut self, host: usize, group: GroupId, id: u64, index: u64) -> Step {
         let Some(replica) = self.hosts[host].replica_mut(group) else {
             return Ok(());
@@ -201,7 +201,8 @@ impl World<'_> {
             ))
         });
         let Some(reading) = reading else {
-            // The slice is moving; or another version runs here in a moment, or makes the state its own.
+            // The slice is moving, or another version is about to run here or is migrating the
+            // state.
             self.send_elsewhere(host, group, asked.from);
             return Ok(());
         };
@@ -237,7 +238,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Nobody can say which state is new enough for a query.
+    /// Handles a query whose read index is unavailable.
     pub(super) fn not_read(&mut self, host: usize, group: GroupId, id: u64) {
         let Some(replica) = self.hosts[host].replica_mut(group) else {
             return;
@@ -262,7 +263,7 @@ impl World<'_> {
         };
         let name = replica.name.clone();
         let wrong = |what: String| Stop::Violated(format!("{name}: {what}"));
-        // A kept answer may have come with its slice, from the partition that gave it.
+        // A stored result may have moved here with its slice, from the previous owner.
         let service = GroupName::service_of(&name);
         let gave = self.histories.iter().find(|(_, (other, history))| {
             matches!(answer, Answer::Recorded(_))
@@ -274,7 +275,7 @@ impl World<'_> {
         let gave = gave.map_or(group, |(group, _)| *group);
         if let Some((_, history)) = self.histories.get_mut(&gave) {
             match &answer {
-                // Its own entry, or the last one that it saw.
+                // The command's own entry, or the last one that it saw.
                 Answer::Own => {
                     let (index, term) = pending.seen;
                     history.acknowledge(index, Some(term)).map_err(wrong)?;
@@ -320,19 +321,19 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Tells a caller that nothing was executed here, and who leads, if that is known.
+    /// Redirects a caller: nothing was executed here, and the leader is included if known.
     pub(super) fn send_elsewhere(&mut self, host: usize, group: GroupId, from: From) {
         let leader = self.leader(host, group).filter(|leader| *leader != host);
         self.reply(host, from, Reply::Elsewhere(leader));
     }
 
-    /// Who leads a group, as far as a host knows.
+    /// Returns a group's leader, as known to `host`.
     fn leader(&self, host: usize, group: GroupId) -> Option<usize> {
         let replica = self.hosts[host].replica(group)?;
         self.find_host(replica.member.standing().leader.as_ref()?)
     }
 
-    /// Sends an answer on its way.
+    /// Sends a response.
     pub(super) fn give(
         &mut self,
         host: usize,
@@ -403,7 +404,7 @@ impl World<'_> {
         }
     }
 
-    /// Sends a message of a group to the host that leads its receiver, as far as is known.
+    /// Sends a group's outbox message to the last known leader of its receiver.
     pub(super) fn deliver(&mut self, host: usize, group: GroupId, outgoing: Outgoing) {
         self.tell_of(host, || {
             format!("message {:?} of group {} leaves", outgoing.id, group.0)
@@ -457,7 +458,7 @@ impl World<'_> {
         let Some(replica) = self.hosts[host].replica_mut(group) else {
             return Ok(());
         };
-        // Whoever sends a message hears of each try once.
+        // The sender handles the result of each attempt only once.
         if replica.sent.get(&id) != Some(&try_number) {
             return Ok(());
         }

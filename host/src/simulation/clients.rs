@@ -1,4 +1,4 @@
-//! Clients of a simulation: each has one call at a time, and tries again, anywhere, where it may.
+//! Simulated clients. Each makes one call at a time, and retries on any host when that is safe.
 
 use super::calls::Reply;
 use super::events::{Local, SimEvent};
@@ -8,9 +8,9 @@ use crate::call::call_error::CallError;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a client waits for an answer before it tries again.
+/// How long a client waits for a response before it retries.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How long it waits, at most, when nobody leads.
+/// Maximum retry delay while there is no leader.
 const AGAIN_US: u64 = 60_000;
 
 impl World<'_> {
@@ -28,7 +28,7 @@ impl World<'_> {
                     )
                 });
                 self.clients[client].call = self.begun;
-                // Now and then another host, so that those that only follow are asked too.
+                // Switch hosts occasionally, so that followers also get calls.
                 if self.random.chance(200) {
                     self.clients[client].host = self.any_host();
                 }
@@ -39,7 +39,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A client sends its request, once more perhaps.
+    /// Sends or resends a client's request.
     pub(super) fn send(&mut self, client: usize, request: Arc<Request>) {
         let state = &mut self.clients[client];
         state.attempt += 1;
@@ -54,7 +54,7 @@ impl World<'_> {
         if !(is_faulty && self.random.chance(10)) {
             self.soon_on(host, 400, arrive());
         }
-        // Only what may be repeated is: no host sends another call twice.
+        // Duplicate only calls with a key. No host sends any other call twice.
         if is_faulty && request.key.is_some() && self.random.chance(30) {
             let within_us = if self.random.chance(200) {
                 20_000_000
@@ -91,7 +91,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Something comes back to a client.
+    /// Handles a response to a client.
     pub(super) fn answered(&mut self, client: usize, attempt: u64, reply: Reply) -> Step {
         if self.clients[client].attempt != attempt {
             return Ok(());
@@ -120,7 +120,7 @@ impl World<'_> {
         }
     }
 
-    /// A client is told that its attempt, which had no key, had no effect.
+    /// Records that a client was informed that its attempt, which had no key, had no effect.
     fn deny(&mut self, client: usize, attempt: u64, request: &Request, told: &str) -> Step {
         if self.effects.contains(&(client, attempt)) {
             return violated(format!(
@@ -142,7 +142,8 @@ impl World<'_> {
         if let Heard::Error(CallError::Unavailable { .. }) = heard
             && request.key.is_some()
         {
-            // Nothing was executed; it is asked again after a while, since the attempt is the same.
+            // Nothing was executed. The attempt number is unchanged, so its timeout triggers a
+            // retry.
             self.clients[client].request = Some(request);
             return Ok(());
         }
@@ -166,7 +167,7 @@ impl World<'_> {
         self.workload
             .heard(client, &request, heard)
             .map_err(Stop::Violated)?;
-        // Now and then a pause, in which timers go off.
+        // Pause occasionally, so that timers fire.
         let pause_us = if self.random.chance(40) {
             3_000_000
         } else {

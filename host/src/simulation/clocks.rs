@@ -1,4 +1,5 @@
-//! Probes of simulated hosts' wall clocks, and the invariant that one wrong clock does not move a group's time ahead.
+//! Probes of simulated hosts' wall clocks, and the invariant that one wrong clock does not move a
+//! group's time ahead.
 
 use super::events::Local;
 use super::world::{Step, World, violated};
@@ -7,13 +8,14 @@ use std::time::Duration;
 
 /// The default of `cluster.probe-interval`.
 const PROBE_INTERVAL: Duration = Duration::from_millis(250);
-/// The first probes end within this time, so some hosts are elected before they know another clock.
+/// The first probes finish within this time, so some hosts are elected before they know another
+/// clock.
 const FIRST_PROBE_US: u64 = 200_000;
 /// Rounding of readings to milliseconds.
 const TOLERANCE_MS: u64 = 10;
 
 impl World<'_> {
-    /// A host has started and knows no other clock.
+    /// Starts probing on a host that has just started and knows no other clock.
     pub(super) fn begin_probes(&mut self, host: usize) {
         let peer_count = self.hosts.len() - 1;
         self.hosts[host].clock.cluster.restart(peer_count);
@@ -22,7 +24,7 @@ impl World<'_> {
         }
     }
 
-    /// A host reads the clock of each peer that it can reach.
+    /// Makes a host read the clock of each reachable peer.
     pub(super) fn probe(&mut self, host: usize) -> Step {
         for peer in (0..self.hosts.len()).filter(|peer| *peer != host) {
             let answers = self.hosts[peer].node.is_some()
@@ -42,9 +44,9 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A job runs at `time_ms`: at least two clocks must have been that far ahead.
+    /// Checks a job that runs at `time_ms`: at least two clocks must have reached that time.
     pub(super) fn check_time(&self, host: usize, time_ms: u64) -> Step {
-        // A group that removals have left with one replica may run on one clock.
+        // A group that removals have reduced to one replica may run on one clock.
         if self.hosts.len() == 1 || self.swarm.removal_us.is_some() {
             return Ok(());
         }

@@ -1,14 +1,19 @@
-//! A disk in memory that forgets, tears, lies and fills up, by a seed.
+//! A seeded in-memory disk that loses, tears and corrupts writes, and can fill up.
 //!
-//! One for each simulated host; a clone is the same disk. It outlives the crashes of its host: [`SimDisk::crash`] is the machine losing power,
-//! [`SimDisk::kill`] the process ending on a machine that runs on. Either ends all open handles: using one is an error.
+//! Each simulated host has one, and clones share it. It outlives the crashes of its host.
+//! [`SimDisk::crash`] is a power loss, and [`SimDisk::kill`] ends the process while the machine
+//! keeps running. Both invalidate all open handles.
 //!
-//! What a crash leaves of unsynced writes: of each write everything, nothing, or any of its 512-byte sectors; a sector written several times is as it
-//! was after any of these. The length of a file is any it had since its last sync. Of names made, changed and removed since the last sync of their folder
-//! each change is there or not (a rename is never half done), but none without earlier ones that concern the same name. A synced file without
-//! a synced name is gone. This is more than journalling file systems let happen.
+//! A crash affects unsynced changes as follows, which is harsher than journalling file systems:
+//! - Each write survives entirely, not at all, or as any subset of its 512-byte sectors. A sector
+//!   that was written several times has its content after any one of those writes.
+//! - A file has any length that it had since its last sync.
+//! - Each create, rename or removal since the directory's last sync may or may not survive, but
+//!   never without the earlier changes to the same name. A rename is atomic.
+//! - A synced file without a synced name is lost.
 //!
-//! Nothing here waits. What an operation would take is added up in virtual microseconds: [`SimDisk::take_elapsed`].
+//! Nothing here blocks. The cost of each operation is accumulated in virtual microseconds: see
+//! [`SimDisk::take_elapsed`].
 
 use std::collections::BTreeMap;
 use std::io;
@@ -45,7 +50,7 @@ struct State {
     names: Names,
     files: BTreeMap<FileId, Content>,
     next_file: FileId,
-    /// Counts crashes and kills: handles of an earlier one are dead.
+    /// Counts crashes and kills. Handles from before the latest one are invalid.
     life: u64,
     operations: u64,
     operations_max: u64,
@@ -53,23 +58,23 @@ struct State {
     trace: u64,
 }
 
-/// What an operation costs, in virtual microseconds.
+/// Operation costs in virtual microseconds.
 mod cost {
     pub(super) const NAME_US: u64 = 20;
     pub(super) const READ_US: u64 = 20;
     pub(super) const WRITE_US: u64 = 4;
     pub(super) const SYNC_US: u64 = 110;
     pub(super) const FOLDER_SYNC_US: u64 = 250;
-    /// Up to this many more, evenly spread.
+    /// Maximum uniform jitter added to each operation.
     pub(super) const JITTER_US: u64 = 60;
-    /// Bytes moved in a microsecond.
+    /// Bytes transferred per microsecond.
     pub(super) const BYTES: u64 = 1000;
-    /// Of a thousand syncs, this many take up to `STALL_US`.
+    /// This many syncs per thousand stall for at most `STALL_US`.
     pub(super) const STALLS: u32 = 2;
     pub(super) const STALL_US: u64 = 300_000;
 }
 
-/// The kinds of operation, as they enter the trace.
+/// The operation kinds, as hashed into the trace.
 #[derive(Clone, Copy)]
 enum Operation {
     Open = 1,
@@ -89,7 +94,7 @@ enum Operation {
 }
 
 impl SimDisk {
-    /// An empty disk without faults and without an end.
+    /// Creates an empty disk with no faults and unlimited capacity.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self(Arc::new(Mutex::new(State {
@@ -115,28 +120,30 @@ impl SimDisk {
             .expect("nothing panics while the disk is locked")
     }
 
-    /// What goes wrong from now on.
+    /// Sets the faults to inject from now on.
     pub fn set_faults(&self, faults: Faults) {
         self.state().faults = faults;
     }
 
-    /// How many bytes it holds, in blocks of 4 KiB; from now on, and never less than what is on it already. `u64::MAX`: no end.
+    /// Sets the capacity in bytes, allocated in 4 KiB blocks. Existing data is never dropped.
+    /// `u64::MAX` means unlimited.
     pub fn set_capacity(&self, bytes: u64) {
         self.state().capacity = bytes;
     }
 
-    /// From now on every write needs room, also one over bytes that are there already, which gives back as much: so do file systems that never overwrite.
+    /// Simulates a copy-on-write file system from now on. Every write needs free space, even an
+    /// overwrite, which then frees the same amount.
     pub fn copy_on_write(&self) {
         self.state().copies_on_write = true;
     }
 
-    /// The bytes that files take.
+    /// Returns the bytes that all files occupy.
     #[must_use]
     pub fn used_bytes(&self) -> u64 {
         self.state().used()
     }
 
-    /// The same of those below a folder.
+    /// Returns the bytes that the files under a directory occupy.
     #[must_use]
     pub fn used_below(&self, folder: &str) -> u64 {
         let state = self.state();
@@ -148,26 +155,27 @@ impl SimDisk {
         rooms.map(Content::room).sum()
     }
 
-    /// The machine loses power after `operations` more: each later one fails, until [`crash`](Self::crash).
+    /// Loses power after `operations` more operations. Every later one fails until
+    /// [`crash`](Self::crash).
     pub fn crash_after(&self, operations: u64) {
         let mut state = self.state();
         state.operations_max = state.operations.saturating_add(operations);
     }
 
-    /// Whether the machine has lost power, and did not come back yet.
+    /// Whether the machine has lost power and not yet restarted.
     #[must_use]
     pub fn is_down(&self) -> bool {
         let state = self.state();
         state.operations >= state.operations_max
     }
 
-    /// How many operations it was asked for.
+    /// Returns the number of operations so far.
     #[must_use]
     pub fn operations(&self) -> u64 {
         self.state().operations
     }
 
-    /// The machine lost power and comes back.
+    /// Simulates a power loss and restart.
     pub fn crash(&self) {
         let mut guard = self.state();
         let state = &mut *guard;
@@ -184,7 +192,8 @@ impl SimDisk {
         state.maybe_flip();
     }
 
-    /// The process ended and the machine did not: what was written is still there, and still not durable.
+    /// Simulates a process exit on a running machine. Written data stays visible, but is still not
+    /// durable.
     pub fn kill(&self) {
         let mut state = self.state();
         let life = state.life;
@@ -193,7 +202,7 @@ impl SimDisk {
         state.operations_max = u64::MAX;
     }
 
-    /// Changes the bits of `mask` in a byte at rest. Whether there is such a byte.
+    /// Flips the `mask` bits in a stored byte. Returns whether the byte exists.
     pub fn flip(&self, path: &Path, offset: u64, mask: u8) -> bool {
         let mut guard = self.state();
         let state = &mut *guard;
@@ -208,7 +217,7 @@ impl SimDisk {
         offset < content.durable_len()
     }
 
-    /// What a reader would see in a file.
+    /// Returns a file's content as a reader would see it.
     #[must_use]
     pub fn content(&self, path: &Path) -> Option<Vec<u8>> {
         let state = self.state();
@@ -216,25 +225,25 @@ impl SimDisk {
         Some(state.files.get(&id)?.visible().to_vec())
     }
 
-    /// What all operations since the last call would have taken.
+    /// Returns the simulated duration of all operations since the last call.
     #[must_use]
     pub fn take_elapsed(&self) -> Duration {
         Duration::from_micros(std::mem::take(&mut self.state().elapsed_us))
     }
 
-    /// A hash over every operation so far and its arguments: equal for two runs that did the same.
+    /// Returns a hash of every operation so far and its arguments. It is equal for identical runs.
     #[must_use]
     pub fn trace(&self) -> u64 {
         self.state().trace
     }
 
-    /// The faults so far.
+    /// Returns the faults injected so far.
     #[must_use]
     pub fn injected(&self) -> Injected {
         self.state().injected
     }
 
-    /// A handle, for as long as neither crash nor kill happens.
+    /// Creates a handle that is valid until the next crash or kill.
     fn handle(&self, id: FileId, life: u64) -> Arc<dyn BlockFile> {
         Arc::new(SimFile {
             disk: self.clone(),
@@ -273,7 +282,7 @@ impl State {
         self.note(operation, u64::from(hash), 0, argument);
     }
 
-    /// Begins an operation, unless the machine is to crash before it.
+    /// Starts an operation, unless the machine is due to crash first.
     fn begin(&mut self, cost_us: u64) -> io::Result<()> {
         if self.operations >= self.operations_max {
             return Err(dead());
@@ -294,7 +303,7 @@ impl State {
         }
     }
 
-    /// Removes a file that no name leads to, now or after a crash.
+    /// Removes a file that has no name, either now or after a possible crash.
     fn forget(&mut self, id: FileId) {
         if !self.names.is_named(id) {
             self.files.remove(&id);

@@ -1,4 +1,4 @@
-//! The log's thread and the checkpoints of simulated hosts: what becomes durable, and when.
+//! The log thread and checkpoints of simulated hosts, which determine when data becomes durable.
 
 use super::events::Local;
 use super::invariants::durable::Change;
@@ -11,15 +11,16 @@ use crate::storage::state::{Fold, GroupId, StoreError};
 use crate::storage::wal::{AppendError, Log, SyncError};
 use std::time::Duration;
 
-/// When what found no room is tried again.
+/// The retry delay after a full disk.
 const RETRY: Duration = Duration::from_millis(50);
-/// When a replica hears that there is no room.
+/// The delay before a replica is notified of a full disk.
 const TOLD: Duration = Duration::from_micros(100);
-/// Bytes of a log that are kept for those who lag, at most. Few, so that states have to be sent.
+/// Maximum log bytes retained for lagging followers. Kept small to force snapshots.
 const KEPT_BYTES: u64 = 6_000;
-/// Of so many of them one is kept in the log.
+/// The ratio of bytes retained in memory to bytes retained in the log.
 const KEPT_PER_LOGGED: usize = 8;
-/// How long a state is kept for others after they last asked for it: the state store uses none of its pages again. Less than in earnest, as is everything here.
+/// How long a snapshot stays pinned after its last request, during which the state store does not
+/// reuse its pages. Shorter than in production, like all times here.
 const PIN: Duration = Duration::from_secs(1);
 
 impl World<'_> {
@@ -46,14 +47,14 @@ impl World<'_> {
             .collect();
         let folded = node.store.fold(&folds);
         if folded.is_ok() {
-            // As in earnest, piece by piece; an error comes again with the next fold.
+            // Sweep incrementally, as in production. Any error recurs at the next checkpoint.
             while let Ok(true) = node.store.sweep() {}
         }
         let took = state.disk.take_elapsed();
         let is_done = match folded {
             Ok(()) => true,
             Err(StoreError::Full { .. }) => false,
-            // The disk failed, or the machine has just ended.
+            // The disk failed, or the machine has just crashed.
             Err(_) => return Err(Stop::Ended),
         };
         self.tell_of(host, || format!("checkpoint {through:?} {is_done}"));
@@ -107,7 +108,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Compares a replica's state with what it was elsewhere.
+    /// Compares a replica's state with the group's history.
     pub(super) fn compare(&mut self, host: usize, group: GroupId) -> Step {
         let state = &self.hosts[host];
         let (Some(replica), Some((name, history))) =
@@ -127,7 +128,7 @@ impl World<'_> {
         }
     }
 
-    /// Everything up to an entry is in the state store: the log lets go of it.
+    /// Compacts the log after a checkpoint at index `folded`.
     fn compact(&mut self, host: usize, group: GroupId, folded: u64, kept: Kept) -> Step {
         let mutant = self.plan.mutant;
         let Some(node) = &mut self.hosts[host].node else {
@@ -141,7 +142,7 @@ impl World<'_> {
         } else {
             replica.member.compact(folded, kept)
         };
-        // As in the journal.
+        // Mirrors the journal's behaviour.
         if replica.stuck.begins_anew() {
             return Ok(());
         }
@@ -158,7 +159,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A replica wants something to be kept.
+    /// Handles a replica's save request.
     pub(super) fn save(&mut self, host: usize, group: GroupId, save: Save) -> Step {
         let Some(replica) = self.hosts[host].replica_mut(group) else {
             return Ok(());
@@ -180,7 +181,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Tries again what found no room.
+    /// Retries saves that failed on a full disk.
     pub(super) fn retry(&mut self, host: usize) -> Step {
         let groups: Vec<GroupId> = match &self.hosts[host].node {
             Some(node) => node.replicas.keys().copied().collect(),
@@ -215,7 +216,8 @@ impl World<'_> {
         Ok(())
     }
 
-    /// What the log's thread makes of a sync. Whether there was room; if not, it is tried again.
+    /// Handles a sync result as the log thread does. Returns whether there was space, and schedules
+    /// a retry if not.
     fn is_written(&mut self, host: usize, synced: Result<(), SyncError>) -> Result<bool, Stop> {
         let is_stalled = match synced {
             Ok(()) => false,
@@ -252,7 +254,7 @@ impl World<'_> {
         }
     }
 
-    /// Writes a save to the log. Returns what there was no room for.
+    /// Writes a save to the log. Returns the part that did not fit.
     fn write(&mut self, host: usize, group: GroupId, mut save: Save) -> Result<Option<Save>, Stop> {
         let mutant = self.plan.mutant;
         let durable = &mut self.invariants.durable;
@@ -283,7 +285,8 @@ impl World<'_> {
                 Piece::Identity(record) => log.set_state(group.0, record),
                 Piece::Entry(index, record) => log.append(group.0, *index, record),
             })?;
-            // A batch that was full was synced at once: this may be durable earlier than is known, which is no harm.
+            // A full batch is synced immediately, so this may be durable earlier than recorded,
+            // which is harmless.
             match piece {
                 _ if !has_room => {}
                 Piece::Restart(through) => written.restart = Some(through),
@@ -305,7 +308,7 @@ impl World<'_> {
         Ok(rest)
     }
 
-    /// Makes the batch durable. Whether there was room for it.
+    /// Makes the batch durable. Returns whether there was space for it.
     pub(super) fn flush(&mut self, host: usize) -> Result<bool, Stop> {
         let Some(node) = &mut self.hosts[host].node else {
             return Ok(true);
@@ -372,20 +375,20 @@ impl World<'_> {
     }
 }
 
-/// The log of a host, with what was ordered of it.
+/// A host's log and its pending changes.
 struct Changes<'a> {
     node: &'a mut super::node::Node,
 }
 
 impl Changes<'_> {
-    /// Appends one thing; false if there is no room for it.
+    /// Appends one record. Returns false if the disk is full.
     fn append(
         &mut self,
         mut append: impl FnMut(&mut Log) -> Result<(), AppendError>,
     ) -> Result<bool, Stop> {
         let mut appended = append(&mut self.node.log);
         if appended == Err(AppendError::BatchFull) {
-            // What the log's thread does then; those who wait for the batch hear of it with the next one.
+            // Sync as the log thread would. Waiters on this batch are notified with the next one.
             match self.node.log.sync() {
                 Ok(()) => appended = append(&mut self.node.log),
                 Err(SyncError::Full { .. }) => return Ok(false),

@@ -1,4 +1,5 @@
-//! The consensus engine as simulated replicas have it: the shipped one, which now and then refuses what it need not, or traps.
+//! The consensus engine of simulated replicas: the shipped Raft component, with injected refusals
+//! and traps.
 
 use super::random::Random;
 use crate::groups::consensus::{Engines, Instance};
@@ -8,21 +9,21 @@ use crate::replica::wit;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// How often each happens, in calls out of ten thousand.
+/// The probability of each fault, per ten thousand calls.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct EngineFaults {
-    /// A proposal is refused, and with it those that follow.
+    /// A proposal is refused, along with those that follow it.
     pub refused: u32,
-    /// A call traps, after it has done what it was asked to.
+    /// A call traps after doing its work.
     pub trapped: u32,
 }
 
-/// An engine.
+/// A Raft instance with fault injection.
 pub struct Engine {
     inner: Instance,
     faults: EngineFaults,
     random: Random,
-    /// No faults any more.
+    /// Disables the faults when set.
     is_calm: Arc<AtomicBool>,
 }
 

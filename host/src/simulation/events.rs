@@ -1,4 +1,4 @@
-//! What happens in a simulation, and when.
+//! The simulation's events and their queue.
 
 use super::calls::Reply;
 use super::history::Caller;
@@ -17,108 +17,108 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Something that happens, not on any host.
+/// An event that is not tied to a host.
 pub(super) enum SimEvent {
-    /// A client begins its next call.
+    /// A client starts its next call.
     Client(usize),
-    /// A client sends its request once more.
+    /// A client resends its request.
     Again(usize, u64),
-    /// A client's answer arrives.
+    /// A response reaches a client.
     Heard(usize, u64, Reply),
-    /// A client has waited long enough.
+    /// A client times out.
     Impatient(usize, u64),
-    /// Some host ends.
+    /// A random host crashes.
     End,
-    /// Some host does nothing for a while.
+    /// A random host pauses.
     Pause,
     /// A wall clock jumps.
     Skew,
-    /// A disk gets full.
+    /// A disk fills up.
     Fill,
-    /// The disk of a host has room again.
+    /// A host's disk has free space again.
     Empty(usize),
-    /// Other links are cut, or none.
+    /// The set of cut links changes, possibly to none.
     Cut,
-    /// A connection breaks for nothing.
+    /// A connection breaks spuriously.
     Alarm,
-    /// Somebody says something in another one's name.
+    /// A host sends a message on behalf of another host's replica.
     Forge,
-    /// Another host is to lead some group.
+    /// Leadership is transferred to another host.
     Handover,
     /// A disk is lost.
     Wipe,
-    /// Somebody orders that a host is to have no replica of some group.
+    /// An operator removes a host's replica of a group.
     Removal,
-    /// Some host goes on with taking up another version of a service, or with migrating what the one before wrote.
+    /// A random host takes its next step in upgrading a service or migrating its state.
     Upgrade,
-    /// Some host goes on with moving slices.
+    /// A random host takes its next step in moving slices.
     Move,
-    /// Leaders look who gets a vote.
+    /// Leaders check for learners to promote.
     Promote,
-    /// Everything should long be over.
+    /// The deadline for the whole simulation.
     Overdue,
-    /// All calls should long be answered, and the faults over.
+    /// The deadline for all calls to complete and the faults to end.
     Endless,
 }
 
-/// Something that happens on a host.
+/// An event on a host.
 pub(super) enum Local {
-    /// It starts.
+    /// The host starts.
     Start,
-    /// It asks for replicas that it should have.
+    /// The host requests the replicas that it should have.
     Join,
-    /// It looks whether its replica of a group was removed.
+    /// The host checks whether its replica of a group was removed.
     Leave(GroupId),
-    /// It reads the clocks of its peers.
+    /// The host reads its peers' clocks.
     Probe,
     /// A client's request arrives.
     Arrive {
         /// The client and its call.
         caller: Caller,
-        /// Which of the client's attempts it is.
+        /// The client's attempt number.
         attempt: u64,
-        /// What it calls.
+        /// The request.
         request: Arc<Request>,
     },
-    /// A job of a group is done.
+    /// A group's job has finished.
     Ran(GroupId, Box<Ran>),
-    /// The log's thread syncs.
+    /// The log thread syncs.
     Sync,
-    /// The sync is done: of groups, up to these saves.
+    /// The sync has completed, up to these save tokens per group.
     Synced(Vec<(GroupId, u64)>),
-    /// A step of an upgrade is taken in the middle of a job of this group.
+    /// An upgrade step occurs in the middle of a job of this group.
     Upgrade(GroupId),
-    /// It shows a partition how far the others are.
+    /// The host passes the other partitions' progress to a partition.
     Move,
-    /// What had no room is tried again.
+    /// Writes that failed on a full disk are retried.
     Retry,
-    /// The log has no room for a group's saves, or has some again.
+    /// The log became full for a group's saves, or has space again.
     Full(GroupId, bool),
-    /// A group's time has come.
+    /// A group's tick is due.
     Tick(GroupId),
-    /// A group's engine is told of what happened.
+    /// A group delivers its pending events to Raft.
     Turn(GroupId),
-    /// Another host's replica says something.
+    /// A message arrives from another host's replica.
     Peer(usize, GroupId, Box<wit::Message>),
     /// The connection to another host broke.
     Lost(usize),
-    /// There is one again.
+    /// The connection to another host is restored.
     Found(usize),
-    /// A message of a group, from this host or another.
+    /// An outbox message arrives from a local or remote group.
     Message(Sender, Box<Outgoing>),
-    /// The fate of a message is known to a try of its sender.
+    /// The sender of an outbox message gets the result of one attempt.
     Delivered(GroupId, MessageId, u64, Option<Result<String, CallError>>),
-    /// A part of a state, or what concerns one.
+    /// A snapshot chunk or a related control message arrives.
     Parcel(usize, GroupId, Parcel),
-    /// A part of a state did not arrive in time.
+    /// A snapshot chunk timed out.
     Stalled(GroupId, u64),
-    /// A state that was fetched is put in place.
+    /// A fetched snapshot is installed.
     Install(GroupId),
-    /// It is known to a leader whether a state that it offered got through.
+    /// A leader learns whether a snapshot that it offered was delivered.
     Sent(GroupId, u64, bool),
-    /// A checkpoint begins.
+    /// A checkpoint starts.
     Checkpoint,
-    /// It is durable, or could not be made.
+    /// A checkpoint became durable, or failed.
     Folded(Vec<(GroupId, u64)>, bool),
 }
 
@@ -126,13 +126,13 @@ pub(super) enum Scheduled {
     Anywhere(SimEvent),
     On {
         host: usize,
-        /// In this life of it; 0: in any.
+        /// The host's incarnation that the event applies to, or 0 for any.
         life: u64,
         local: Local,
     },
 }
 
-/// What is to happen, in order.
+/// The event queue, in time order.
 #[derive(Default)]
 pub(super) struct Events {
     queue: BTreeMap<(Duration, u64), Scheduled>,
@@ -164,7 +164,7 @@ impl World<'_> {
             SimEvent::Upgrade => self.upgrade_some(),
             SimEvent::Endless if !self.is_settling => self.overdue(),
             SimEvent::Endless => Ok(()),
-            // All others are faults.
+            // All remaining events are faults.
             _ if self.is_settling => Ok(()),
             SimEvent::End => self.end_some(),
             SimEvent::Pause => self.pause_some(),

@@ -1,4 +1,4 @@
-//! Faults begin, come again and again, and end.
+//! Starts, repeats and ends fault injection.
 
 use super::events::{Local, SimEvent};
 use super::world::{Step, Stop, World};
@@ -6,13 +6,13 @@ use crate::replica::member::Input;
 use crate::storage::state::GroupId;
 use std::time::Duration;
 
-/// Room that a full disk leaves, in bytes.
+/// Maximum free bytes on a full disk.
 const FULL_BYTES: u64 = 2 << 10;
-/// How long a disk is full.
+/// How long a disk stays full.
 const FULL_US: u64 = 1_500_000;
-/// How far a wall clock is wrong, either way.
+/// Maximum wall clock skew in either direction.
 const SKEW_MS: u64 = 10_000;
-/// How long a host does nothing: mostly less than a leader is missed, sometimes much more.
+/// How long a host pauses: usually less than an election timeout, and sometimes much longer.
 const PAUSE_US: u64 = 400_000;
 const PAUSE_LONG_US: u64 = 3_000_000;
 
@@ -41,7 +41,7 @@ impl World<'_> {
         }
     }
 
-    /// Something happens again after this time on average, if at all.
+    /// Schedules an event with the given mean delay, if any.
     pub(super) fn again_after(&mut self, mean_us: Option<u64>, happening: SimEvent) {
         if let Some(mean_us) = mean_us {
             self.soon(2 * mean_us, happening);
@@ -77,7 +77,7 @@ impl World<'_> {
             if state.disk.is_down() && state.node.is_some() {
                 self.ended(host);
             } else {
-                // No further end is to come.
+                // Cancel any pending crash.
                 state.disk.crash_after(u64::MAX);
             }
             if self.hosts[host].node.is_none() {
@@ -93,7 +93,7 @@ impl World<'_> {
             return Ok(());
         }
         if self.random.chance(500) {
-            // In the middle of whatever the disk is asked for next.
+            // Crash in the middle of the next disk operations.
             let operations = self.random.below(12);
             self.hosts[host].disk.crash_after(operations);
         } else {
@@ -161,7 +161,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// The connection between two hosts breaks, and is there again at once.
+    /// Breaks the connection between two hosts and restores it immediately.
     pub(super) fn alarm_some(&mut self) -> Step {
         self.again_after(self.swarm.alarm_us, SimEvent::Alarm);
         let (one, other) = (self.any_host(), self.any_host());
@@ -174,7 +174,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Somebody orders that another host is to lead a group.
+    /// Requests a leadership transfer to a random host.
     pub(super) fn hand_over_some(&mut self) -> Step {
         self.again_after(self.swarm.handover_us, SimEvent::Handover);
         let (host, to) = (self.any_host(), self.any_host());

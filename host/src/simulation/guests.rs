@@ -1,4 +1,5 @@
-//! The components of an application, loaded once for many simulations: the very files that a host would run.
+//! An application's components, loaded once for many simulations from the same files that a host
+//! would run.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Address, Answer, Dispatch, Invocation, ServiceId};
@@ -29,16 +30,17 @@ use std::sync::Arc;
 use wasmtime::Engine;
 use wasmtime::component::InstancePre;
 
-/// Calls under way at once in one simulation: one command for each group, and what its end overlaps with.
+/// Maximum concurrent calls in one simulation: one command per group, plus the calls that overlap
+/// its end.
 const CALLS: u32 = 64;
 
-/// Why an application cannot be simulated.
+/// The reason an application cannot be simulated.
 #[derive(Debug, thiserror::Error)]
 pub enum GuestsError {
-    /// The engine does not run here.
+    /// wasmtime cannot run here.
     #[error("cannot start the engine: {0}")]
     Engine(String),
-    /// What is part of this program cannot be put where it is loaded from.
+    /// The components embedded in the binary cannot be written to where they are loaded from.
     #[error(transparent)]
     Code(#[from] CodeError),
     /// A component cannot be loaded.
@@ -46,19 +48,19 @@ pub enum GuestsError {
     Load {
         /// The service.
         service: String,
-        /// Why.
+        /// The cause.
         #[source]
         source: LoadError,
     },
     /// A component cannot be linked.
     #[error(transparent)]
     Link(#[from] LinkError),
-    /// There is nothing whose state could be lost.
+    /// No service has state that could be lost.
     #[error("{} has no service with `replicated`; there is nothing to simulate", .0.display())]
     Stateless(PathBuf),
 }
 
-/// An application, loaded.
+/// A loaded application.
 pub struct Guests {
     config: Arc<Config>,
     guests: Vec<Guest>,
@@ -79,7 +81,7 @@ impl Guest {
         self.version_with(service, &self.functions)
     }
 
-    /// The same as if it exported these functions.
+    /// Creates a version as if the component exported `functions`.
     fn version_with(&self, service: Arc<Service>, functions: &Functions) -> Arc<Version> {
         let (digest, pre) = (self.digest.clone(), self.pre.clone());
         Arc::new(Version::new(service, digest, 1, pre, functions))
@@ -87,7 +89,8 @@ impl Guest {
 }
 
 impl Guests {
-    /// Loads the replicated services of `config`. Components are compiled by `program`, a `bookshop-host`, unless that was done before.
+    /// Loads the replicated services of `config`. Uncached components are compiled by `program`, a
+    /// `bookshop-host` binary.
     ///
     /// # Errors
     /// See [`GuestsError`].
@@ -161,26 +164,27 @@ impl Guests {
         })
     }
 
-    /// The application's configuration.
+    /// Returns the application's configuration.
     #[must_use]
     pub fn config(&self) -> &Arc<Config> {
         &self.config
     }
 
-    /// The engine of replicas.
+    /// Returns the factory for the replicas' Raft instances.
     #[must_use]
     pub fn engines(&self) -> &Engines {
         &self.engines
     }
 
-    /// The component of the service `name`, as a version of `service`.
+    /// Returns the component of the service `name` as a version of `service`.
     #[must_use]
     pub fn version(&self, name: &str, service: &Arc<Service>) -> Option<Arc<Version>> {
         let guest = self.find(name)?;
         Some(guest.version(Arc::clone(service)))
     }
 
-    /// The same as if it could not migrate anything, and took all for its own. For deliberate bugs.
+    /// Like [`version`](Self::version), but without the migration, so that the version treats any
+    /// state as its own. For deliberate bugs.
     #[must_use]
     pub fn careless(&self, name: &str, service: &Arc<Service>) -> Option<Arc<Version>> {
         let guest = self.find(name)?;
@@ -189,7 +193,7 @@ impl Guests {
         Some(guest.version_with(Arc::clone(service), &functions))
     }
 
-    /// What the component of the service `name` migrates states with.
+    /// Returns the migration function of the service `name`.
     #[must_use]
     pub fn migration(&self, name: &str) -> Option<Arc<FunctionType>> {
         let guest = self.find(name)?;
@@ -208,7 +212,8 @@ impl Guests {
         guests.find(|guest| guest.config.name.as_str() == name)
     }
 
-    /// The replicated services of these names, running on a simulated host; all of them if there is no name.
+    /// Creates the named replicated services for a simulated host, or all of them if `names` is
+    /// empty.
     #[must_use]
     pub fn services(&self, os: &Os, names: &[&str]) -> Arc<Services> {
         let log = Log::silent("simulated", Arc::clone(&os.clock));
@@ -247,7 +252,7 @@ impl Guests {
     }
 }
 
-/// What guests reach in a simulation: addresses for their messages, and nobody directly.
+/// The guests' dispatcher in a simulation. It resolves outbox addresses and refuses direct calls.
 pub struct NoCalls(pub Arc<Services>);
 
 impl Dispatch for NoCalls {

@@ -1,5 +1,6 @@
-//! The one history of a group: what was committed, as the first replica that applied it says, and what must be true of that whatever the service does. All other
-//! replicas are compared with it.
+//! The reference history of a group: the committed entries, as reported by the first replica to
+//! apply each, and the service-independent invariants on them. All other replicas are compared with
+//! it.
 
 use super::workload::Request;
 use crate::replica::entry::{Entry, Kind, Write};
@@ -15,32 +16,32 @@ use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-/// A call of a client: which client, and the number of the call among all of the simulation.
+/// Identifies a call by its client and its simulation-wide number.
 pub type Caller = (usize, u64);
 
-/// Why an entry was made.
+/// The cause of an entry.
 #[derive(Debug, Clone)]
 pub enum Cause {
-    /// A client's command, and which attempt of the client's it was.
+    /// A client's command, with the client's attempt number.
     Client(Caller, u64, Arc<Request>),
     /// A message from another service.
     Message {
-        /// The group that sent it, and the message.
+        /// The sending group and the message ID.
         from: (GroupId, MessageId),
-        /// What it calls.
+        /// The function called.
         function: String,
-        /// A JSON array.
+        /// The arguments, as a JSON array.
         arguments: String,
     },
-    /// A version has come to lead, and migrates what another one wrote.
+    /// A new version on the leader migrates the state of another version.
     Migration,
-    /// A timer, and its slice.
+    /// A timer and its slice.
     Timer(String, Option<Slice>),
-    /// The answer of a message.
+    /// The response to a message.
     Reply {
-        /// Which.
+        /// The message's ID.
         id: MessageId,
-        /// What its sender called it.
+        /// The sender's reply tag.
         tag: String,
     },
 }
@@ -66,10 +67,10 @@ impl fmt::Display for Cause {
     }
 }
 
-/// What is known of an entry beside its bytes, from where it was made.
+/// Metadata about an entry, recorded on the replica that created it.
 #[derive(Debug, Clone)]
 pub struct Origin {
-    /// Why.
+    /// The entry's cause.
     pub cause: Cause,
     /// The idempotency key of its call.
     pub key: Option<KeyHash>,
@@ -77,16 +78,16 @@ pub struct Origin {
     pub result: Value,
 }
 
-/// An entry that is committed.
+/// A committed entry.
 #[derive(Debug)]
 pub struct Made {
-    /// Its index.
+    /// The log index.
     pub index: u64,
-    /// What was called.
+    /// The kind of call.
     pub kind: Kind,
     /// The group's time.
     pub time_ms: u64,
-    /// Where it comes from.
+    /// The entry's origin.
     pub origin: Origin,
 }
 
@@ -94,31 +95,31 @@ pub struct Made {
 pub struct History {
     /// The state at `through`.
     state: BTreeMap<Bytes, Bytes>,
-    /// The last entry that is committed.
+    /// The last committed index.
     pub through: u64,
-    /// Who the members were before the last change of them.
+    /// The members before the last membership change.
     pub members_before: Option<Members>,
     /// The terms of all entries, from index 1 on.
     terms: Vec<u64>,
-    /// Sums over the pairs of the state after each entry, from index 1 on.
+    /// The state's checksum after each entry, from index 1 on.
     sums: Vec<u64>,
-    /// The last entry that anybody outside was told something of.
+    /// The last index that any external response depended on.
     pub acknowledged: u64,
-    /// When keys took effect, in the group's time, and with which entry.
+    /// The group time and index at which each idempotency key took effect.
     used: BTreeMap<KeyHash, (u64, u64)>,
-    /// Messages of others that took effect.
+    /// Messages from other groups that took effect.
     received: BTreeMap<(GroupId, MessageId), u64>,
     /// The time of the last entry.
     time_ms: u64,
-    /// How long a key must be known.
+    /// How long a used key must be remembered.
     remembered_ms: u64,
-    /// Timers that are set.
+    /// Pending timers.
     pub timers: BTreeSet<(u64, Bytes)>,
-    /// Messages that are on their way.
+    /// Pending messages.
     pub messages: BTreeSet<MessageId>,
 }
 
-/// What a pair adds to the sum of a state.
+/// Returns a pair's contribution to the state's checksum.
 fn pair_sum(key: &[u8], value: &[u8]) -> u64 {
     let mut hasher = DefaultHasher::new();
     (key, value).hash(&mut hasher);
@@ -126,7 +127,7 @@ fn pair_sum(key: &[u8], value: &[u8]) -> u64 {
 }
 
 impl History {
-    /// Of a group that has done nothing yet, and has to know a used key for so many milliseconds.
+    /// Creates the history of a new group that must remember used keys for `remembered_ms`.
     #[must_use]
     pub fn new(remembered_ms: u64, roster: &Bytes) -> Self {
         let key = Bytes::from_static(ROSTER);
@@ -146,23 +147,23 @@ impl History {
         }
     }
 
-    /// The term of a committed entry.
+    /// Returns the term of a committed entry.
     #[must_use]
     pub fn term(&self, index: u64) -> Option<u64> {
         let position = usize::try_from(index.checked_sub(1)?).ok()?;
         self.terms.get(position).copied()
     }
 
-    /// The entry that a key's call made, if any did.
+    /// Returns the index of the entry created by a key's call, if any.
     #[must_use]
     pub fn entry_of(&self, key: &KeyHash) -> Option<u64> {
         self.used.get(key).map(|(_, index)| *index)
     }
 
-    /// Somebody outside is told something that rests on this entry.
+    /// Records an external response that depends on this entry.
     ///
     /// # Errors
-    /// It is not committed, or another one is in its place.
+    /// The entry is not committed, or another entry was committed in its place.
     pub fn acknowledge(&mut self, index: u64, term: Option<u64>) -> Result<(), String> {
         if index > self.through {
             return Err(format!(
@@ -180,10 +181,10 @@ impl History {
         Ok(())
     }
 
-    /// The next entry is committed. None if it is not one of the service's.
+    /// Records the next committed entry. Returns `None` if it is not a service call.
     ///
     /// # Errors
-    /// What must not be so.
+    /// The violated invariant.
     pub fn commit(
         &mut self,
         term: u64,
@@ -226,17 +227,17 @@ impl History {
         }))
     }
 
-    /// Who the members are.
+    /// Returns the members.
     ///
     /// # Errors
-    /// The state does not say so.
+    /// The state has no valid roster.
     pub fn members(&self) -> Result<Members, String> {
         let roster = self.state.get(ROSTER).cloned().unwrap_or_default();
         let roster = Roster::from_bytes(roster).map_err(|error| error.to_string())?;
         Ok(roster.members)
     }
 
-    /// The next entry is committed, a change of the members, who are these now.
+    /// Records the next committed entry as a membership change to `roster`.
     pub fn commit_change(&mut self, term: u64, roster: &Bytes) {
         self.members_before = self.members().ok();
         self.through += 1;
@@ -250,7 +251,7 @@ impl History {
         self.sums.push(sum);
     }
 
-    /// Whether an entry has the one effect that it should have.
+    /// Checks that an entry's cause takes effect exactly once.
     fn check(&mut self, index: u64, time_ms: u64, origin: &Origin) -> Result<(), String> {
         let is_second = |earlier: Option<u64>| {
             earlier.is_some_and(|at_ms| time_ms < at_ms.saturating_add(self.remembered_ms))
@@ -330,13 +331,13 @@ impl History {
         Ok(())
     }
 
-    /// Compares the state that a replica has as of an entry with what it should be.
+    /// Compares a replica's state at `index` with the history.
     ///
     /// # Errors
-    /// It is another one.
+    /// The states differ.
     pub fn check_state(&self, view: &View, index: u64) -> Result<(), String> {
         if index == 0 {
-            // It was added, and has nothing yet.
+            // The replica was just added and is still empty.
             return Ok(());
         }
         if index > self.through {
@@ -385,7 +386,7 @@ impl History {
     }
 }
 
-/// The setting of a timer that went off at a time: of several with one key there is one at most.
+/// Finds the timer with `key` that is due at `time_ms`. At most one timer has a given key.
 fn made_due(timers: &BTreeSet<(u64, Bytes)>, key: &str, time_ms: u64) -> Option<(u64, Bytes)> {
     timers
         .iter()

@@ -1,4 +1,4 @@
-//! A simulated host: what outlives its ends, and what runs on it as long as it runs.
+//! A simulated host: the parts that survive its crashes, and the node that runs while it is up.
 
 use super::disk::SimDisk;
 use super::engine::EngineFaults;
@@ -18,10 +18,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
-/// Names of hosts; there are as many as these at most.
+/// Host names, which also limit the number of hosts.
 const NAMES: [&str; 7] = ["alpha", "beta", "gamma", "delta", "epsilon", "zeta", "eta"];
 
-/// The most hosts that can be simulated.
+/// The maximum number of simulated hosts.
 pub const HOSTS_MAX: usize = NAMES.len();
 
 /// One host.
@@ -33,29 +33,30 @@ pub struct SimHost {
     pub services: Arc<Services>,
     pub dispatch: Arc<NoCalls>,
     pub node: Option<Node>,
-    /// Counts its lives: what one of them began is void in the next.
+    /// The incarnation number. Work started in one incarnation is discarded in the next.
     pub life: u64,
-    /// Until then it does nothing, and what happens waits.
+    /// The host is paused until this time, and its events wait.
     pub paused_until: Duration,
-    /// The numbers of its replicas before its disk was lost, or before they were removed.
+    /// The IDs that its replicas had before a disk loss or a removal.
     pub former: BTreeMap<GroupId, u64>,
-    /// The numbers of its replicas that are to be removed.
+    /// The IDs of its replicas that are to be removed.
     pub removed: BTreeMap<GroupId, u64>,
-    /// What its replicas' engines do wrong, until it is calm.
+    /// The faults injected into its Raft instances until `is_calm` is set.
     pub engine_faults: EngineFaults,
     pub is_calm: Arc<AtomicBool>,
-    /// Services of which it could run another version, once its turn comes; nothing in its next life.
+    /// Services whose new version is ready to run when it is this host's turn. Cleared on restart.
     pub ready: BTreeSet<&'static str>,
-    /// Services of which it runs that version, also in its next lives.
+    /// Services whose new version this host runs, also after restarts.
     pub upgraded: BTreeSet<&'static str>,
-    /// Where groups were before the last batch of the log, as long as nothing proves that it was there.
+    /// Each group's log position before the last batch, until something proves that the batch was
+    /// durable.
     pub unproven: BTreeMap<GroupId, u64>,
-    /// Whether it ever fetched a state.
+    /// Whether the host has ever fetched a snapshot.
     pub has_fetched: bool,
 }
 
 impl SimHost {
-    /// A host that has never started.
+    /// Creates a host that has never started.
     pub fn new(
         number: usize,
         guests: &Guests,
@@ -92,28 +93,28 @@ impl SimHost {
         }
     }
 
-    /// Its clocks now.
+    /// Reads the host's clocks.
     pub fn now(&self) -> Now {
         replica_task::now(self.clock.as_ref())
     }
 
-    /// Its replica of a group, if it runs.
+    /// Returns the host's replica of a group, if it is running.
     pub fn replica(&self, group: GroupId) -> Option<&Replica> {
         self.node.as_ref()?.replicas.get(&group)
     }
 
-    /// The same, to be changed.
+    /// Returns that replica mutably.
     pub fn replica_mut(&mut self, group: GroupId) -> Option<&mut Replica> {
         self.node.as_mut()?.replicas.get_mut(&group)
     }
 
-    /// Whether its disk has changed anything by itself.
+    /// Whether the disk has silently corrupted any data.
     pub fn is_damaged(&self) -> bool {
         let injected = self.disk.injected();
         injected.bit_flips + injected.lost_writes + injected.misdirected_writes > 0
     }
 
-    /// Shows queries the newest state.
+    /// Publishes the newest state to queries.
     pub fn publish(&self, group: GroupId) {
         if let Some(replica) = self.replica(group) {
             replica.published.publish(replica.member.group().snapshot());
@@ -121,7 +122,7 @@ impl SimHost {
     }
 }
 
-/// The name of a host.
+/// Returns the name of host `number`.
 #[allow(clippy::expect_used, reason = "the names are above")]
 pub fn name(number: usize) -> HostName {
     NAMES[number % NAMES.len()].parse().expect("a host's name")

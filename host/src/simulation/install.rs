@@ -1,4 +1,4 @@
-//! States that go from one replica to another that is too far behind: offered, fetched in pieces, put in place.
+//! Snapshot transfer to a replica that lags too far behind: offer, chunked fetch and installation.
 
 use super::events::Local;
 use super::plan::{AnyMutant, HostMutant};
@@ -12,48 +12,50 @@ use crate::storage::state::{GroupId, Staging, StoreError, View};
 use bytes::Bytes;
 use std::time::Duration;
 
-/// How long a piece is waited for.
+/// The timeout for a chunk.
 const PIECE: Duration = Duration::from_millis(150);
-/// How often a piece is asked for.
+/// Maximum attempts per chunk.
 const TRIES_MAX: u32 = 5;
-/// How long the sender of an offer waits for its fate.
+/// How long the sender of an offer waits for its outcome.
 const OFFER: Duration = Duration::from_secs(4);
 
-/// When a state that has no room, or belongs to a group without a leader, is put in place again, at the latest.
+/// Maximum retry delay for an installation that is blocked by a full disk or a missing leader.
 const LATER_US: u64 = 100_000;
 
-/// How often in a thousand times the host ends while it puts a state in place, or soon after, and within how many operations of its disk.
+/// The probability per thousand that the host crashes during or soon after an installation, and the
+/// window in disk operations.
 const ENDS_MEANWHILE: u32 = 150;
 const OPERATIONS_MEANWHILE: u64 = 40;
 
-/// A state on its way.
+/// A snapshot being fetched.
 pub struct Fetching {
     from: usize,
     at: Position,
     staging: Staging,
     tries: u32,
-    /// Counts what arrives.
+    /// The number of chunks received.
     progress: u64,
     is_whole: bool,
-    /// Whether the state may be in place already: then nothing may be folded into it before it is for sure.
+    /// Whether the snapshot may already be installed. No checkpoint may write to it until that is
+    /// certain.
     pub is_half_installed: bool,
 }
 
-/// What replicas' hosts say to each other about a state.
+/// A snapshot transfer message between hosts.
 #[derive(Clone)]
 pub(super) enum Parcel {
-    /// A part is wanted.
+    /// Requests a chunk.
     Ask(ChunkRequest),
-    /// Here is what was asked for, as hosts send it.
+    /// The requested chunk in wire format.
     Piece(ChunkRequest, Bytes),
-    /// It is not to be had any more.
+    /// The snapshot is no longer available.
     Gone(u64),
-    /// The replica of this number has it, or could not get it.
+    /// Reports whether the replica with this ID received the snapshot.
     Done(u64, bool),
 }
 
 impl Fetching {
-    /// What is wanted next.
+    /// Builds the request for the next chunk.
     fn request(&self, bytes_max: usize) -> ChunkRequest {
         ChunkRequest {
             index: self.at.index,
@@ -64,7 +66,7 @@ impl Fetching {
 }
 
 impl World<'_> {
-    /// A state was offered: if nobody fetches it, its sender hears so.
+    /// Starts the timeout of an offer, which notifies the sender if the snapshot is never fetched.
     pub(super) fn offered(&mut self, host: usize, group: GroupId, member: u64) {
         self.alive(host, self.now + OFFER, Local::Sent(group, member, false));
     }
@@ -102,7 +104,8 @@ impl World<'_> {
         if before.any(|fetching| fetching.staging.is_in_place()) {
             return Err(Stop::Ended);
         }
-        // An engine that failed meanwhile has forgotten the state that it wanted before.
+        // A Raft instance that has since failed has forgotten the snapshot that it requested
+        // earlier.
         replica.fetching = Some(Fetching {
             from,
             at,
@@ -115,7 +118,7 @@ impl World<'_> {
         self.ask_for_piece(host, group)
     }
 
-    /// Asks for the next piece, unless that was done too often.
+    /// Requests the next chunk, unless the attempts are exhausted.
     fn ask_for_piece(&mut self, host: usize, group: GroupId) -> Step {
         let bytes_max = self.swarm.part_bytes;
         let Some(replica) = self.hosts[host].replica_mut(group) else {
@@ -135,7 +138,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A state is not fetched any more: it cannot be had, or is not needed.
+    /// Abandons a fetch, because the snapshot is unavailable or not needed.
     fn give_up(&mut self, host: usize, group: GroupId, is_here: bool) -> Step {
         let Some(replica) = self.hosts[host].replica_mut(group) else {
             return Ok(());
@@ -181,7 +184,7 @@ impl World<'_> {
                 let read = part::decode(piece);
                 let part = read.map_err(|error| Stop::Violated(error.to_string()))?;
                 if length > request.bytes_max && part.pairs.len() > 1 {
-                    // The caller reads no further than this: as if it had not come.
+                    // A real receiver reads no more than the limit, so treat the chunk as lost.
                     return Ok(());
                 }
                 let Some(replica) = self.hosts[host].replica_mut(group) else {
@@ -224,7 +227,7 @@ impl World<'_> {
         }
     }
 
-    /// What a host sends to one that asks for a part of a state; none if it has that state no more.
+    /// Returns a host's response to a chunk request, or `None` if it no longer has that snapshot.
     fn piece(
         &self,
         host: usize,
@@ -251,13 +254,13 @@ impl World<'_> {
         };
         match piece {
             Ok(piece) => Ok(Some(piece)),
-            // The disk, which a read never finds in order again.
+            // The disk is down, and no later read would succeed.
             Err(_) if self.hosts[host].disk.is_down() => Err(Stop::Ended),
             Err(ChunkError::Gone | ChunkError::NotServing) => Ok(None),
         }
     }
 
-    /// Puts a state in place that was fetched whole.
+    /// Installs a completely fetched snapshot.
     pub(super) fn install(&mut self, host: usize, group: GroupId) -> Step {
         let mutant = self.plan.mutant;
         let is_older = mutant == Some(AnyMutant::Host(HostMutant::InstallOlder));
@@ -287,7 +290,7 @@ impl World<'_> {
         }
         let record = replica.member.installing(at);
         if !is_unrecorded && node.log.set_state(group.0, &record).is_err() {
-            // No room for it.
+            // The disk is full.
             return self.give_up(host, group, false);
         }
         if !self.flush(host)? {
@@ -304,7 +307,7 @@ impl World<'_> {
         let Some(fetching) = &mut replica.fetching else {
             return Ok(());
         };
-        // From here on a start may find that the log has to begin after it.
+        // From here on, recovery may find that the log must restart after the snapshot.
         let durable = &mut self.invariants.durable;
         durable.may_restart(group, replica.member.id());
         let base = match fetching.staging.install(at.index - u64::from(is_older)) {

@@ -1,4 +1,4 @@
-//! Runs guests on simulated hosts: commands, timers' handlers and those of answers.
+//! Runs guests on simulated hosts: commands, timer handlers and reply handlers.
 
 use super::history::{Cause, Origin};
 use super::plan::HostMutant;
@@ -26,26 +26,27 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// Polls after which a guest waits for something that a simulation does not have.
+/// After this many polls, the guest is assumed to be waiting for something that the simulation does
+/// not provide.
 const POLLS_MAX: u32 = 10_000;
 
-/// A job's run is over; its group hears of it when the time that it took has passed.
+/// A finished job. Its group is notified once the job's simulated duration has passed.
 pub(super) struct Ran {
-    /// Which job it was: those that were abandoned are not told of.
+    /// The job number. Abandoned jobs are not reported.
     pub job: u64,
     outcome: Outcome,
     command: Option<CommandId>,
-    /// What it made; none if it failed.
+    /// The origin of the job's entry, or `None` if the job failed.
     origin: Option<Origin>,
-    /// Why it failed, for its caller.
+    /// The error for the caller, if the job failed.
     error: Option<CallError>,
     results: Vec<Val>,
     time_ms: u64,
-    /// The form of states of the version that served when it began.
+    /// The state form of the version that was serving when the job started.
     serving: u64,
 }
 
-/// Runs what waits for nothing.
+/// Runs a future that never waits for I/O or time.
 pub(super) fn block<T>(future: impl Future<Output = T>) -> Result<T, Stop> {
     let mut future = pin!(future);
     let mut context = Context::from_waker(Waker::noop());
@@ -64,13 +65,13 @@ pub(super) fn envelope(os: &Os, caller: &str, key: Option<&str>) -> Envelope {
     envelope
 }
 
-/// The form of states of the version that serves.
+/// Returns the state form of the serving version.
 fn serving(slot: &Slot) -> u64 {
     slot.running().map_or(0, |version| version.form)
 }
 
 impl World<'_> {
-    /// Whether another version took the place of the one that served when a job began.
+    /// Whether the version that was serving when a job started has since been replaced.
     fn was_replaced(&self, host: usize, group: GroupId, ran: &Ran) -> bool {
         let host = &self.hosts[host];
         let replica = host.replica(group);
@@ -79,7 +80,7 @@ impl World<'_> {
         slot.is_some_and(|slot| serving(slot) != ran.serving)
     }
 
-    /// A job is done.
+    /// Handles a finished job.
     pub(super) fn ran(&mut self, host: usize, group: GroupId, ran: Ran) -> Step {
         let is_cut = self.has(HostMutant::DrainSkipped) && self.was_replaced(host, group, &ran);
         let Ran {
@@ -102,13 +103,14 @@ impl World<'_> {
         if is_cut {
             (outcome, origin, error) = (Outcome::Failed, None, Some(CallError::Cancelled));
         }
-        // What runs fails for reasons of its own only, whatever becomes of its version meanwhile: guests of simulations trap, and do nothing else to fail.
+        // A job may fail only through its own fault, even if its version is replaced while it runs.
+        // Simulated guests fail only by trapping.
         if let Some(error) = &error
             && !matches!(error, CallError::Trapped { .. })
         {
             return violated(format!("a job of {} ended: {error}", replica.name));
         }
-        // What ran on entries that the log refused in the meantime runs again, and nobody hears of it.
+        // A job that ran on entries that the log has since refused is silently rerun.
         let runs_again = replica.member.group().is_stale();
         match (command, error) {
             (Some(id), Some(error)) => {
@@ -182,7 +184,7 @@ impl World<'_> {
         };
         ran.serving = serving(slot);
         let Some(version) = writer(slot, meta.form, self.plan.mutant) else {
-            // Whoever can go on with the state leads or runs here soon.
+            // A version that can write this state will soon lead or run here.
             if let Job::Command { id, .. } = job
                 && let Some(pending) = replica.commands.remove(&id)
             {
@@ -255,7 +257,7 @@ impl World<'_> {
     }
 }
 
-/// Null for no result, the result otherwise.
+/// Returns the result as JSON, or null if there is none.
 pub(super) fn result(types: &FunctionType, values: &[Val]) -> Value {
     let result = types.ty.results().zip(values).next();
     result.map_or(Value::Null, |(ty, value)| {

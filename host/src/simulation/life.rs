@@ -1,4 +1,4 @@
-//! Simulated hosts end, whenever and however, and start again on what their disks have.
+//! Simulated hosts crash at any point, and restart from their disks.
 
 use super::events::{Local, SimEvent};
 use super::history::History;
@@ -11,16 +11,17 @@ use crate::config::GroupName;
 use crate::replica::member;
 use crate::storage::state::GroupId;
 
-/// Used idempotency keys are known for at least so many times the age of a kept answer.
+/// Used idempotency keys are remembered for at least this multiple of the result retention.
 const REMEMBERED_AGES: u64 = 7;
-/// Of a thousand starts, so many are followed by another end before the disk has done this many operations more.
+/// The probability per thousand that a start is followed by another crash, and the window in disk
+/// operations.
 const AGAIN: u32 = 200;
 const OPERATIONS_AGAIN: u64 = 200;
-/// A host is started again within so many microseconds; some take longer.
+/// Maximum restart delays in microseconds, for normal and for late restarts.
 const START_US: u64 = 50_000;
 const START_LATE_US: u64 = 3_000_000;
 
-/// How long a group has to know a key that was used.
+/// Returns how long a group must remember a used key.
 fn remembered_ms(host: &SimHost, name: &str) -> u64 {
     let slot = host.services.find(GroupName::service_of(name));
     let replicated = slot.and_then(|slot| slot.service.config.replicated.as_ref());
@@ -31,10 +32,10 @@ fn remembered_ms(host: &SimHost, name: &str) -> u64 {
 }
 
 impl World<'_> {
-    /// A host is gone.
+    /// Handles the crash of a host.
     pub(super) fn ended(&mut self, host: usize) {
         self.report.crashes += 1;
-        // The process alone, or the machine with it.
+        // Either only the process dies, or the machine loses power.
         let is_power = self.random.chance(600);
         let state = &mut self.hosts[host];
         state.node = None;
@@ -61,7 +62,7 @@ impl World<'_> {
         self.impatient_of(host);
     }
 
-    /// Clients that wait for a host hear nothing from it.
+    /// Times out the clients that are waiting for a host.
     pub(super) fn impatient_of(&mut self, host: usize) {
         for client in 0..self.clients.len() {
             if self.clients[client].request.is_some() && self.clients[client].host == host {
@@ -80,7 +81,7 @@ impl World<'_> {
         }
         let may_end = self.swarm.end_us.is_some() && self.plan.crash_at.is_none();
         if may_end && !self.is_settling && self.random.chance(AGAIN) {
-            // While it still mends what the last end left, or soon after.
+            // Crash during recovery from the previous crash, or soon after.
             let operations = self.random.below(OPERATIONS_AGAIN);
             self.hosts[host].disk.crash_after(operations);
         }
@@ -95,7 +96,7 @@ impl World<'_> {
         );
         let (node, begun) = match started {
             Ok(started) => started,
-            // As it must: it is for whoever started it to try again.
+            // A failed sync must stop the host. Its supervisor is responsible for the retry.
             Err(_) if self.hosts[host].disk.injected().failed_syncs > failed_syncs => {
                 return Err(Stop::Ended);
             }
@@ -119,7 +120,7 @@ impl World<'_> {
         self.join(host)
     }
 
-    /// A replica begins.
+    /// Starts a replica.
     pub(super) fn take_up(&mut self, host: usize, begun: Begun) -> Step {
         let Begun {
             group,
@@ -137,7 +138,7 @@ impl World<'_> {
         self.turn(host, group)
     }
 
-    /// Compares what a replica's log was found to have with what it had.
+    /// Compares a replica's recovered log with what was durable.
     fn look_around(
         &mut self,
         host: usize,
@@ -178,7 +179,8 @@ impl World<'_> {
         let durable = &mut self.invariants.durable;
         if let Some(lost) = durable.lost(group, id, start, &terms) {
             if is_damaged && unproven.is_some_and(|before| before < lost) {
-                // The disk lost the whole last batch, of which nothing else tells: the one loss that goes unnoticed, as the log says itself.
+                // The disk lost the entire last batch, which leaves no other evidence. This is the
+                // one undetectable loss that the log documents.
                 self.report.found_damage = true;
                 return Ok(());
             }
@@ -200,7 +202,7 @@ impl World<'_> {
             return Err(Stop::Ended);
         }
         if self.hosts[host].is_damaged() {
-            // Noticed, which is all that can be asked of it.
+            // The corruption was detected, which is all that is required.
             self.report.found_damage = true;
             return Ok(());
         }

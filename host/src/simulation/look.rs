@@ -1,4 +1,4 @@
-//! Queries of simulated hosts' services, by clients and at the end.
+//! Queries on simulated hosts, made by clients and by the final checks.
 
 use super::host::SimHost;
 use super::jobs::{block, envelope, result};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
-/// A function of a service.
+/// Finds a function of a service.
 pub(super) fn find(
     services: &Services,
     service: &str,
@@ -37,7 +37,7 @@ pub(super) fn find(
         .cloned()
 }
 
-/// The slice of a call.
+/// Returns the slice of a call.
 pub(super) fn slice(
     slot: &Slot,
     types: &FunctionType,
@@ -50,13 +50,13 @@ pub(super) fn slice(
     }
 }
 
-/// The time of a query on the state that a host shows of a group.
+/// Returns the time of a query on a group's published state.
 pub(super) fn time_ms(host: &SimHost, group: &str) -> u64 {
     let time_ms = host.shown_of(group).map_or(0, |shown| shown.meta.time_ms);
     time_ms.max(host.now().wall_ms)
 }
 
-/// Runs a query on a state that a host shows.
+/// Runs a query on a host's published state.
 pub(super) fn query(
     host: &SimHost,
     caller: &str,
@@ -92,7 +92,7 @@ pub(super) fn query(
     }))
 }
 
-/// Asks the services of a host at the end of a simulation.
+/// Queries a host's services at the end of a simulation.
 pub(super) struct Looker<'a>(&'a SimHost);
 
 impl<'a> Looker<'a> {

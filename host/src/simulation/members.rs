@@ -1,5 +1,6 @@
-//! A host loses its replicas and gets others: its disk is lost with everything on it, or a replica is removed from its group. The host joins again, under new
-//! numbers, and gets votes once it has caught up.
+//! Replica loss and replacement. A host loses its whole disk, or one of its replicas is removed
+//! from its group. The host rejoins under new IDs, and its replicas become voters once they have
+//! caught up.
 
 use super::events::{Local, SimEvent};
 use super::host::SimHost;
@@ -11,17 +12,17 @@ use crate::replica::member::{Change, Input};
 use crate::storage::state::{GroupId, StoreError};
 use std::time::Duration;
 
-/// How often a host that has lost its disk asks to be a member.
+/// How often a host that has lost its disk requests to rejoin.
 const JOIN: Duration = Duration::from_millis(60);
-/// How often leaders look who has caught up.
+/// How often leaders check which learners have caught up.
 const LOOK: Duration = Duration::from_millis(150);
-/// How long until a host hears that its replica was removed, at most.
+/// Maximum delay until a host learns that its replica was removed.
 const KNOWS_US: u64 = 400_000;
-/// How far behind a replica may be that gets a vote.
+/// Maximum lag of a learner that is promoted.
 const BEHIND_MAX: u64 = 8;
 
 impl World<'_> {
-    /// The disk of some host is lost, unless one that was lost before is still missed.
+    /// Wipes a random host's disk, unless the groups are still recovering from an earlier loss.
     pub(super) fn wipe_some(&mut self) -> Step {
         self.again_after(self.swarm.wipe_us, SimEvent::Wipe);
         let host = self.any_host();
@@ -47,8 +48,9 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Whether every group has a voter on every host, and nobody else, as far as the one that leads it and all others know, also after a loss of power. One that has
-    /// the change and does not know yet that it is committed could not be elected without those who had a vote before.
+    /// Whether every group has exactly one voter per host, as known durably to the leader and all
+    /// other replicas. A replica that has a change but does not know that it is committed could not
+    /// be elected without the former voters.
     pub(super) fn is_complete(&self) -> bool {
         let is_leaving = |host: &SimHost| !host.removed.is_empty();
         !self.hosts.iter().any(is_leaving)
@@ -92,7 +94,8 @@ impl World<'_> {
         })
     }
 
-    /// An operator removes some replica from its group, and lets its host join again as soon as it knows. It may go on for a while in the belief that it is a member.
+    /// Simulates an operator who removes a random replica and lets its host rejoin once it notices.
+    /// The replica may act as a member for a while.
     pub(super) fn remove_some(&mut self) -> Step {
         self.again_after(self.swarm.removal_us, SimEvent::Removal);
         let host = self.any_host();
@@ -135,18 +138,19 @@ impl World<'_> {
         self.elsewhere(leader, |world| world.step(leader, group, change))
     }
 
-    /// A host looks whether its replica was removed, as a leader would tell it: then it takes part no more.
+    /// Checks whether the host's replica was removed, as a leader would report, and retires it if
+    /// so.
     pub(super) fn leave(&mut self, host: usize, group: GroupId) -> Step {
         let Some(id) = self.hosts[host].removed.get(&group).copied() else {
             return Ok(());
         };
-        // Again, until it is done: the host may end in between.
+        // Repeat until done, since the host may crash in between.
         self.soon_on(host, KNOWS_US, Local::Leave(group));
         let Some(node) = &self.hosts[host].node else {
             return Ok(());
         };
         if node.missing.contains_key(&group) {
-            // It ended when it had noted it, and joins again.
+            // The host crashed after recording the removal, and is rejoining.
             return Ok(());
         }
         let is_at_rest = !node.is_syncing && !node.is_folding;
@@ -154,13 +158,13 @@ impl World<'_> {
             return Ok(());
         };
         if leader == host {
-            // Somebody else has to lead first.
+            // Transfer leadership first.
             let successor = self.names[(host + 1) % self.names.len()].clone();
             return self.step(host, group, Input::Transfer(successor));
         }
         let members = self.hosts[leader].replica(group);
         if members.is_none_or(|replica| replica.member.roster().hosts.contains_key(&id)) {
-            // The order may have been lost with whoever led.
+            // The request may have been lost with the previous leader.
             return self.order_removal(host, group);
         }
         let (true, Some(replica)) = (is_at_rest, self.hosts[host].replica(group)) else {
@@ -174,7 +178,7 @@ impl World<'_> {
             return Ok(());
         };
         if node.log.set_state(group.0, &identity.to_bytes()).is_err() {
-            // No room; it goes on as it is until there is.
+            // The disk is full. The replica continues unchanged until there is space.
             return Ok(());
         }
         if !self.flush(host)? {
@@ -185,7 +189,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A replica takes part no more, and who waits for it hears nothing.
+    /// Retires a replica. Its waiting callers get no response.
     fn gone(&mut self, host: usize, group: GroupId, id: u64) {
         self.tell_of(host, || {
             format!("replica {id} of group {} takes part no more", group.0)
@@ -205,7 +209,8 @@ impl World<'_> {
         self.impatient_of(host);
     }
 
-    /// A host without a replica of a group asks for a new number, and begins once it has one.
+    /// Requests a new ID for each group that the host has no replica of, and starts the replica
+    /// once it has one.
     pub(super) fn join(&mut self, host: usize) -> Step {
         let missing = match &self.hosts[host].node {
             Some(node) => node.missing.clone(),
@@ -218,7 +223,8 @@ impl World<'_> {
         let name = self.names[host].clone();
         for (group, service) in missing {
             if let Some(id) = self.hosts[host].removed.get(&group).copied() {
-                // It ended when it had noted that this one is removed, and the next one is not to be taken for it.
+                // The host crashed after recording the removal. Do not mistake the next replica for
+                // the removed one.
                 self.gone(host, group, id);
             }
             let Some(leader) = self.leader_of(group) else {
@@ -243,7 +249,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Does something on another host than that on which something happens.
+    /// Runs `act` on a host other than the one that is handling the current event.
     fn elsewhere(&mut self, host: usize, act: impl FnOnce(&mut Self) -> Step) -> Step {
         match act(self) {
             Err(Stop::Ended) => {
@@ -254,7 +260,7 @@ impl World<'_> {
         }
     }
 
-    /// What a replica before has left is void. Whether that is so on the disk.
+    /// Invalidates the data of a previous replica. Returns whether that is durable.
     fn give_up_remains(
         &mut self,
         host: usize,
@@ -292,7 +298,7 @@ impl World<'_> {
 
     fn begin_anew(&mut self, host: usize, group: GroupId, service: &str, id: u64) -> Step {
         if !self.give_up_remains(host, group, service)? {
-            // No room; it is asked again.
+            // The disk is full. Retry later.
             return Ok(());
         }
         let identity = Identity::added(service, id);
@@ -300,7 +306,7 @@ impl World<'_> {
             return Ok(());
         };
         if node.log.set_state(group.0, &identity.to_bytes()).is_err() {
-            // No room; it is asked again.
+            // The disk is full. Retry later.
             return Ok(());
         }
         if !self.flush(host)? {
@@ -330,7 +336,7 @@ impl World<'_> {
         }
     }
 
-    /// Leaders give votes to those who have caught up.
+    /// Makes leaders promote the learners that have caught up.
     pub(super) fn promote(&mut self) -> Step {
         self.after(LOOK, SimEvent::Promote);
         let groups: Vec<GroupId> = self.histories.keys().copied().collect();
@@ -370,7 +376,7 @@ impl World<'_> {
 }
 
 impl SimHost {
-    /// The disk is gone, and an empty one in its place.
+    /// Replaces the disk with an empty one.
     fn wipe(&mut self, disk_seed: u64, seed: u64) {
         self.disk = super::disk::SimDisk::new(disk_seed);
         let disk = std::sync::Arc::new(self.disk.clone());

@@ -1,8 +1,12 @@
-//! Hosts in a simulation: their replicas, logs and state stores, and the very components that they run, on virtual time, simulated disks and a simulated network.
+//! Deterministic simulation of hosts: their replicas, logs, state stores and real components, on
+//! virtual time, simulated disks and a simulated network.
 //!
-//! What a run does depends on its seed alone. The stateful core is the shipped one: [`Member`](crate::replica::member::Member) with the consensus engine,
-//! [`Log`](crate::storage::wal::Log) and [`Store`](crate::storage::state::Store), and guests by [`groups::run`](crate::groups::run). Not simulated are threads, sockets and real files, which tests of
-//! whole processes cover. [`world`] is the loop; [`invariants`] hold whatever a service does; applications bring a [`workload`].
+//! A run depends only on its seed. The stateful core is the production code:
+//! [`Member`](crate::replica::member::Member) with Raft, [`Log`](crate::storage::wal::Log),
+//! [`Store`](crate::storage::state::Store), and guests run by [`groups::run`](crate::groups::run).
+//! Threads, sockets and real files are not simulated, and are covered by whole-process tests.
+//! [`world`] is the event loop, [`invariants`] hold for any service, and each application provides
+//! a [`workload`].
 
 mod calls;
 mod clients;

@@ -1,39 +1,40 @@
-//! The network between simulated hosts: each direction of each pair is a link that delays, and may lose, repeat, overtake, or be cut.
+//! The network between simulated hosts. Each direction between two hosts is a link that delays
+//! messages, may lose, duplicate or reorder them, and may be cut.
 
 use super::random::Random;
 use std::time::Duration;
 
-/// How often each fault happens, in cases out of a thousand.
+/// The probability of each fault, per thousand.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LinkFaults {
     /// A message is lost.
     pub lost: u32,
     /// A message arrives twice.
     pub repeated: u32,
-    /// A message does not wait for those before it.
+    /// A message may overtake earlier ones.
     pub overtaking: u32,
     /// A message takes much longer.
     pub slow: u32,
 }
 
-/// How long a message is under way: at least, and up to so much more.
+/// Message latency: the minimum, and the maximum added to it.
 const TRAVEL_MIN_US: u64 = 40;
 const TRAVEL_MORE_US: u64 = 260;
 const SLOW_US: u64 = 400_000;
-/// How long a flapping link is up, and then down.
+/// How long a flapping link stays up, and then down.
 const FLAP_MIN_US: u64 = 20_000;
 const FLAP_MORE_US: u64 = 400_000;
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Link {
     is_cut: bool,
-    /// It is up and down in turns of so long.
+    /// The link alternates between up and down with this period.
     flaps: Option<Duration>,
     /// When the last message arrives.
     busy_until: Duration,
 }
 
-/// Links between so many hosts.
+/// The links between all hosts.
 pub struct Network {
     hosts: usize,
     links: Vec<Link>,
@@ -42,7 +43,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// All links are up.
+    /// Creates a network with all links up.
     #[must_use]
     pub fn new(hosts: usize, faults: LinkFaults, seed: u64) -> Self {
         Self {
@@ -57,7 +58,7 @@ impl Network {
         &mut self.links[from * self.hosts + to]
     }
 
-    /// Whether messages get through now.
+    /// Whether the link is currently up.
     pub fn is_up(&mut self, from: usize, to: usize, now: Duration) -> bool {
         let link = *self.link(from, to);
         let is_down = link
@@ -66,7 +67,7 @@ impl Network {
         !link.is_cut && !is_down
     }
 
-    /// When a message that is sent now arrives: never, once or twice.
+    /// Returns the zero, one or two arrival times of a message sent now.
     pub fn send(&mut self, from: usize, to: usize, now: Duration) -> Vec<Duration> {
         if from != to && !self.is_up(from, to, now) || self.random.chance(self.faults.lost) {
             return Vec::new();
@@ -93,20 +94,20 @@ impl Network {
         link.busy_until
     }
 
-    /// Everything is up and good again.
+    /// Restores all links and disables all faults.
     pub fn heal(&mut self) {
         self.faults = LinkFaults::default();
         self.mend();
     }
 
-    /// All links are up.
+    /// Restores all links.
     pub fn mend(&mut self) {
         for link in &mut self.links {
             (link.is_cut, link.flaps) = (false, None);
         }
     }
 
-    /// Cuts some links in one of the ways that are known to be hard. Says which.
+    /// Cuts links in one of several known-hard patterns, and returns a description.
     pub fn cut(&mut self) -> String {
         self.mend();
         let one = self.any();
@@ -129,7 +130,7 @@ impl Network {
                 format!("hosts {one} and {other} do not reach each other")
             }
             4 => {
-                // Both halves see the one between them, and not each other.
+                // Both halves reach the bridge host, but not each other.
                 let side = |host: usize| host == one || host.is_multiple_of(2);
                 self.part(|from, to| from != one && to != one && side(from) != side(to));
                 format!("only host {one} reaches all others")
@@ -146,7 +147,7 @@ impl Network {
         }
     }
 
-    /// Makes the links of one host go up and down. Says which.
+    /// Makes one host's links flap, and returns a description.
     pub fn flap(&mut self) -> String {
         let one = self.any();
         let turn = Duration::from_micros(FLAP_MIN_US + self.random.below(FLAP_MORE_US));

@@ -1,4 +1,5 @@
-//! What runs on a simulated host: its log, its state store and its replicas. Everything in it is gone when the host ends.
+//! The running part of a simulated host: its log, state store and replicas. All of it is dropped
+//! when the host crashes.
 
 use super::engine::Engine;
 use super::history::Cause;
@@ -36,27 +37,28 @@ use wasmtime::component::Val;
 
 const LOG_FOLDER: &str = "/host/log";
 const STATE_FOLDER: &str = "/host/state";
-/// Small, so that short runs use, recycle and lose many.
+/// Small, so that short runs use, recycle and lose many segments.
 const SEGMENT_BYTES: u64 = 64 << 10;
-/// How groups keep time. As in earnest, so that what one term takes is in proportion to disks and networks.
+/// The Raft timing. It matches production, so that a term is realistic relative to disk and network
+/// latency.
 const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(60),
     election: Duration::from_millis(300),
 };
 
-/// Where a command came from.
+/// The origin of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum From {
     /// A client's attempt.
     Client(usize, u64),
-    /// A message of another group.
+    /// An outbox message from another group.
     Message(Sender),
-    /// The host itself, which waits for no answer.
+    /// The host itself, which expects no response.
     Host,
 }
 
 impl From {
-    /// How the service that is called knows the caller.
+    /// Returns the caller name that the service sees.
     pub fn caller(self, workload: &dyn Workload) -> &'static str {
         match self {
             Self::Client(client, _) => workload.caller(client),
@@ -65,7 +67,7 @@ impl From {
     }
 }
 
-/// Who sent a message: a replica in one life of its host, with one of its tries.
+/// The sender of a message: a replica in one incarnation of its host, and the attempt number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sender {
     pub host: usize,
@@ -75,7 +77,7 @@ pub struct Sender {
     pub try_number: u64,
 }
 
-/// A command that waits, runs, or waits for a majority.
+/// A command that is queued, running, or waiting for a quorum.
 pub struct Pending {
     pub from: From,
     pub cause: Cause,
@@ -84,24 +86,25 @@ pub struct Pending {
     pub types: Arc<FunctionType>,
     pub arguments: Vec<Val>,
     pub results: Vec<Val>,
-    /// The last entry that its answer rests on, with its term: its own, or the last one that it saw.
+    /// The index and term of the last entry that the response depends on: its own, or the last one
+    /// that it saw.
     pub seen: (u64, u64),
 }
 
-/// A query that waits until the state is new enough.
+/// A query that is waiting for a recent enough state.
 pub struct Query {
     pub from: From,
     pub cause: Cause,
     pub types: Arc<FunctionType>,
-    /// What served when it came.
+    /// The version that was serving when the query arrived.
     pub version: Option<Arc<Version>>,
     pub arguments: Vec<Val>,
     pub slice: Option<Slice>,
-    /// What callers had been told of when it came.
+    /// The last acknowledged index when the query arrived.
     pub since: u64,
 }
 
-/// A replica and those who wait for it.
+/// A replica and its waiting callers.
 pub struct Replica {
     pub name: String,
     pub member: Member<Engine>,
@@ -111,56 +114,56 @@ pub struct Replica {
     pub queries: BTreeMap<u64, Query>,
     pub next_query: u64,
     pub replies: BTreeMap<MessageId, Result<String, CallError>>,
-    /// The tries of messages whose fate is open.
+    /// The attempt number of each in-flight message.
     pub sent: BTreeMap<MessageId, u64>,
     pub next_try: u64,
-    /// When it is to be woken, by its clock.
+    /// The next wake-up time, on the host's clock.
     pub wake: Option<Duration>,
-    /// Times in a row that it wanted to be woken at once.
+    /// Consecutive requests for an immediate wake-up.
     pub hasty_ticks: u32,
-    /// Whether its engine is about to be told of what happened.
+    /// Whether a Raft turn is scheduled.
     pub is_turning: bool,
-    /// The number of the job that runs, or the next one's.
+    /// The number of the running job, or of the next one.
     pub job: u64,
-    /// Terms of its log's entries, as it has ordered them.
+    /// The terms of the entries that it has submitted to its log.
     pub terms: Terms,
-    /// The last entry that it was seen to have applied.
+    /// The last index that it was observed to apply.
     pub applied: u64,
-    /// Saves that have no room, in order.
+    /// Saves waiting for disk space, in order.
     pub stuck: Backlog,
-    /// The state that it is fetching.
+    /// The snapshot being fetched.
     pub fetching: Option<Fetching>,
 }
 
-/// A host that runs.
+/// A running host.
 pub struct Node {
     pub log: Log,
     pub store: Store,
-    /// States that others may fetch.
+    /// Snapshots that other hosts may fetch.
     pub pins: Pins,
     pub replicas: BTreeMap<GroupId, Replica>,
-    /// The last save of each group in the batch that is not synced.
+    /// Each group's last save in the unsynced batch.
     pub touched: BTreeMap<GroupId, u64>,
-    /// What that batch changes.
+    /// The changes in that batch.
     pub changes: Vec<Change>,
     pub is_syncing: bool,
-    /// Whether the batch of the log waits for room.
+    /// Whether the log's batch is waiting for disk space.
     pub is_stalled: bool,
     pub is_folding: bool,
-    /// Groups, with their services, of which it has to have a replica and has none.
+    /// The groups, with their services, that this host should have a replica of but does not.
     pub missing: BTreeMap<GroupId, String>,
 }
 
-/// A replica that was started, and what it wants done first.
+/// A started replica and its initial outputs.
 pub struct Begun {
     pub group: GroupId,
-    /// The last entry that is not in its log.
+    /// The index just before its log.
     pub start: u64,
     pub records: Vec<member::Record>,
     pub outputs: Vec<Output>,
 }
 
-/// Why a host does not start.
+/// The reason a host fails to start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error(transparent)]
@@ -176,7 +179,7 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Whether there is merely no room.
+    /// Whether the only problem is a full disk.
     pub fn is_full(&self) -> bool {
         match self {
             Self::Recovery(error) => error.is_full(),
@@ -188,7 +191,7 @@ impl StartError {
 }
 
 impl Node {
-    /// Starts a host on what its disk has.
+    /// Starts a host from its disk.
     pub fn start(
         host: &SimHost,
         hosts: &[HostName],
@@ -277,7 +280,7 @@ impl Node {
             },
         };
         let start = identity.start.index;
-        // What a replica before it began must not be taken for its own.
+        // Jobs started by a previous replica must not be mistaken for this one's.
         let job = identity.id << 32;
         let boot = Boot {
             options,
@@ -321,7 +324,7 @@ impl Node {
         }))
     }
 
-    /// Begins a replica that is added to a group, whose own record is on the disk.
+    /// Starts a replica that is joining a group. Its identity record is already on disk.
     #[allow(clippy::too_many_arguments, reason = "what every replica begins with")]
     pub fn begin_added(
         &mut self,
@@ -344,7 +347,7 @@ impl Node {
         self.begin(host, found, plan, engines, random)
     }
 
-    /// The group of a service.
+    /// Returns the group of a service.
     pub fn find(&self, service: &str) -> Option<GroupId> {
         self.replicas
             .iter()
@@ -352,7 +355,8 @@ impl Node {
             .map(|(id, _)| *id)
     }
 
-    /// Takes out of all groups what came since the last checkpoint; nothing if that is so of all of them.
+    /// Freezes the changes since the last checkpoint in all groups. Returns nothing if no group has
+    /// any.
     pub fn freeze(&mut self, plan: &Plan) -> Vec<Fold> {
         let mut folds = Vec::new();
         for (id, replica) in &mut self.replicas {
@@ -387,7 +391,7 @@ impl Node {
     }
 }
 
-/// Makes the replicas of groups that have none: the first time that the host starts.
+/// Creates the replicas of groups that have none, on the host's first start.
 fn bear(
     groups: &mut [Found],
     log: &mut Log,

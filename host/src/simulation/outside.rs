@@ -1,4 +1,5 @@
-//! Clock, randomness and network of a simulated host: virtual time, seeded numbers, no sockets.
+//! The clock, randomness and network of a simulated host: virtual time, seeded numbers and no
+//! sockets.
 
 use super::random::Random;
 use crate::os::clock::Sleep;
@@ -12,22 +13,23 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// The wall clock when a simulation begins: 2026-01-01T00:00:00Z.
+/// The wall time at the start of a simulation: 2026-01-01T00:00:00Z.
 const BEGIN_MS: u64 = 1_767_225_600_000;
 /// Shorter than on a real host, so that a run of a few seconds follows some jumps.
 const JUMP_PATIENCE: Duration = Duration::from_millis(500);
 
-/// A clock of a host, which the simulation moves. All hosts share true time, and read it each in its own way.
+/// A host's clock, advanced by the simulation. All hosts share true time, and each reads it with
+/// its own drift and skew.
 pub struct SimClock {
     /// True time, in microseconds since the simulation began.
     true_us: Arc<AtomicU64>,
-    /// How much faster than true time both clocks run, in millionths.
+    /// The drift of both clocks from true time, in parts per million.
     drift_ppm: i64,
-    /// How far the wall clock is wrong.
+    /// The wall clock's skew.
     skew_ms: AtomicI64,
-    /// The furthest that it has been ahead.
+    /// The highest skew so far.
     highest_skew_ms: AtomicI64,
-    /// Its readings of the other hosts' clocks.
+    /// This host's readings of the other hosts' clocks.
     pub(super) cluster: ClusterTime,
 }
 
@@ -38,7 +40,7 @@ fn saturated(number: i128) -> u64 {
 }
 
 impl SimClock {
-    /// A clock that shows `true_us` with a drift.
+    /// Creates a clock that follows `true_us` with a drift.
     #[must_use]
     pub fn new(true_us: &Arc<AtomicU64>, drift_ppm: i64) -> Self {
         Self {
@@ -50,23 +52,23 @@ impl SimClock {
         }
     }
 
-    /// Makes the wall clock wrong by so much.
+    /// Sets the wall clock's skew.
     pub fn skew(&self, ms: i64) {
         self.skew_ms.store(ms, Ordering::Relaxed);
         self.highest_skew_ms.fetch_max(ms, Ordering::Relaxed);
     }
 
-    /// The furthest that the wall clock has been ahead.
+    /// Returns the furthest that the wall clock has been ahead.
     pub(super) fn highest_skew_ms(&self) -> u64 {
         self.highest_skew_ms.load(Ordering::Relaxed).unsigned_abs()
     }
 
-    /// The wall clock with its drift and without its skew.
+    /// Returns the wall time with drift but without skew.
     pub(super) fn unskewed_ms(&self) -> u64 {
         BEGIN_MS.saturating_add(self.now_us() / 1_000)
     }
 
-    /// The true time at which the monotonic clock shows a moment, or just after.
+    /// Returns the earliest true time at which the monotonic clock has reached `monotonic`.
     #[must_use]
     pub fn true_time(&self, monotonic: Duration) -> Duration {
         let shown =
@@ -100,7 +102,8 @@ impl Clock for SimClock {
     }
 
     fn sleep_until(&self, _moment: Duration) -> Sleep {
-        // Nothing in a simulation waits for time but the simulation itself; a deadline never ends what takes no time.
+        // Only the simulation itself waits for time. Simulated work takes no time, so a deadline
+        // never fires.
         Box::pin(std::future::pending())
     }
 
@@ -109,11 +112,11 @@ impl Clock for SimClock {
     }
 }
 
-/// Seeded numbers.
+/// A seeded entropy source.
 pub struct SimEntropy(Mutex<Random>);
 
 impl SimEntropy {
-    /// The sequence of `seed`.
+    /// Creates a generator from `seed`.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self(Mutex::new(Random::new(seed)))
@@ -129,7 +132,7 @@ impl Entropy for SimEntropy {
     }
 }
 
-/// A network that reaches nobody: messages between services are the simulation's own events.
+/// A network without connectivity. Messages between services are simulation events instead.
 struct NoNetwork;
 
 impl Network for NoNetwork {
@@ -152,12 +155,12 @@ impl Network for NoNetwork {
     }
 }
 
-/// The outside of a simulated host, whose log and state are on `blocks`.
+/// Builds the [`Os`] of a simulated host, whose log and state are on `blocks`.
 #[must_use]
 pub fn os(clock: &Arc<SimClock>, seed: u64, blocks: Arc<dyn crate::os::BlockDisk>) -> Os {
     Os {
         clock: Arc::clone(clock) as Arc<dyn Clock>,
-        // Whole files are read before a simulation begins, and none in it.
+        // Whole files are read only before a simulation starts.
         disk: Arc::new(disk::RealDisk),
         blocks,
         entropy: Arc::new(SimEntropy::new(seed)),

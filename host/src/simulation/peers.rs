@@ -1,4 +1,4 @@
-//! Replicas of different hosts talk to each other.
+//! Messages between replicas on different hosts.
 
 use super::events::Local;
 use super::world::{Step, Stop, World, violated};
@@ -7,9 +7,9 @@ use crate::replica::member::Input;
 use crate::replica::wit;
 use crate::storage::state::GroupId;
 
-/// The end of a host is noticed within so many microseconds, if it is.
+/// Maximum microseconds until a host's crash is detected, if it is detected at all.
 const LOST_US: u64 = 1_000;
-/// And its start, by when it has shaken hands.
+/// Maximum microseconds until a started host has completed its handshakes.
 const FOUND_US: u64 = 3_000;
 
 impl World<'_> {
@@ -51,7 +51,7 @@ impl World<'_> {
         self.step(host, group, Input::Message(from, message))
     }
 
-    /// The connection of a host to another one broke, or is there again.
+    /// Reports that a host's connection to a peer was lost or restored.
     pub(super) fn of_peer(
         &mut self,
         host: usize,
@@ -69,7 +69,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A host has ended: the others notice, or do not.
+    /// Notifies the other hosts of a crash, except those that miss it.
     pub(super) fn mourn(&mut self, host: usize) {
         for other in 0..self.hosts.len() {
             if other != host && !self.random.chance(self.swarm.unnoticed) {
@@ -78,7 +78,7 @@ impl World<'_> {
         }
     }
 
-    /// A host has started: it and the others connect, or one side knows it later.
+    /// Connects a started host with the others. Either side may miss the event.
     pub(super) fn greet(&mut self, host: usize) {
         let others = (0..self.hosts.len()).filter(|other| self.hosts[*other].node.is_some());
         for other in others.collect::<Vec<_>>() {
@@ -90,7 +90,7 @@ impl World<'_> {
         }
     }
 
-    /// A host says in the name of another one that it has everything and agrees with everybody.
+    /// Makes a host forge an acknowledgement or a vote on behalf of another host.
     pub(super) fn forge(&mut self) -> Step {
         self.again_after(self.swarm.forgery_us, super::events::SimEvent::Forge);
         let (liar, other) = (self.any_host(), self.any_host());

@@ -1,53 +1,56 @@
-//! What a simulation is to do, and what came of it.
+//! The plan of a simulation, and its outcome.
 
 use crate::replica::mutant::Mutant;
 use std::fmt;
 use std::time::Duration;
 
-/// A simulation, made from its seed alone.
+/// The parameters of a simulation, whose run is determined by the seed.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// Decides everything that is left to chance.
+    /// Determines every random choice.
     pub seed: u64,
-    /// Hosts: 1, or an odd number of replicas for each group.
+    /// The number of hosts: 1, or an odd number of replicas per group.
     pub hosts: usize,
-    /// Commands and queries that clients begin before the faults end.
+    /// The number of commands and queries that clients start before the faults end.
     pub calls: u64,
-    /// Clients that call at the same time.
+    /// The number of concurrent clients.
     pub clients: usize,
-    /// What may go wrong.
+    /// The allowed faults.
     pub faults: Faults,
     /// A deliberate bug.
     pub mutant: Option<AnyMutant>,
-    /// The host ends before this action of its groups is carried out, and never else.
+    /// Crashes the host just before this action of its groups, and at no other time.
     pub crash_at: Option<u64>,
-    /// Keep so many of the last lines of the story of what happened. Slower, unless it is none.
+    /// How many of the latest event log lines to keep. Any value above 0 slows the run.
     pub story_lines_max: usize,
 }
 
-/// What may go wrong in a simulation.
+/// The faults allowed in a simulation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Faults {
-    /// The process ends, or the machine loses power, between any two actions and in the middle of a write.
+    /// The process dies or the machine loses power, between any two actions or in the middle of a
+    /// write.
     pub crashes: bool,
     /// Syncs fail.
     pub failed_syncs: bool,
     /// The disk is full for a while.
     pub full: bool,
-    /// Bits flip at rest, writes get lost or land elsewhere. The host may refuse to start then, and must not go on with wrong data.
+    /// Stored bits flip, and writes are lost or misdirected. The host may then refuse to start, but
+    /// must not continue with wrong data.
     pub damage: bool,
     /// The wall clock jumps.
     pub clock: bool,
-    /// Requests and answers get lost or come twice; between hosts also late, in another order, or not at all for a while.
+    /// Requests and responses are lost or duplicated. Between hosts they are also delayed,
+    /// reordered, or blocked for a while.
     pub network: bool,
-    /// A host does nothing for a while and then goes on.
+    /// A host pauses for a while and then resumes.
     pub pauses: bool,
-    /// Somebody removes a replica from its group, and lets it join again.
+    /// An operator removes a replica from its group and lets it rejoin.
     pub removals: bool,
 }
 
 impl Faults {
-    /// None of them.
+    /// No faults.
     pub const NONE: Self = Self {
         crashes: false,
         failed_syncs: false,
@@ -59,7 +62,8 @@ impl Faults {
         removals: false,
     };
 
-    /// All that a host must survive; damage is not among them, which it must only notice.
+    /// All faults that a host must survive. Corruption is excluded, since a host only has to detect
+    /// it.
     pub const ALL: Self = Self {
         crashes: true,
         failed_syncs: true,
@@ -72,48 +76,49 @@ impl Faults {
     };
 }
 
-/// A deliberate bug somewhere.
+/// A deliberate bug in any layer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AnyMutant {
     /// In a group.
     Group(Mutant),
     /// In the log.
     Log(crate::storage::wal::Mutant),
-    /// In the host around both.
+    /// In the host code that drives both.
     Host(HostMutant),
 }
 
-/// A deliberate bug in what drives groups and log.
+/// A deliberate bug in the code that drives the groups and the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HostMutant {
-    /// The log lets go of entries before the checkpoint that has them is durable.
+    /// The log drops entries before the checkpoint that contains them is durable.
     CompactBeforeFold,
-    /// The log lets go of entries that no checkpoint has.
+    /// The log drops entries that no checkpoint contains.
     CompactBeyondFold,
-    /// An entry that takes the place of another one is left out, and only those after it are written.
+    /// An entry that replaces another is skipped, and only the later ones are written.
     TruncateLate,
-    /// A state that came from another replica is kept as if it were one entry older.
+    /// A snapshot from another replica is stored as if it were one entry older.
     InstallOlder,
-    /// Such a state is put in place before the replica's own record says that it will be.
+    /// A snapshot is installed before the replica's identity record announces it.
     InstallUnrecorded,
-    /// A part of a state is made as long as it may be without the lengths of its keys and values.
+    /// A snapshot chunk is sized without counting the length prefixes of its keys and values.
     LengthsUncounted,
-    /// A replica whose group takes it in again keeps what it had.
+    /// A replica that rejoins its group keeps its old data.
     KeepRemains,
-    /// A version goes on with a state that another one migrated.
+    /// A version writes a state that another version migrated.
     FormIgnored,
-    /// A query runs on the version that served when it came, on a state that another one has migrated since.
+    /// A query runs on the version that was serving when it arrived, against a state that another
+    /// version has since migrated.
     VersionMixed,
-    /// A version does not migrate what the one before wrote.
+    /// A version does not migrate the previous version's state.
     MigrationSkipped,
-    /// Jobs under way end when another version takes the place of theirs.
+    /// In-flight jobs are cancelled when their version is replaced.
     DrainSkipped,
-    /// A group in which nothing happened goes on seeing the state store as it was, so that its pages are not used again.
+    /// An idle group keeps its old view of the state store, so those pages are never reused.
     KeepOldPages,
 }
 
 impl HostMutant {
-    /// All of them.
+    /// All host mutants.
     pub const ALL: [Self; 12] = [
         Self::CompactBeforeFold,
         Self::CompactBeyondFold,
@@ -129,7 +134,7 @@ impl HostMutant {
         Self::KeepOldPages,
     ];
 
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -150,11 +155,11 @@ impl HostMutant {
 }
 
 impl AnyMutant {
-    /// All of them that a simulated host shows within a few thousand seeds.
+    /// Returns all mutants that a simulation detects within a few thousand seeds.
     #[must_use]
     pub fn all() -> Vec<Self> {
-        // These two need an end of the host within a few operations of the end before, in the middle of a batch of many sectors. The log's
-        // own tests, which do nothing else, find them.
+        // These two need a second crash within a few operations of the first, in the middle of a
+        // multi-sector batch. The log's own tests target that case and detect them.
         let rare = [
             crate::storage::wal::Mutant::KeepTornTail,
             crate::storage::wal::Mutant::CutOnce,
@@ -172,13 +177,13 @@ impl AnyMutant {
             .collect()
     }
 
-    /// The one of this name.
+    /// Returns the mutant called `name`.
     #[must_use]
     pub fn find(name: &str) -> Option<Self> {
         Self::all().into_iter().find(|mutant| mutant.name() == name)
     }
 
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -188,7 +193,7 @@ impl AnyMutant {
         }
     }
 
-    /// Whether only versions that take the place of others show it.
+    /// Whether the bug shows only during upgrades.
     #[must_use]
     pub fn needs_upgrades(self) -> bool {
         match self {
@@ -203,12 +208,13 @@ impl AnyMutant {
         }
     }
 
-    /// Whether only several hosts can show it.
+    /// Whether the bug shows only with multiple hosts.
     #[must_use]
     pub fn needs_hosts(self) -> bool {
         match self {
             Self::Group(mutant) => mutant.needs_replicas(),
-            // Without others to keep anything for, each checkpoint has all that the log has of a quiet group.
+            // With no followers to retain entries for, each checkpoint covers a quiet group's whole
+            // log.
             Self::Log(crate::storage::wal::Mutant::HoldSegments) => true,
             Self::Log(_)
             | Self::Host(
@@ -231,57 +237,58 @@ impl AnyMutant {
     }
 }
 
-/// A simulation that went well.
+/// The report of a successful simulation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Of everything that happened, in order: two runs of one plan have the same.
+    /// A hash of all events, in order. It is equal for two runs of the same plan.
     pub trace: u64,
-    /// Calls that were answered.
+    /// Calls that got a response.
     pub answered: u64,
-    /// Entries that were committed.
+    /// Committed entries.
     pub entries: u64,
-    /// Times that the host ended.
+    /// Host crashes.
     pub crashes: u64,
-    /// Checkpoints that were completed.
+    /// Completed checkpoints.
     pub checkpoints: u64,
-    /// Times that commands were refused for want of room on the disk.
+    /// Commands refused because the disk was full.
     pub refusals: u64,
-    /// Times that a save found no room.
+    /// Saves that hit a full disk.
     pub stuck: u64,
-    /// Actions that replicas asked for.
+    /// Actions that replicas requested.
     pub actions: u64,
-    /// Times that a replica became leader.
+    /// Elections won.
     pub elections: u64,
-    /// Disks that were lost.
+    /// Lost disks.
     pub wipes: u64,
-    /// Replicas that were removed.
+    /// Removed replicas.
     pub removals: u64,
-    /// Times that a host replaced a version of a service.
+    /// Service upgrades, counted per host.
     pub upgrades: u64,
-    /// States that were put in place of a replica's own.
+    /// Installed snapshots.
     pub installs: u64,
-    /// Messages between replicas that arrived.
+    /// Messages delivered between replicas.
     pub messages: u64,
-    /// Queries that were answered from a state that was not the newest one any more when they were, which is right, and is not compared with the model.
+    /// Queries served from a state that was no longer the newest. This is correct, but such queries
+    /// are not compared with the model.
     pub older_looks: u64,
-    /// Whether the host found its disk damaged, and refused to go on.
+    /// Whether a host detected disk corruption and refused to continue.
     pub found_damage: bool,
-    /// How long it took, in the time of the simulation.
+    /// The elapsed virtual time.
     pub virtual_time: Duration,
-    /// What happened, the last line first; empty unless the plan keeps the story.
+    /// The event log, newest line first. Empty unless the plan keeps it.
     pub story: Vec<String>,
 }
 
-/// Something that must never happen has happened.
+/// An invariant violation.
 #[derive(Debug, Clone)]
 pub struct Violation {
-    /// The seed to see it again.
+    /// The seed that reproduces it.
     pub seed: u64,
-    /// When, in the time of the simulation.
+    /// The virtual time of the violation.
     pub at: Duration,
-    /// What.
+    /// The description.
     pub what: String,
-    /// What happened before, the last line first; empty unless the plan keeps the story.
+    /// The preceding event log, newest line first. Empty unless the plan keeps it.
     pub story: Vec<String>,
 }
 

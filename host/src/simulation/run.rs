@@ -1,4 +1,4 @@
-//! Replicas at work: they are told what happened, and what they want done is done, in their order.
+//! Drives the replicas: delivers their inputs and executes their outputs in order.
 
 use super::events::Local;
 use super::history::Origin;
@@ -10,30 +10,30 @@ use crate::replica::standing::Role;
 use crate::storage::state::GroupId;
 use std::time::Duration;
 
-/// What a job made, if its group makes an entry of it.
+/// A job's result, in case its group creates an entry from it.
 pub(super) struct Made {
     pub command: Option<CommandId>,
     pub origin: Origin,
 }
 
-/// Of so many actions one is never carried out, because the host ends, where hosts may.
+/// When crashes are enabled, the host crashes before one in this many actions.
 const ACTIONS_PER_CRASH: u64 = 3_000;
-/// Times in a row that a replica may want to be woken at once.
+/// Maximum consecutive requests for an immediate wake-up.
 const HASTY_TICKS_MAX: u32 = 100;
-/// How long a job takes: 30 µs to so many more.
+/// A job takes 30 µs plus up to this many more.
 const JOB_US: u64 = 300;
-/// Of a thousand times, so often an engine is told of several things at once.
+/// The probability per thousand that a Raft turn is delayed to batch several events.
 const BATCHES: u32 = 300;
-/// Within so many microseconds.
+/// The maximum batching delay in microseconds.
 const BATCH_US: u64 = 200;
 
 impl World<'_> {
-    /// Tells a replica what happened and carries out what it wants done.
+    /// Delivers an input to a replica and executes its outputs.
     pub(super) fn step(&mut self, host: usize, group: GroupId, input: Input) -> Step {
         self.step_with(host, group, input, None)
     }
 
-    /// The same, with the origin of the entry that it may make of it.
+    /// Like `step`, with the origin of any entry that results.
     pub(super) fn step_with(
         &mut self,
         host: usize,
@@ -78,7 +78,7 @@ impl World<'_> {
         self.outputs(host, group, outputs)
     }
 
-    /// A replica's engine is told of what happened, or of nothing but the time.
+    /// Runs a replica's Raft turn, with its pending events or only the time.
     pub(super) fn turn(&mut self, host: usize, group: GroupId) -> Step {
         let now = self.hosts[host].now();
         let Some(replica) = self.hosts[host].replica_mut(group) else {
@@ -107,7 +107,7 @@ impl World<'_> {
         ))
     }
 
-    /// Carries out what a replica wants done.
+    /// Executes a replica's outputs.
     pub(super) fn outputs(&mut self, host: usize, group: GroupId, outputs: Vec<Output>) -> Step {
         for output in &outputs {
             if let Output::Save(save) = output {
@@ -208,7 +208,7 @@ impl World<'_> {
         }
     }
 
-    /// A replica puts entries into its log.
+    /// Records the entries that a replica appends to its log.
     fn note(&mut self, host: usize, group: GroupId, save: &Save) -> Step {
         let (hosts, names) = (&mut self.hosts, &self.names);
         let Some(replica) = hosts[host].replica_mut(group) else {
@@ -252,8 +252,8 @@ impl World<'_> {
             return Ok(());
         };
         let next = replica.member.next_tick(now);
-        // A few times in a row are no harm. An engine that is about to be told of what happened has not
-        // said yet when it wants to be woken: after a long pause much happens before that.
+        // A few in a row are harmless. Do not count while a turn is scheduled: Raft has not yet
+        // reported its next wake-up, and after a long pause many events precede that.
         replica.hasty_ticks = match (next <= now.monotonic, replica.is_turning) {
             (false, _) => 0,
             (true, true) => replica.hasty_ticks,

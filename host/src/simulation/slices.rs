@@ -1,4 +1,5 @@
-//! Divided services on simulated hosts. Each begins in one partition, and gets the others amid the calls and faults.
+//! Partitioned services on simulated hosts. Each starts in one partition, and gains the others
+//! during the calls and faults.
 
 use super::events::{Local, SimEvent};
 use super::host::SimHost;
@@ -15,13 +16,13 @@ use crate::values::interface::without_version;
 use crate::values::partition::Slice;
 use std::sync::Arc;
 
-/// Within so many microseconds the next leader takes a step.
+/// Maximum microseconds until the next leader takes a step.
 const STEP_US: u64 = 60_000;
-/// What a step copies, at most: so little that one slice takes several.
+/// Maximum bytes copied per step: small enough that one slice takes several steps.
 const STEP_BYTES_MAX: u64 = 1_000;
 
 impl SimHost {
-    /// The name of the group to ask for a slice.
+    /// Returns the name of the group to call for a slice.
     pub(super) fn locate(&self, slot: &Slot, slice: Option<Slice>) -> String {
         let place = slice.map_or(0, |slice| {
             let stage = |partition| self.shown(slot, partition)?.stage(slice);
@@ -30,7 +31,7 @@ impl SimHost {
         group_name(slot, place)
     }
 
-    /// The group that a message is for.
+    /// Returns the group that a message is addressed to.
     pub(super) fn receiver(&self, message: &Message) -> Option<GroupId> {
         let slot = self.services.find(&message.service)?;
         let interface = without_version(&message.interface);
@@ -45,7 +46,7 @@ impl SimHost {
         self.node.as_ref()?.find(&self.locate(slot, slice))
     }
 
-    /// What its replica of a group shows to queries.
+    /// Returns the state that this host's replica of a group has published.
     pub(super) fn shown_of(&self, group: &str) -> Option<Arc<Snapshot>> {
         self.replica(self.node.as_ref()?.find(group)?)?
             .published
@@ -64,7 +65,7 @@ impl SimHost {
         self.services.iter().filter(|slot| is_divided(slot))
     }
 
-    /// None if its disk fails, which ends the host when its replicas notice.
+    /// Returns `None` if the disk fails, which crashes the host once its replicas notice.
     fn siblings(&self, slot: &Slot, count: u32, step_bytes: usize) -> Option<Siblings> {
         let shown = (0..slot.partitions()).map(|partition| self.shown(slot, partition));
         Siblings::new(shown, count, step_bytes).ok()
@@ -87,7 +88,7 @@ impl World<'_> {
         }
     }
 
-    /// One replica is shown the other partitions, and another one later.
+    /// Passes the other partitions' progress to one replica, and schedules the next step.
     pub(super) fn move_some(&mut self) -> Step {
         self.begin_moves();
         let host = self.any_host();
@@ -116,7 +117,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Whether every slice is where it is to be in the end.
+    /// Whether every slice is in its final partition.
     pub(super) fn is_divided(&self) -> bool {
         let host = &self.hosts[0];
         host.divided().all(|slot| {

@@ -1,55 +1,57 @@
-//! Which faults a seed has, and how much of each: some seeds have few and much of them, so that one kind does not hide what another would show.
+//! Swarm testing: each seed selects which faults occur and how often. Some seeds have only a few
+//! kinds at high rates, so that one kind does not mask bugs that another would reveal.
 
 use super::engine::EngineFaults;
 use super::network::LinkFaults;
 use super::plan::{Faults, Plan};
 use super::random::Random;
 
-/// How often a fault that may happen does, in a seed that has it.
+/// The fault rates of one seed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Swarm {
-    /// Mean time between two ends of a host, in microseconds.
+    /// Mean time between host crashes, in microseconds.
     pub end_us: Option<u64>,
-    /// Mean time between two pauses.
+    /// Mean time between pauses.
     pub pause_us: Option<u64>,
-    /// Mean time between two jumps of a wall clock.
+    /// Mean time between wall clock jumps.
     pub skew_us: Option<u64>,
-    /// Clocks run at speeds that differ by so many millionths.
+    /// Maximum clock drift in parts per million.
     pub drift_ppm: u64,
-    /// Mean time until a disk is full.
+    /// Mean time until a disk fills up.
     pub fill_us: Option<u64>,
-    /// Syncs that fail, of a thousand.
+    /// Failed syncs per thousand.
     pub failed_syncs: u32,
-    /// Mean time between two changes of what is cut.
+    /// Mean time between changes to the set of cut links.
     pub cut_us: Option<u64>,
-    /// Links go up and down.
+    /// Whether links flap.
     pub flaps: bool,
-    /// What single messages suffer.
+    /// Per-message fault rates.
     pub links: LinkFaults,
-    /// Mean time between two connections that break for nothing.
+    /// Mean time between spurious disconnects.
     pub alarm_us: Option<u64>,
-    /// Of a thousand ends of hosts, so many are noticed by nobody at once.
+    /// Host crashes per thousand that peers do not detect immediately.
     pub unnoticed: u32,
-    /// Mean time between two forged messages.
+    /// Mean time between forged messages.
     pub forgery_us: Option<u64>,
-    /// Mean time between two losses of a disk.
+    /// Mean time between disk losses.
     pub wipe_us: Option<u64>,
-    /// Mean time between two removals of a replica.
+    /// Mean time between replica removals.
     pub removal_us: Option<u64>,
-    /// What engines do wrong.
+    /// Raft fault rates.
     pub engines: EngineFaults,
-    /// Mean time between two orders that another host is to lead.
+    /// Mean time between leadership transfer requests.
     pub handover_us: Option<u64>,
-    /// What a host asks for of a state at once, so that states of all sizes have few parts in some seeds and hundreds in others.
+    /// The requested snapshot chunk size. It varies so that any state has a few chunks in some
+    /// seeds and hundreds in others.
     pub part_bytes: usize,
 }
 
-/// The shortest part of a state, and how often it may be doubled.
+/// The minimum chunk size, and how many times it may be doubled.
 const PART_BYTES_MIN: usize = 128;
 const PART_DOUBLINGS: u64 = 8;
 
 impl Swarm {
-    /// Of a seed.
+    /// Draws the fault rates for a seed.
     #[must_use]
     pub fn of(plan: &Plan, random: &mut Random) -> Self {
         let faults = plan.faults;
@@ -69,7 +71,8 @@ impl Swarm {
         let wipes = has(faults.crashes);
         let (refuses, traps) = (has(faults.crashes), has(faults.crashes));
         let hands_over = random.chance(300);
-        // Of two replicas none can be spared: the other one could not take the first back by itself.
+        // With two replicas, neither can be removed: the remaining one could not re-add the other
+        // by itself.
         let removes = faults.removals && plan.hosts > 2;
         let mut every = |is_on: bool, us: u64| is_on.then(|| us / 4 + random.below(us));
         swarm.end_us = every(ends, 1_200_000);
@@ -83,7 +86,7 @@ impl Swarm {
         swarm.wipe_us = every(wipes, 2_500_000);
         swarm.removal_us = every(removes, 1_500_000);
         swarm.flaps = flaps;
-        // By the seed alone: a fault more or less must not change it.
+        // Derived from the seed alone, so that adding or removing a fault does not change it.
         let doublings = Random::new(!plan.seed).below(PART_DOUBLINGS);
         swarm.part_bytes = PART_BYTES_MIN << doublings;
         let mut of_thousand = |is_on: bool, most: u64| {
@@ -106,7 +109,7 @@ impl Swarm {
         swarm
     }
 
-    /// All of them, as a host without others sees them.
+    /// Returns the rates of all faults that apply to a single host.
     fn alone(faults: Faults) -> Self {
         let every = |is_on: bool, us: u64| is_on.then_some(us);
         Self {

@@ -1,4 +1,4 @@
-//! Tells the workload what is committed and what was seen, in the order in which it is so.
+//! Reports commits and reads to the workload, in their serialization order.
 
 use super::history::{Caller, Cause, Made};
 use super::workload::{Committed, Looked, Request};
@@ -9,7 +9,7 @@ use crate::storage::state::GroupId;
 use serde_json::Value;
 use std::sync::Arc;
 
-/// What a command that changed nothing saw.
+/// The observation made by a command that changed nothing.
 pub(super) struct Sight {
     pub caller: Caller,
     pub request: Arc<Request>,
@@ -17,17 +17,17 @@ pub(super) struct Sight {
     pub result: Value,
 }
 
-/// A look at a state that may not be committed yet.
+/// A read of a state that may not be committed yet.
 pub(super) struct Look {
     pub host: usize,
     pub group: GroupId,
-    /// The last entry in it, and its term.
+    /// The index and term of the last entry in that state.
     pub seen: (u64, u64),
     pub sight: Sight,
 }
 
 impl World<'_> {
-    /// Takes notice of what a replica has applied.
+    /// Processes the entries that a replica has newly applied.
     pub(super) fn settle(&mut self, host: usize, group: GroupId) -> Step {
         loop {
             let Some(replica) = self.hosts[host].replica_mut(group) else {
@@ -35,7 +35,7 @@ impl World<'_> {
             };
             if replica.applied >= replica.member.group().committed().2 {
                 let last = replica.member.group().last_index();
-                // What was seen above entries that were dropped will never be.
+                // Discard reads of entries that were dropped, since those will never commit.
                 let is_there =
                     |look: &Look| (look.host, look.group) != (host, group) || look.seen.0 <= last;
                 self.looks.retain(is_there);
@@ -53,7 +53,8 @@ impl World<'_> {
         }
     }
 
-    /// A replica has applied an entry; if it is the first one, that is what is committed.
+    /// Handles an entry that a replica has applied. The first replica to apply an index defines
+    /// what is committed.
     fn applied(&mut self, host: usize, group: GroupId, index: u64, term: u64) -> Step {
         let durable = &self.invariants.durable;
         let Some(replica) = self.hosts[host].replica(group) else {
@@ -75,8 +76,9 @@ impl World<'_> {
                 self.names[host]
             ));
         }
-        // A change counts from when its leader has applied it: what was under way by then may be committed by the members before. Majorities of both have
-        // somebody in common, and the next change does not begin earlier.
+        // A membership change takes effect when its leader applies it, so entries in flight at that
+        // point may be committed by the previous members. The two majorities overlap, and the next
+        // change does not start earlier.
         let members = history.members().map_err(Stop::Violated)?;
         let by = |members| durable.commits(group, members, index, term);
         let is_common = by(&members).or_else(|error| match &history.members_before {
@@ -126,7 +128,7 @@ impl World<'_> {
                 arguments,
                 ..
             } => message = Some((function.as_str(), arguments.as_str())),
-            // For those who call it, nothing changes.
+            // A migration is invisible to callers.
             Cause::Migration => return Ok(()),
             Cause::Timer(key, _) => timer = Some(key.as_str()),
             Cause::Reply { tag, .. } => reply = Some(tag.as_str()),
@@ -145,8 +147,9 @@ impl World<'_> {
         self.workload.committed(&committed).map_err(Stop::Violated)
     }
 
-    /// A command that changed nothing has run. What it saw is told once everything that it saw is committed and nothing else; if more is committed
-    /// already, its replica has been replaced as leader, and its caller must not hear of it.
+    /// Handles a command that changed nothing. Its read is reported when exactly the entries that
+    /// it saw are committed. If more is already committed, its replica has been deposed, and its
+    /// caller must not get the result.
     pub(super) fn looked(&mut self, look: Look) -> Step {
         let through = self
             .histories
@@ -188,7 +191,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Tells of those who saw exactly what is committed now.
+    /// Reports the reads that saw exactly what is now committed.
     fn settle_looks(&mut self, group: GroupId, index: u64) -> Step {
         let (now, later) = std::mem::take(&mut self.looks)
             .into_iter()

@@ -1,7 +1,9 @@
-//! Simulated hosts take up other versions of their services as hosts do that follow the cluster's state: each says that it could, then one after another does,
-//! the leader last; and the next leader migrates what the version before wrote.
+//! Simulated hosts upgrade their services as real hosts do when they follow the cluster state. Each
+//! host reports that it is ready, and they then upgrade one at a time, with the leader last. The
+//! next leader migrates the previous version's state.
 //!
-//! Which of them a host runs is on its disk. A disk that is lost has the one with which everything began.
+//! A host's current version is stored on its disk. After a disk loss, the host runs the initial
+//! version.
 
 use super::events::{Local, SimEvent};
 use super::history::Cause;
@@ -19,15 +21,16 @@ use crate::storage::state::GroupId;
 use std::sync::Arc;
 use wasmtime::component::Val;
 
-/// Mean time between two steps of upgrades, in microseconds.
+/// Mean time between upgrade steps, in microseconds.
 const STEP_US: u64 = 40_000;
-/// Of a thousand steps, so many put another version in force.
+/// The probability per thousand that a step activates a new version.
 const BEGINS: u32 = 80;
-/// Of a thousand jobs, while so many run another step is taken, sooner than most of them end.
+/// The probability per thousand that an upgrade step occurs during a job, sooner than most jobs
+/// finish.
 const AMID_JOBS: u32 = 50;
 const AMID_JOB_US: u64 = 100;
 
-/// The version that runs a job of a replica.
+/// Returns the version that runs a replica's job.
 pub(super) fn writer(slot: &Slot, form: u64, mutant: Option<AnyMutant>) -> Option<Arc<Version>> {
     match mutant {
         Some(AnyMutant::Host(HostMutant::FormIgnored)) => slot.running(),
@@ -36,7 +39,7 @@ pub(super) fn writer(slot: &Slot, form: u64, mutant: Option<AnyMutant>) -> Optio
 }
 
 impl SimHost {
-    /// What only a process knows of upgrades is gone.
+    /// Clears the upgrade state that exists only in memory.
     pub fn forget_upgrades(&mut self) {
         self.ready.clear();
         for slot in self.services.iter() {
@@ -45,7 +48,7 @@ impl SimHost {
         }
     }
 
-    /// Whether it leads the group of a service.
+    /// Whether this host leads a service's group.
     fn leads(&self, service: &str) -> bool {
         let replica = self.node.as_ref().and_then(|node| {
             let group = node.find(service)?;
@@ -60,14 +63,14 @@ impl World<'_> {
         self.plan.mutant == Some(AnyMutant::Host(mutant))
     }
 
-    /// Upgrades begin, if there are any.
+    /// Schedules the next upgrade step, if the workload has upgrades.
     pub(super) fn begin_upgrades(&mut self) {
         if !self.workload.upgrades().is_empty() {
             self.soon(2 * STEP_US, SimEvent::Upgrade);
         }
     }
 
-    /// Whether all hosts run what is active, and every state is in its form.
+    /// Whether all hosts run the active version, and every state is in its form.
     pub(super) fn is_upgraded(&self) -> bool {
         self.workload.upgrades().iter().all(|(service, _)| {
             self.hosts.iter().all(|host| {
@@ -80,7 +83,7 @@ impl World<'_> {
         })
     }
 
-    /// A job begins, and may be under way when its service is replaced.
+    /// Sometimes schedules an upgrade step to overlap a job that is starting.
     pub(super) fn upgrade_soon(&mut self, host: usize, group: GroupId) {
         if !self.workload.upgrades().is_empty() && self.random.chance(AMID_JOBS) {
             self.soon_alive(host, AMID_JOB_US, Local::Upgrade(group));
@@ -96,7 +99,7 @@ impl World<'_> {
         }
     }
 
-    /// One host takes one step, if there is one for it, and another one later.
+    /// Makes one host take one step, if it has one, and schedules the next.
     pub(super) fn upgrade_some(&mut self) -> Step {
         if self.is_settling && self.is_upgraded() {
             return Ok(());
@@ -171,7 +174,7 @@ impl World<'_> {
         self.hosts[host].node.as_ref()?.find(service)
     }
 
-    /// A host whose disk was lost runs what everything began with.
+    /// Reverts a host that lost its disk to the initial versions.
     pub(super) fn downgrade(&mut self, host: usize) {
         let services = Arc::clone(&self.hosts[host].services);
         for service in std::mem::take(&mut self.hosts[host].upgraded) {
@@ -185,7 +188,8 @@ impl World<'_> {
         }
     }
 
-    /// A host that leads migrates what another version wrote; one that does not lets the version before go once it reads nothing any more.
+    /// A leader migrates the previous version's state. Any host releases the previous version once
+    /// the state is migrated.
     fn migrate(&mut self, host: usize, service: &str, next: &str) -> Step {
         let services = Arc::clone(&self.hosts[host].services);
         let running = services
@@ -228,7 +232,7 @@ impl World<'_> {
         self.step(host, group, Input::Group(event))
     }
 
-    /// The version on which a query runs.
+    /// Returns the version that runs a query.
     pub(super) fn reader(&self, slot: &Slot, meta: &Meta, query: &Query) -> Option<Arc<Version>> {
         match self.has(HostMutant::VersionMixed) {
             true => query.version.clone(),

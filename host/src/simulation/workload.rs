@@ -1,4 +1,4 @@
-//! What clients do in a simulation, and what they expect. Written for each application.
+//! The clients' calls and expectations in a simulation, written per application.
 
 use super::random::Random;
 use crate::call::call_error::CallError;
@@ -9,26 +9,26 @@ use std::fmt;
 /// A call that a client makes.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Request {
-    /// The service, by its name in the configuration.
+    /// The service's name in the configuration.
     pub service: String,
-    /// Its interface, as in WIT without a version.
+    /// The WIT interface name, without a version.
     pub interface: String,
     /// The function.
     pub function: String,
     /// A JSON array of the arguments.
     pub arguments: Value,
-    /// Its idempotency key. With one it is repeated until there is an answer.
+    /// The idempotency key. A call with a key is retried until it gets a response.
     pub key: Option<String>,
 }
 
-/// What a client learns.
+/// The outcome of a call, as seen by its client.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Heard {
-    /// The result, as JSON; null if the function has none.
+    /// The result as JSON, or null if the function has none.
     Result(Value),
-    /// An error that says that nothing was executed, or what was wrong.
+    /// An error, which either means that nothing was executed or describes the failure.
     Error(CallError),
-    /// Nothing: the host ended, or the answer got lost, and the call had no key to repeat it with.
+    /// No response. The host crashed or the response was lost, and the call had no key for a retry.
     Nothing,
 }
 
@@ -42,52 +42,54 @@ impl fmt::Display for Heard {
     }
 }
 
-/// An entry that is committed for good. They come in the order of the log, each once, whatever crashes there were.
+/// A permanently committed entry. Entries are reported in log order, exactly once, regardless of
+/// crashes.
 #[derive(Debug)]
 pub struct Committed<'a> {
     /// The service.
     pub service: &'a str,
-    /// Its index.
+    /// The log index.
     pub index: u64,
-    /// What was called.
+    /// The kind of call.
     pub kind: Kind,
-    /// The service's time in the call, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The service's time during the call, in milliseconds since the Unix epoch.
     pub time_ms: u64,
-    /// The client and its call, if it was one.
+    /// The client and its request, for a client call.
     pub request: Option<(usize, &'a Request)>,
-    /// The function and arguments of a message from another service, if it was one.
+    /// The function and arguments, for a message from another service.
     pub message: Option<(&'a str, &'a str)>,
-    /// The key of a timer, if it was one.
+    /// The key, for a timer.
     pub timer: Option<&'a str>,
-    /// The tag of a message, if it was the answer of one.
+    /// The tag, for the response to a message.
     pub reply: Option<&'a str>,
-    /// The result, as JSON; null if there is none.
+    /// The result as JSON, or null if there is none.
     pub result: &'a Value,
 }
 
-/// A query, or a command that changed nothing, has seen a service's state as its last committed entry left it.
+/// A query, or a command that changed nothing, which read a service's state as of its last
+/// committed entry.
 #[derive(Debug)]
 pub struct Looked<'a> {
     /// The service.
     pub service: &'a str,
     /// The client.
     pub client: usize,
-    /// What it called.
+    /// The client's request.
     pub request: &'a Request,
-    /// Whether it is a query: those follow the wall clock where that is ahead of the service's time.
+    /// Whether this is a query. Queries use the wall clock when it is ahead of the service's time.
     pub is_query: bool,
-    /// The service's time in the call, in milliseconds since 1970-01-01T00:00:00Z.
+    /// The service's time during the call, in milliseconds since the Unix epoch.
     pub time_ms: u64,
-    /// The result, as JSON; null if there is none.
+    /// The result as JSON, or null if there is none.
     pub result: &'a Value,
 }
 
-/// Asks services for what they know, at the end.
+/// Queries services at the end of a simulation.
 pub trait Look {
-    /// The result of a query, as JSON.
+    /// Runs a query and returns its result as JSON.
     ///
     /// # Errors
-    /// As the service says.
+    /// Returns the service's error.
     fn ask(
         &mut self,
         service: &str,
@@ -96,60 +98,61 @@ pub trait Look {
         arguments: Value,
     ) -> Result<Value, CallError>;
 
-    /// The time of a service in such a query, in milliseconds since 1970-01-01T00:00:00Z.
+    /// Returns a service's time in such a query, in milliseconds since the Unix epoch.
     fn time_ms(&self, service: &str) -> u64;
 }
 
-/// How services know whoever calls them in a simulation, where nobody says otherwise.
+/// The default caller name that services see in a simulation.
 pub const CALLER: &str = "simulation";
 
-/// What clients do and expect. Every method may find that something must not be so, and says what.
+/// The clients' calls and expectations. The checking methods return a description of any violation.
 pub trait Workload {
-    /// The services that it needs, by their names in the configuration; all if there is none here.
+    /// Returns the configured names of the required services. Empty means all.
     fn services(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// Services whose component is replaced in the middle of it, with those by the names in the configuration whose component takes its place, and migrates
-    /// what it wrote.
+    /// Returns the upgrades to perform during the run. Each pairs a service with the configured
+    /// service whose component replaces it and migrates its state.
     fn upgrades(&self) -> &'static [(&'static str, &'static str)] {
         &[]
     }
 
-    /// `limits.storage` of a service in this run, if it is not that of the configuration.
+    /// Overrides a service's `limits.storage` for this run.
     fn storage_bytes(&self, _service: &str) -> Option<u64> {
         None
     }
 
-    /// How services know a client.
+    /// Returns the caller name that services see for a client.
     fn caller(&self, _client: usize) -> &'static str {
         CALLER
     }
 
-    /// The next call of a client; none if it has nothing to do for now.
+    /// Returns a client's next call, or `None` if it is idle for now.
     fn next(&mut self, client: usize, random: &mut Random) -> Option<Request>;
 
-    /// A client has an answer. A result is that of a call that was told of before by [`committed`](Self::committed) or [`looked`](Self::looked).
+    /// Checks a client's response. Any result belongs to a call that was already reported through
+    /// [`committed`](Self::committed) or [`looked`](Self::looked).
     ///
     /// # Errors
-    /// What must not be so.
+    /// The violated expectation.
     fn heard(&mut self, client: usize, request: &Request, heard: &Heard) -> Result<(), String>;
 
-    /// An entry is committed.
+    /// Checks a committed entry.
     ///
     /// # Errors
-    /// What must not be so.
+    /// The violated expectation.
     fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String>;
 
-    /// Something was seen of a service, all of whose entries so far were told of.
+    /// Checks a read of a service, all of whose entries so far have been reported.
     ///
     /// # Errors
-    /// What must not be so.
+    /// The violated expectation.
     fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String>;
 
-    /// Everything is over, no message is on its way, and no fault happens any more.
+    /// Runs the final checks, once all calls and messages have completed and the faults have ended.
     ///
     /// # Errors
-    /// What must not be so.
+    /// The violated expectation.
     fn settled(&mut self, look: &mut dyn Look) -> Result<(), String>;
 }

@@ -1,7 +1,8 @@
-//! Runs one simulation: hosts, their clients, disks and the network between them, in one thread, on virtual time.
+//! Runs one simulation of hosts, clients, disks and the network, on one thread and on virtual time.
 //!
-//! Everything that happens is an event at a moment; the next one is taken, carried out, and may make others. Guests run in no time. Two runs
-//! of one plan do the same, which their traces show. First come clients and faults; then the faults end, and everything has to come to rest.
+//! It is a discrete-event loop: it takes the next event and executes it, which may schedule more.
+//! Guests run in zero time. Two runs of one plan are identical, as their traces show. Clients and
+//! faults run first. The faults then end, and the system must become quiescent.
 
 use super::events::{Events, Local, Scheduled, SimEvent};
 use super::guests::Guests;
@@ -24,37 +25,38 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// What is over without an end is a bug: retries of messages double up to a minute, so a few of them must fit.
+/// The time limit for becoming quiescent. Message retries back off up to a minute, so a few of them
+/// must fit.
 const SETTLING_MAX: Duration = Duration::from_secs(900);
-/// Calls that are not answered by then never are.
+/// Calls without a response by this time count as stuck.
 const WORK_MAX: Duration = Duration::from_secs(600);
-/// What has to happen by itself after the last fault gets so much time to happen, at least.
+/// The minimum time allowed for self-healing after the last fault.
 const SETTLING_MIN: Duration = Duration::from_secs(5);
-/// How long clients that have begun their last call wait for its end before the faults end.
+/// How long the faults continue after the last call has started, if clients are still waiting.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How long no client can begin a call before the faults end early.
+/// The faults end early if no client can start a call for this long.
 const STANDSTILL: Duration = Duration::from_secs(120);
 
-/// Of a thousand disks that may fill up, so many need room for whatever is written.
+/// When disks may fill up, the probability per thousand that a disk is copy-on-write.
 const COPIES_ON_WRITE: u32 = 300;
 
 #[derive(Default)]
 pub(super) struct Client {
-    /// What it waits for.
+    /// The pending request.
     pub request: Option<Arc<Request>>,
     /// The number of that call.
     pub call: u64,
-    /// Counts what it sends.
+    /// Counts the client's attempts.
     pub attempt: u64,
-    /// The host that it asks.
+    /// The host that the client calls.
     pub host: usize,
 }
 
-/// Why the loop does not go on as before.
+/// The reason a step was cut short.
 pub(super) enum Stop {
-    /// The host has ended.
+    /// The host crashed.
     Ended,
-    /// Something must not be so.
+    /// An invariant was violated.
     Violated(String),
 }
 
@@ -78,21 +80,21 @@ pub struct World<'a> {
     pub(super) report: Report,
     pub(super) is_settling: bool,
     settled_at: Duration,
-    /// When the last call was begun.
+    /// When the last call started.
     begun_at: Duration,
-    /// Where entries come from, by group, index and term.
+    /// The origins of entries, by group, index and term.
     pub(super) origins: BTreeMap<(GroupId, u64, u64), Origin>,
-    /// What commands that changed nothing have seen, as long as that is not committed.
+    /// Reads of still uncommitted state by commands that changed nothing.
     pub(super) looks: Vec<Look>,
-    /// Results of calls that took effect or looked, and were not heard of yet.
+    /// Results of calls that committed or read, which their clients have not received yet.
     pub(super) results: BTreeMap<Caller, Vec<Value>>,
-    /// Attempts of clients that were told that they had no effect.
+    /// Client attempts that were reported as having no effect.
     pub(super) denied: BTreeSet<(usize, u64)>,
-    /// Attempts of clients that had one.
+    /// Client attempts that took effect.
     pub(super) effects: BTreeSet<(usize, u64)>,
     pub(super) events: Events,
     pub(super) begun: u64,
-    /// Services of which another version is active.
+    /// Services with an active new version.
     pub(super) upgrading: BTreeSet<&'static str>,
     story: VecDeque<String>,
 }
@@ -101,10 +103,10 @@ impl<'a> World<'a> {
     /// Runs a plan.
     ///
     /// # Errors
-    /// What must never happen has happened.
+    /// An invariant was violated.
     ///
     /// # Panics
-    /// The plan has no host, or more than can be simulated.
+    /// If the plan has no hosts, or more than can be simulated.
     pub fn run(
         guests: &'a Guests,
         plan: &'a Plan,
@@ -150,7 +152,7 @@ impl<'a> World<'a> {
             upgrading: BTreeSet::new(),
             story: VecDeque::new(),
         };
-        // A host that panics is as wrong as one that lies, and is to be told of in the same way.
+        // A host panic is a violation like any other, and is reported in the same way.
         let ran = catch_unwind(AssertUnwindSafe(|| {
             world.prepare();
             world.work()
@@ -211,7 +213,8 @@ impl<'a> World<'a> {
                 let idle = self.now.saturating_sub(self.begun_at);
                 let is_over =
                     self.begun >= self.plan.calls && (idle >= PATIENCE || self.clients_are_idle());
-                // Faults that never pause may keep a group from electing anybody, or a replica from fetching its state. That has to end with them.
+                // Constant faults may prevent an election or a snapshot fetch. Progress must resume
+                // once they end.
                 if is_over || idle >= STANDSTILL {
                     self.settle_down();
                 }
@@ -264,7 +267,7 @@ impl<'a> World<'a> {
         self.clients.iter().all(|client| client.request.is_none())
     }
 
-    /// A client begins a call.
+    /// Counts a call that a client starts.
     pub(super) fn count_begun(&mut self) {
         self.begun += 1;
         self.begun_at = self.now;
@@ -279,14 +282,15 @@ impl<'a> World<'a> {
         self.after(SETTLING_MAX, SimEvent::Overdue);
     }
 
-    /// Whether nothing is left to be done.
+    /// Whether the system is quiescent.
     fn is_quiet(&self) -> bool {
         let is_early = self.now < self.settled_at + SETTLING_MIN;
         if is_early || !self.clients_are_idle() || !self.is_complete() || !self.is_upgraded() {
             return false;
         }
         let walls = self.hosts.iter().map(|host| host.now().wall_ms);
-        // Clocks drift apart, and a service that always has a timer for the next second is never without one that is due by the fastest.
+        // Use the slowest clock. Clocks drift apart, so a service that always sets a timer for the
+        // next second always has one due on the fastest clock.
         let wall_ms = walls.min().unwrap_or(0);
         let is_done = |history: &History| {
             let timer = history.timers.first();
@@ -312,7 +316,7 @@ impl<'a> World<'a> {
             let mut look = super::look::Looker::on(&self.hosts[host]);
             self.workload.settled(&mut look).map_err(Stop::Violated)?;
         }
-        // Once more from what is on the disks.
+        // Check again after recovering from the disks.
         for host in 0..self.hosts.len() {
             self.hosts[host].node = None;
             self.hosts[host].life += 1;
@@ -327,7 +331,8 @@ impl<'a> World<'a> {
         self.check_states(false)
     }
 
-    /// Compares what replicas have with what was committed; whether they have all of it.
+    /// Compares the replicas' states with the history. With `is_all`, they must also be fully up to
+    /// date.
     fn check_states(&self, is_all: bool) -> Step {
         for (id, (name, history)) in &self.histories {
             for host in &self.hosts {
@@ -350,7 +355,7 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    /// Compares what hosts have on their disks with what they keep.
+    /// Compares the hosts' disk usage with their live data.
     fn check_proportion(&self) -> Step {
         for host in &self.hosts {
             let replicas = host.node.iter().flat_map(|node| node.replicas.values());
@@ -367,19 +372,19 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    /// What happens after a time, whatever becomes of hosts.
+    /// Schedules a global event after `time`.
     pub(super) fn after(&mut self, time: Duration, happening: SimEvent) {
         self.events
             .add(self.now + time, Scheduled::Anywhere(happening));
     }
 
-    /// What happens within so many microseconds, whatever becomes of hosts.
+    /// Schedules a global event within `within_us` microseconds.
     pub(super) fn soon(&mut self, within_us: u64, happening: SimEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
         self.after(time, happening);
     }
 
-    /// What happens on a host at a moment, in whichever life.
+    /// Schedules an event on a host, in any incarnation.
     pub(super) fn on(&mut self, host: usize, at: Duration, local: Local) {
         self.events.add(
             at,
@@ -391,25 +396,25 @@ impl<'a> World<'a> {
         );
     }
 
-    /// What happens on a host within so many microseconds, in whichever life.
+    /// Schedules an event on a host within `within_us` microseconds, in any incarnation.
     pub(super) fn soon_on(&mut self, host: usize, within_us: u64, local: Local) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
         self.on(host, self.now + time, local);
     }
 
-    /// What happens on a host at a moment, if it lives until then.
+    /// Schedules an event on a host, unless the host crashes first.
     pub(super) fn alive(&mut self, host: usize, at: Duration, local: Local) {
         let life = self.hosts[host].life;
         self.events.add(at, Scheduled::On { host, life, local });
     }
 
-    /// What happens on a host within so many microseconds, if it lives until then.
+    /// Schedules an event on a host within `within_us` microseconds, unless the host crashes first.
     pub(super) fn soon_alive(&mut self, host: usize, within_us: u64, local: Local) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
         self.alive(host, self.now + time, local);
     }
 
-    /// Adds numbers to the trace.
+    /// Hashes numbers into the trace.
     pub(super) fn trace(&mut self, numbers: &[u64]) {
         for number in numbers {
             // FNV-1a, a word at a time.
@@ -417,7 +422,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Adds a line to the story.
+    /// Adds a line to the event log.
     pub(super) fn tell(&mut self, line: impl FnOnce() -> String) {
         let max = self.plan.story_lines_max;
         if max > 0 {
@@ -434,7 +439,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Adds a line about a host to the story.
+    /// Adds a line about a host to the event log.
     pub(super) fn tell_of(&mut self, host: usize, line: impl FnOnce() -> String) {
         if self.plan.story_lines_max > 0 {
             let name = self.names[host].clone();
@@ -442,18 +447,18 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Any host.
+    /// Picks a random host.
     pub(super) fn any_host(&mut self) -> usize {
         usize::try_from(self.random.below(self.hosts.len() as u64)).unwrap_or(0)
     }
 
-    /// The host of a name.
+    /// Returns the index of the host called `name`.
     pub(super) fn find_host(&self, name: &HostName) -> Option<usize> {
         self.names.iter().position(|known| known == name)
     }
 }
 
-/// What a panic says.
+/// Returns a panic's message.
 fn text(panic: &(dyn Any + Send)) -> &str {
     let owned = || panic.downcast_ref::<String>().map(String::as_str);
     let literal = || panic.downcast_ref::<&str>().copied();

@@ -1,4 +1,4 @@
-//! What a host keeps: the log and the state store on its disk, and what services keep in its memory for a while.
+//! A host's storage: the log and the state store on disk, and services' temporary data in memory.
 
 pub mod quota;
 pub mod scratch;

@@ -1,26 +1,28 @@
-//! How much a service may store: `limits.storage`, and what lies beyond it for calls that take something away.
+//! Storage quotas: `limits.storage`, plus a reserve for calls that delete.
 //!
-//! A service that has all it may has to be able to delete. Many note a deletion, in a history or as a mark, and such a note may take more room than what it is
-//! about. So a call that takes keys away, and no fewer than it adds, may go beyond the limit by a part of it.
+//! A service at its limit must still be able to delete. Many services record a deletion in a
+//! history or as a tombstone, which may be larger than the deleted data. A call that removes keys,
+//! and at least as many as it adds, may therefore exceed the limit by a fraction.
 
-/// The part of the limit that only calls which delete may use: notes are small beside what they are about, so that is enough for deleting most of it.
+/// The reserve for deleting calls is the limit divided by this. Deletion records are small relative
+/// to the data, so this is enough to delete most of it.
 const DELETING_PART: u64 = 16;
 
-/// What a call changes.
+/// A call's effect on storage usage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Change {
-    /// What is stored before it, in bytes.
+    /// Bytes stored before the call.
     pub before: u64,
-    /// And after it.
+    /// Bytes stored after the call.
     pub after: u64,
-    /// Keys that get a value and had none.
+    /// The number of keys created.
     pub added: u64,
-    /// Keys that had a value and have none then.
+    /// The number of keys deleted.
     pub removed: u64,
 }
 
 impl Change {
-    /// Whether a service may make it that may store `bytes_max`.
+    /// Whether the change is allowed under a quota of `bytes_max`.
     #[must_use]
     pub fn is_within(self, bytes_max: u64) -> bool {
         let deletes = self.removed > 0 && self.removed >= self.added;
@@ -29,7 +31,7 @@ impl Change {
         } else {
             0
         };
-        // A call that frees room may do so even where a limit was lowered below what is stored.
+        // A call that frees space is allowed even if the limit was lowered below current usage.
         self.after <= bytes_max.saturating_add(reserve) || self.after <= self.before
     }
 }

@@ -1,28 +1,31 @@
-//! Host-local, bounded, expiring values of a service that keeps no durable state: what `bookshop:platform/scratch` works on.
+//! Host-local, bounded, expiring values for a service without durable state. This backs
+//! `bookshop:platform/scratch`.
 //!
-//! A value changes only by compare-and-set on its revision, so concurrent calls of one service cannot overwrite each other unseen.
+//! A value changes only by compare-and-set on its revision, so concurrent calls of one service
+//! cannot silently overwrite each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Memory that an entry takes besides its key and value, about.
+/// Approximate memory overhead per entry.
 const ENTRY_BYTES: usize = 160;
-/// Longest key.
+/// Maximum key length.
 const KEY_BYTES_MAX: usize = 256;
-/// Entries removed at most while one is added. More than one, so that expired ones cannot pile up.
+/// Maximum expired entries removed per insert. More than one, so that they cannot pile up.
 const EXPIRED_PER_PUT: usize = 4;
 
-/// Why a value was not changed.
+/// The reason a value was not changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ScratchError {
-    /// The value has another revision than the caller saw; this one, or none if there is no value.
+    /// The revision differs from the one that the caller saw. Contains the current revision, or
+    /// `None` if there is no value.
     #[error("the value was changed by another call")]
     Conflict(Option<u64>),
-    /// The key or the value is larger than a value may be.
+    /// The key or the value exceeds the size limit.
     #[error("the key or the value is too large")]
     TooLarge,
-    /// The service has as much as it may.
+    /// The service has reached its scratch limit.
     #[error("the service has no room left")]
     Full,
 }
@@ -48,7 +51,7 @@ struct Value {
 }
 
 impl Scratch {
-    /// No values; keys and values may take `bytes_max` in all.
+    /// Creates an empty store limited to `bytes_max` of keys and values.
     #[must_use]
     pub fn new(bytes_max: u64) -> Self {
         Self {
@@ -57,7 +60,7 @@ impl Scratch {
         }
     }
 
-    /// The value of `key` at `now`, with its revision.
+    /// Returns the value of `key` at `now`, with its revision.
     #[must_use]
     pub fn get(&self, now: Duration, key: &str) -> Option<(Arc<[u8]>, u64)> {
         let inner = self.lock();
@@ -65,10 +68,11 @@ impl Scratch {
         Some((Arc::clone(&value.bytes), value.revision))
     }
 
-    /// Sets `key` if its revision is still `revision` (none: if there is no value), for `ttl`. Returns the new revision.
+    /// Sets `key` for `ttl` if its revision is still `revision`, where `None` means absent. Returns
+    /// the new revision.
     ///
     /// # Errors
-    /// See [`ScratchError`]; nothing was changed.
+    /// See [`ScratchError`]. Nothing changes on failure.
     pub fn put_if(
         &self,
         now: Duration,
@@ -89,7 +93,7 @@ impl Scratch {
             .get(key)
             .map_or(0, |value| ENTRY_BYTES + key.len() + value.bytes.len());
         if inner.bytes + added - replaced > self.bytes_max {
-            // Before giving up, everything that has expired goes, however much it is.
+            // Before giving up, remove all expired entries, however many there are.
             inner.expire(now, usize::MAX);
             if inner.bytes + added > self.bytes_max + replaced {
                 return Err(ScratchError::Full);
@@ -118,7 +122,7 @@ impl Scratch {
     /// Removes `key` if its revision is still `revision`.
     ///
     /// # Errors
-    /// [`ScratchError::Conflict`]; nothing was changed.
+    /// [`ScratchError::Conflict`]. Nothing changes on failure.
     pub fn delete_if(&self, now: Duration, key: &str, revision: u64) -> Result<(), ScratchError> {
         let mut inner = self.lock();
         inner.check(now, key, Some(revision))?;

@@ -1,9 +1,12 @@
-//! The ordered keys of a service: what `bookshop:platform/storage` works on.
+//! A service's ordered keys, which back `bookshop:platform/storage`.
 //!
-//! Today they are kept in memory and do not survive the host (`storage = "volatile"`); the contract towards the guest is the
-//! final one: each call sees the state as if no other ran beside it, and all its writes take effect together when it succeeds,
-//! or none of them. Calls run side by side all the same: what a call read is compared when it commits, and a call that read what
-//! another has changed since runs again. A lock held through a call would make each wait for the turn of the one before it on its thread.
+//! This implementation is in memory and does not survive the host (`storage = "volatile"`). The
+//! guest's contract is the same as for durable state: each call sees the state as if it ran alone,
+//! and its writes take effect atomically if it succeeds.
+//!
+//! Calls still run concurrently, with optimistic concurrency control. A call's reads are validated
+//! when it commits, and it is rerun if another call has changed them. A lock held for a whole call
+//! would make each call wait for the previous one to be scheduled on its thread.
 
 use super::quota::Change;
 use crate::os::Clock;
@@ -14,29 +17,30 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 
-/// A key, or a value.
+/// A key or a value.
 pub type Bytes = Vec<u8>;
 
-/// Memory that an entry takes besides its key and value, about.
+/// Approximate memory overhead per entry.
 const ENTRY_BYTES: usize = 64;
 
-/// Why a call's writes did not take effect.
+/// The reason a call's writes did not take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommitError {
-    /// Another call changed what this one read: it has to run again.
+    /// Another call changed what this one read, so it must be rerun.
     #[error("another call changed what this one read")]
     Conflict,
-    /// The service has as much as it may.
+    /// The service has reached its storage limit.
     #[error(transparent)]
     Full(#[from] Full),
 }
 
-/// The service has as much as it may.
+/// The service has reached its storage limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the service stores as much as it may; raise limits.storage, or delete something")]
 pub struct Full;
 
-/// How long a call that was overtaken waits for others that were. It goes on without its turn then: it may be one of them that waits for it.
+/// How long a conflicted call waits for other conflicted calls. It then continues without its turn,
+/// because one of them may be waiting for it.
 const TURN_WITHIN: Duration = Duration::from_millis(500);
 
 /// The keys of one service on one host.
@@ -51,7 +55,7 @@ pub struct Storage {
 struct Committed {
     values: BTreeMap<Bytes, Stored>,
     bytes: usize,
-    /// Commits with writes so far, which is also the version of what the last one wrote.
+    /// The number of commits with writes so far, which is also the version of the latest writes.
     commits: u64,
 }
 
@@ -64,7 +68,7 @@ struct Stored {
 const ABSENT: u64 = 0;
 
 impl Storage {
-    /// No keys; keys and values may take `bytes_max` in all.
+    /// Creates an empty store limited to `bytes_max` of keys and values.
     #[must_use]
     pub fn new(bytes_max: u64) -> Self {
         Self {
@@ -74,13 +78,13 @@ impl Storage {
         }
     }
 
-    /// Bytes that keys and values take.
+    /// Returns the total size of keys and values.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.lock().bytes as u64
     }
 
-    /// Begins the work of one call.
+    /// Starts a transaction for one call.
     #[must_use]
     pub fn begin(&self) -> Transaction {
         Transaction {
@@ -92,8 +96,9 @@ impl Storage {
         }
     }
 
-    /// Waits for the turn of a call that was overtaken and runs again. Those go one after another: where many change the same key they would go on
-    /// overtaking each other, and this way only those that have just come are in the way.
+    /// Waits for the turn of a call that is rerun after a conflict. Reruns are serialized, because
+    /// many calls on one key would otherwise keep conflicting. A rerun can then conflict only with
+    /// newly arrived calls.
     pub async fn turn(&self, clock: &dyn Clock) -> Option<Turn> {
         let overtaken = Arc::clone(&self.overtaken).lock_owned();
         timeout(clock, TURN_WITHIN, overtaken).await.ok().map(Turn)
@@ -106,30 +111,31 @@ impl Storage {
     }
 }
 
-/// The turn of a call that was overtaken, until it is dropped.
+/// A conflicted call's turn, held until dropped.
 pub struct Turn(#[expect(dead_code, reason = "it is held, not read")] OwnedMutexGuard<()>);
 
-/// The work of one call. Dropping it undoes its writes.
+/// One call's transaction. Dropping it rolls back its writes.
 pub struct Transaction {
     storage: Storage,
     /// The versions of the keys that were read.
     reads: BTreeMap<Bytes, u64>,
-    /// The number of commits at the first scan. A scan reads what is not there as well, so any commit since is a conflict.
+    /// The commit count at the first scan. A scan also reads the absence of keys, so any later
+    /// commit is a conflict.
     scanned_at: Option<u64>,
-    /// What the call wrote; none is a deletion.
+    /// The call's writes. `None` is a deletion.
     writes: BTreeMap<Bytes, Option<Bytes>>,
     written_bytes: usize,
 }
 
 impl Transaction {
-    /// What is stored, and what may be, in bytes.
+    /// Returns the storage usage and the quota, in bytes.
     #[must_use]
     pub fn usage(&self) -> (u64, u64) {
         let stored = self.storage.lock().bytes;
         (stored as u64, self.storage.bytes_max as u64)
     }
 
-    /// The value of `key`, as this call left it.
+    /// Returns the value of `key`, including this call's writes.
     #[must_use]
     pub fn get(&mut self, key: &[u8]) -> Option<Bytes> {
         if let Some(written) = self.writes.get(key) {
@@ -138,7 +144,8 @@ impl Transaction {
         let committed = self.storage.lock();
         let stored = committed.values.get(key);
         let version = stored.map_or(ABSENT, |stored| stored.version);
-        // The first look counts: if a later one differs, the call has already seen two states and must run again.
+        // Keep the version of the first read. If a later read differs, the call has seen two states
+        // and must be rerun.
         if !self.reads.contains_key(key) {
             self.reads.insert(key.to_vec(), version);
         }
@@ -148,7 +155,7 @@ impl Transaction {
     /// Sets `key`.
     ///
     /// # Errors
-    /// [`Full`]: this call alone writes more than the service may store. What it would exceed together with the rest is noticed when it commits.
+    /// [`Full`] if this call's writes alone exceed the quota. The total is checked at commit.
     pub fn set(&mut self, key: Bytes, value: Bytes) -> Result<(), Full> {
         self.written_bytes += size(&key, &value);
         if self.written_bytes > self.storage.bytes_max {
@@ -158,14 +165,15 @@ impl Transaction {
         Ok(())
     }
 
-    /// Deletes `key`; whether there was a value.
+    /// Deletes `key` and returns whether it existed.
     pub fn delete(&mut self, key: Bytes) -> bool {
         let was_there = self.get(&key).is_some();
         self.writes.insert(key, None);
         was_there
     }
 
-    /// The first `limit` keys from `low` up to, but not including, `high`, with their values; the last ones, downwards, if `reverse`.
+    /// Returns the first `limit` pairs from `low` (inclusive) to `high` (exclusive). With
+    /// `reverse`, returns the last ones in descending order.
     #[must_use]
     pub fn scan(
         &mut self,
@@ -209,10 +217,10 @@ impl Transaction {
         !self.writes.is_empty()
     }
 
-    /// Makes the writes of the call take effect, if what it read is still so.
+    /// Commits the call's writes if its reads are still current.
     ///
     /// # Errors
-    /// See [`CommitError`]; nothing was changed.
+    /// See [`CommitError`]. Nothing changes on failure.
     pub fn commit(self) -> Result<(), CommitError> {
         let mut committed = self.storage.lock();
         let version = |key: &Bytes| {
@@ -268,7 +276,7 @@ fn size(key: &[u8], value: &[u8]) -> usize {
 
 type Pair<'a> = (&'a Bytes, Option<&'a Bytes>);
 
-/// Merges two iterators that are sorted by `before`; where both have a key, the written one is taken.
+/// Merges two iterators that are sorted by `before`. If both have a key, the written pair wins.
 fn merge<'a>(
     committed: impl Iterator<Item = Pair<'a>>,
     written: impl Iterator<Item = Pair<'a>>,

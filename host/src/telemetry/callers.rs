@@ -1,25 +1,28 @@
-//! What came of calls of one service, by who made them: the lines between services in the console.
+//! Per-caller call statistics for one service. The console draws them as edges between services.
 //!
-//! Counted where a call begins, as its caller sees it: with the way to another host, and attempts there.
+//! Calls are counted at their origin, from the caller's perspective, so they include network time
+//! and retries on other hosts.
 
 use super::{Figures, FiguresSnapshot};
 use arc_swap::ArcSwap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Callers that are told apart. Services and ways in are few; programs with certificates of their own may be many, and are one caller beyond that.
+/// Maximum number of distinct callers. Services and entry points are few, but there may be many
+/// clients with individual certificates. Callers beyond the limit share one entry.
 const CALLERS_MAX: usize = 32;
-/// The name of those beyond it.
+/// The name of the shared overflow entry.
 const OTHERS: &str = "others";
 
 type Known = BTreeMap<Arc<str>, Arc<Figures>>;
 
-/// Figures for each caller. Looked up without a lock or a counter that all threads share, since every call is counted.
+/// Statistics per caller. Every call is counted, so lookups use no lock and no counter shared by
+/// all threads.
 #[derive(Default)]
 pub struct Callers(ArcSwap<Known>);
 
 impl Callers {
-    /// Counts a call of `caller`.
+    /// Records a call from `caller`.
     pub fn count(&self, caller: &Arc<str>, count: impl FnOnce(&Figures)) {
         if !self.0.load().contains_key(caller) {
             self.add(caller);
@@ -45,7 +48,7 @@ impl Callers {
         });
     }
 
-    /// The figures of all callers now.
+    /// Returns the current statistics of all callers.
     #[must_use]
     pub fn snapshot(&self) -> Vec<(Arc<str>, FiguresSnapshot)> {
         let known = self.0.load();

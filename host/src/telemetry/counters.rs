@@ -1,12 +1,13 @@
-//! What calls cost a host beside time, counted since it started: instances, commands, steps of the consensus engine, messages, and writes of the log.
+//! Resource counters since host start: instances, commands, Raft steps, messages and log writes.
 //!
-//! Unlike times these are the same on every machine. `tests/it/costs.toml` has those of a checkout.
+//! Unlike timings, these counts are the same on every machine. `tests/it/costs.toml` lists them for
+//! a checkout.
 
 use serde::{Deserialize, Serialize};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// What the calls of one service cost one host.
+/// The resource usage of one service on one host.
 #[derive(Default)]
 pub struct Counters {
     instances: AtomicU64,
@@ -19,60 +20,60 @@ pub struct Counters {
     instance_bytes: AtomicU64,
 }
 
-/// [`Counters`] at one moment, of one host or several.
+/// A snapshot of [`Counters`] from one or more hosts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountersSnapshot {
-    /// Instances of its component that were created.
+    /// Component instances created.
     pub instances: u64,
-    /// Commands, and handlers of timers and answers, that ran on its replicated state.
+    /// Commands, timer handlers and response handlers run against the replicated state.
     pub commands: u64,
-    /// How often the consensus engine was told of something; that time passed does not count.
+    /// Raft steps, excluding ticks.
     pub consensus_steps: u64,
-    /// Messages that its replica sent to others.
+    /// Raft messages sent to other replicas.
     pub consensus_messages: u64,
-    /// Messages of its outbox that were delivered and answered.
+    /// Outbox messages that were delivered and received a response.
     pub messages_delivered: u64,
-    /// CPU time of its instances, in nanoseconds.
+    /// CPU time of the instances, in nanoseconds.
     #[serde(default)]
     pub cpu_ns: u64,
-    /// Memory that its instances have now, those included that wait for their next call.
+    /// Current memory of the instances, including idle ones.
     #[serde(default)]
     pub memory_bytes: u64,
-    /// The most memory that an instance had after a call. `limits.memory` bounds it.
+    /// Peak memory of a single instance after a call. Bounded by `limits.memory`.
     #[serde(default)]
     pub instance_bytes: u64,
 }
 
 impl Counters {
-    /// An instance was created.
+    /// Counts a new instance.
     pub fn instantiated(&self) {
         add(&self.instances, 1);
     }
 
-    /// A command or a handler ran.
+    /// Counts a command or handler run.
     pub fn commanded(&self) {
         add(&self.commands, 1);
     }
 
-    /// The consensus engine was told of something so many times.
+    /// Counts Raft steps.
     pub fn stepped(&self, steps: u64) {
-        // Most turns have none.
+        // Most iterations have no steps.
         if steps > 0 {
             add(&self.consensus_steps, steps);
         }
     }
 
-    /// The replica sent a message to another one.
+    /// Counts a message to another replica.
     pub fn sent(&self) {
         add(&self.consensus_messages, 1);
     }
 
-    /// A message of the outbox was answered.
+    /// Counts an outbox message that received a response.
     pub fn delivered(&self) {
         add(&self.messages_delivered, 1);
     }
 
-    /// An instance computed for so long.
+    /// Adds CPU time used by an instance.
     pub fn computed(&self, time: Duration) {
         add(
             &self.cpu_ns,
@@ -80,25 +81,25 @@ impl Counters {
         );
     }
 
-    /// An instance got so much more memory.
+    /// Records the growth of an instance's memory.
     pub fn grew(&self, bytes: usize) {
         add(&self.memory_bytes, bytes as u64);
     }
 
-    /// An instance with so much memory is gone.
+    /// Subtracts the memory of a dropped instance.
     pub fn freed(&self, bytes: usize) {
         self.memory_bytes.fetch_sub(bytes as u64, Ordering::Relaxed);
     }
 
-    /// An instance has so much memory after a call.
+    /// Records an instance's memory size after a call.
     pub fn held(&self, bytes: u64) {
-        // It is written once for many calls, so they do not take it from one another.
+        // The maximum rarely changes, so read first to avoid cache-line contention.
         if bytes > get(&self.instance_bytes) {
             self.instance_bytes.fetch_max(bytes, Ordering::Relaxed);
         }
     }
 
-    /// The counts now.
+    /// Returns the current counts.
     #[must_use]
     pub fn snapshot(&self) -> CountersSnapshot {
         CountersSnapshot {
@@ -115,7 +116,7 @@ impl Counters {
 }
 
 impl CountersSnapshot {
-    /// Adds those of another host.
+    /// Merges in another host's counts.
     pub fn merge(&mut self, other: &Self) {
         self.instances += other.instances;
         self.commands += other.commands;
@@ -128,7 +129,7 @@ impl CountersSnapshot {
     }
 }
 
-/// What was written to the log that all replicas of a host share.
+/// Write counters for the log that all replicas on a host share.
 #[derive(Default)]
 pub struct LogCounters {
     entries: AtomicU64,
@@ -136,30 +137,30 @@ pub struct LogCounters {
     bytes: AtomicU64,
 }
 
-/// [`LogCounters`] at one moment.
+/// A snapshot of [`LogCounters`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogSnapshot {
-    /// Entries that were appended.
+    /// Entries appended.
     pub entries: u64,
-    /// Syncs that made them, and the replicas' own records, durable.
+    /// Syncs that persisted entries and the replicas' own records.
     pub syncs: u64,
-    /// Bytes that were written.
+    /// Bytes written.
     pub bytes: u64,
 }
 
 impl LogCounters {
-    /// So many entries were appended.
+    /// Counts appended entries.
     pub fn appended(&self, entries: u64) {
         add(&self.entries, entries);
     }
 
-    /// So much was written.
+    /// Counts syncs and written bytes.
     pub fn written(&self, syncs: u64, bytes: u64) {
         add(&self.syncs, syncs);
         add(&self.bytes, bytes);
     }
 
-    /// The counts now.
+    /// Returns the current counts.
     #[must_use]
     pub fn snapshot(&self) -> LogSnapshot {
         LogSnapshot {

@@ -1,15 +1,16 @@
-//! Writes figures in the text format that Prometheus and its many relatives read (version 0.0.4).
+//! Writes metrics in the Prometheus text exposition format (version 0.0.4).
 //!
-//! Knows no figure by name: who has some says what they are called, and bounds their labels.
+//! This module defines no metrics. Callers supply the names and bound the label cardinality.
 
 use super::histogram::Snapshot;
 use std::fmt::{Display, Write};
 use std::time::Duration;
 
-/// What the answer is, as the format wants it said.
+/// The content type that the format requires.
 pub const MEDIA: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// Upper bounds of the buckets of a latency, as written and as a length of time: from a call within one host to one that waits for its deadline.
+/// Upper bounds of the latency buckets, as label value and duration. They range from a local call
+/// to one that runs into its deadline.
 const BOUNDS: [(&str, Duration); 16] = [
     ("0.0001", Duration::from_micros(100)),
     ("0.00025", Duration::from_micros(250)),
@@ -29,33 +30,33 @@ const BOUNDS: [(&str, Duration); 16] = [
     ("10", Duration::from_secs(10)),
 ];
 
-/// What tells one figure of a family from another: names and values.
+/// The label names and values that identify a series within a family.
 pub type Labels<'a> = &'a [(&'a str, &'a str)];
 
-/// The figures of one moment.
+/// The output of one scrape.
 #[derive(Debug, Default)]
 pub struct Page(String);
 
-/// All figures of one name. One without any is not written.
+/// All series of one metric name. An empty family is omitted.
 pub struct Family<'a> {
     page: &'a mut String,
     name: &'a str,
-    /// What stands before the first of them.
+    /// The `HELP` and `TYPE` lines, written before the first sample.
     head: Option<String>,
 }
 
 impl Page {
-    /// Something that only grows, from when the host started. Its name ends with `_total`.
+    /// Starts a counter, which only increases from host start. Its name ends with `_total`.
     pub fn counter<'a>(&'a mut self, name: &'a str, help: &str) -> Family<'a> {
         self.family(name, "counter", help)
     }
 
-    /// Something that goes up and down.
+    /// Starts a gauge, which can rise and fall.
     pub fn gauge<'a>(&'a mut self, name: &'a str, help: &str) -> Family<'a> {
         self.family(name, "gauge", help)
     }
 
-    /// How often something had which size. A length of time has a name that ends with `_seconds`.
+    /// Starts a histogram. The name of a duration histogram ends with `_seconds`.
     pub fn histogram<'a>(&'a mut self, name: &'a str, help: &str) -> Family<'a> {
         self.family(name, "histogram", help)
     }
@@ -69,7 +70,7 @@ impl Page {
         }
     }
 
-    /// The text.
+    /// Returns the rendered text.
     #[must_use]
     pub fn into_text(self) -> String {
         self.0
@@ -77,19 +78,20 @@ impl Page {
 }
 
 impl Family<'_> {
-    /// Adds a figure.
+    /// Adds a sample.
     pub fn is(&mut self, labels: Labels, value: impl Display) {
         self.line("", labels, None, value);
     }
 
-    /// Adds one if it is known.
+    /// Adds a sample if the value is known.
     pub fn may_be(&mut self, labels: Labels, value: Option<impl Display>) {
         if let Some(value) = value {
             self.is(labels, value);
         }
     }
 
-    /// Adds latencies that took `total` together. A bound is exact to 1.6 %, as the latencies are.
+    /// Adds a latency histogram whose sum is `total`. Bucket bounds are accurate to 1.6 %, like the
+    /// latencies.
     pub fn took(&mut self, labels: Labels, latencies: &Snapshot, total: Duration) {
         let counts = latencies.up_to(&BOUNDS.map(|(_, bound)| bound));
         for ((bound, _), count) in BOUNDS.iter().zip(counts) {
@@ -101,7 +103,8 @@ impl Family<'_> {
         self.line("_count", labels, None, count);
     }
 
-    /// Adds values that are `sum` together: as many as `counts` says up to each of the rising `bounds` and beyond the one before, the last beyond all.
+    /// Adds a histogram whose values total `sum`. `counts` holds one non-cumulative count for each
+    /// of the ascending `bounds`, plus a final count for larger values.
     pub fn had(&mut self, labels: Labels, bounds: &[f64], counts: &[u64], sum: f64) {
         let mut count = 0u64;
         for (bound, more) in bounds.iter().zip(counts) {

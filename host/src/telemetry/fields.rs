@@ -1,39 +1,40 @@
-//! What stands beside the sentence of a line in the log: names with values, by which programs and people find it.
+//! Structured fields of a log line: name-value pairs for searching and filtering.
 
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
-/// Fields that a guest may give a line; more stay in its text.
+/// Maximum number of fields on a guest's line. Extra ones stay in the message.
 const FIELDS_MAX: usize = 8;
-/// Bytes of a name, and of a value, from a guest.
+/// Maximum sizes of a guest's field names and values.
 const NAME_BYTES_MAX: usize = 32;
 const VALUE_BYTES_MAX: usize = 256;
 
-/// Names with values, in the order in which they were added.
+/// Name-value pairs in insertion order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "BTreeMap<String, String>", into = "BTreeMap<String, String>")]
 pub struct Fields(Vec<(Cow<'static, str>, String)>);
 
-/// The call during which a guest wrote something.
+/// The call during which a guest wrote a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Call {
-    /// Its trace; 0 if it is not known.
+    /// The trace ID, or 0 if unknown.
     pub trace_id: u128,
-    /// The how-manyeth version of the service executes it; 0 if that is not known.
+    /// The number of the service version that executes the call, or 0 if unknown.
     pub version: u32,
 }
 
 impl Fields {
-    /// One more.
+    /// Adds a field.
     #[must_use]
     pub fn with(mut self, name: &'static str, value: impl Display) -> Self {
         self.0.push((name.into(), value.to_string()));
         self
     }
 
-    /// Takes the words `name=value` out of what a guest says beside its message, and returns the rest: `checkout order=17` is about an order, and from `checkout`.
+    /// Extracts the `name=value` words from a guest's log context and returns the rest. For
+    /// example, `checkout order=17` yields an `order` field and the remainder `checkout`.
     #[must_use]
     pub fn take(mut self, context: &str) -> (Self, String) {
         let mut rest = Vec::new();
@@ -57,25 +58,25 @@ impl Fields {
         (self, rest.join(" "))
     }
 
-    /// The value of a name.
+    /// Returns the value of the field `name`.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
         self.iter()
             .find_map(|(own, value)| (own == name).then_some(value))
     }
 
-    /// All of them.
+    /// Iterates over all fields.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (&**name, value.as_str()))
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no fields.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The same with values that `change` has seen.
+    /// Applies `change` to every value.
     #[must_use]
     pub fn map(mut self, change: impl Fn(&str) -> String) -> Self {
         self.0
@@ -84,7 +85,7 @@ impl Fields {
         self
     }
 
-    /// Memory that they take, in bytes.
+    /// Returns the memory used, in bytes.
     #[must_use]
     pub fn bytes(&self) -> usize {
         let each = size_of::<(Cow<'static, str>, String)>();
@@ -122,7 +123,7 @@ impl From<Fields> for BTreeMap<String, String> {
     }
 }
 
-/// As `name=value name=value`.
+/// Formats as `name=value name=value`.
 impl Display for Fields {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, (name, value)) in self.iter().enumerate() {

@@ -1,6 +1,7 @@
-//! What came of calls: counts since the host started, and by marks that are set now and then also of the last minute.
+//! Call statistics: totals since host start, and last-minute values derived from periodic marks.
 //!
-//! Counting never waits. Whoever reads gets a [`FiguresSnapshot`], which can be added up over hosts, and from which an earlier one can be taken away.
+//! Recording never blocks. Readers get a [`FiguresSnapshot`], which supports merging across hosts
+//! and subtracting an earlier snapshot.
 
 use super::counters::Counters;
 use super::histogram::{self, Histogram};
@@ -10,15 +11,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// What counts as recent: long enough for a percentile of a service that is called now and then, short enough to show what changed.
+/// The window for recent statistics: long enough for percentiles of a rarely called service, short
+/// enough to show changes.
 pub const RECENT: Duration = Duration::from_secs(60);
-/// How often a mark is set, so what is recent is up to so much longer.
+/// The interval between marks. The recent window may be longer by up to this much.
 pub const MARK_EVERY: Duration = Duration::from_secs(10);
 
-/// Counts of one service on one host, or of one of its versions.
+/// Call statistics of one service, or one of its versions, on one host.
 #[derive(Default)]
 pub struct Figures {
-    /// What the calls cost beside time.
+    /// Resource usage of the calls.
     pub counters: Counters,
     latency: Histogram,
     total_ns: AtomicU64,
@@ -29,38 +31,38 @@ pub struct Figures {
     given_up: AtomicU64,
     /// The value of `given_up` at the last mark that found it changed, and the time of that mark.
     given_up_mark: Mutex<(u64, Duration)>,
-    /// What was counted at earlier moments, the oldest first.
+    /// Earlier snapshots, oldest first.
     marks: Mutex<VecDeque<(Duration, FiguresSnapshot)>>,
 }
 
-/// [`Figures`] at one moment, of one host or several.
+/// A snapshot of [`Figures`] from one or more hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FiguresSnapshot {
-    /// Calls, failed ones included, and those whose caller left.
+    /// All calls, including failed and abandoned ones.
     pub calls: u64,
-    /// Calls without an answer: refused, late, trapped.
+    /// Calls without a result: refused, timed out or trapped.
     pub errors: u64,
-    /// Those of them that the callee is to blame for.
+    /// Errors caused by the callee.
     #[serde(default)]
     pub faults: u64,
-    /// Latencies of the calls that were answered.
+    /// Latencies of completed calls.
     pub latency: histogram::Snapshot,
-    /// Their sum, in nanoseconds.
+    /// Sum of those latencies, in nanoseconds.
     #[serde(default)]
     pub total_ns: u64,
 }
 
-/// What was counted lately.
+/// Statistics for the recent window.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Recent {
-    /// In how long a time.
+    /// The length of the window.
     pub within: Duration,
-    /// What came of the calls of that time.
+    /// Statistics of the calls in the window.
     pub figures: FiguresSnapshot,
 }
 
 impl Figures {
-    /// A call was answered after `latency`.
+    /// Records a call that completed after `latency`.
     pub fn completed(&self, latency: Duration) {
         self.completed.fetch_add(1, Ordering::Relaxed);
         self.total_ns.fetch_add(
@@ -70,33 +72,33 @@ impl Figures {
         self.latency.record(latency);
     }
 
-    /// A call was not answered.
+    /// Records a call that produced no result.
     pub fn refused_or_failed(&self) {
         self.errors.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The caller left before the answer was complete, which says nothing about the service.
+    /// Records that the caller left before the response was complete. This is not a service error.
     pub fn abandoned(&self) {
         self.abandoned.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The callee was to blame for a call that was not answered.
+    /// Records that the callee caused a failed call.
     pub fn faulted(&self) {
         self.faults.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A message of the service was given up: sent again it would fail again.
+    /// Records that one of the service's messages was given up because a retry would fail too.
     pub fn gave_up(&self) {
         self.given_up.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Messages that were given up.
+    /// Returns the number of messages given up.
     #[must_use]
     pub fn given_up(&self) -> u64 {
         self.given_up.load(Ordering::Relaxed)
     }
 
-    /// How long ago a message was last given up, to within [`MARK_EVERY`].
+    /// Returns the time since a message was last given up, to within [`MARK_EVERY`].
     #[must_use]
     pub fn since_giving_up(&self, now: Duration) -> Duration {
         let mut mark = self
@@ -109,7 +111,7 @@ impl Figures {
         now.saturating_sub(mark.1)
     }
 
-    /// The mean latency so far; zero if there was no call.
+    /// Returns the mean latency, or zero if no call has completed.
     #[must_use]
     pub fn mean(&self) -> Duration {
         let completed = self.completed.load(Ordering::Relaxed);
@@ -121,7 +123,7 @@ impl Figures {
         )
     }
 
-    /// The figures now.
+    /// Returns the current statistics.
     #[must_use]
     pub fn snapshot(&self) -> FiguresSnapshot {
         let errors = self.errors.load(Ordering::Relaxed);
@@ -136,7 +138,8 @@ impl Figures {
         }
     }
 
-    /// Remembers the figures of this moment, and forgets those that [`Figures::recent`] needs no more. To be called every [`MARK_EVERY`].
+    /// Stores a snapshot and drops those that [`Figures::recent`] no longer needs. Call this every
+    /// [`MARK_EVERY`].
     pub fn mark(&self, now: Duration) {
         let _ = self.since_giving_up(now);
         let snapshot = self.snapshot();
@@ -148,14 +151,15 @@ impl Figures {
         }
     }
 
-    /// Another version answers from now on, and what is recent begins with it.
+    /// Resets the recent window when another version starts serving.
     pub fn begin_anew(&self, now: Duration) {
         let mut marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
         marks.clear();
         marks.push_back((now, self.snapshot()));
     }
 
-    /// What was counted since the newest mark that is at least [`MARK_EVERY`] old, or since the first mark.
+    /// Returns the statistics since the newest mark that is at least [`MARK_EVERY`] old, or since
+    /// the first mark.
     #[must_use]
     pub fn latest(&self, now: Duration) -> FiguresSnapshot {
         let snapshot = self.snapshot();
@@ -169,7 +173,7 @@ impl Figures {
         }
     }
 
-    /// What was counted in the last minute, or since the first mark.
+    /// Returns the statistics of the last minute, or since the first mark.
     #[must_use]
     pub fn recent(&self, now: Duration) -> Recent {
         let snapshot = self.snapshot();
@@ -188,7 +192,7 @@ impl Figures {
 }
 
 impl FiguresSnapshot {
-    /// Adds the figures of another host.
+    /// Merges in another host's statistics.
     pub fn merge(&mut self, other: &Self) {
         self.calls += other.calls;
         self.errors += other.errors;
@@ -197,7 +201,7 @@ impl FiguresSnapshot {
         self.total_ns = self.total_ns.saturating_add(other.total_ns);
     }
 
-    /// What was counted since `earlier`, a snapshot of the same figures.
+    /// Returns the difference from `earlier`, a snapshot of the same statistics.
     #[must_use]
     pub fn since(&self, earlier: &Self) -> Self {
         Self {

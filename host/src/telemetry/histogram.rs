@@ -1,7 +1,8 @@
-//! Latencies as counts in buckets: recording is two instructions and never waits, whoever reads.
+//! A latency histogram. Recording takes two instructions and is never blocked by readers.
 //!
-//! Buckets are log-linear: 32 for each doubling, so that a latency from 1 µs to 73 min is known to 1.6 %. Snapshots hold only the
-//! buckets in use and can be added up over hosts, which percentiles themselves cannot.
+//! Buckets are log-linear, with 32 per doubling, so latencies from 1 µs to 73 min are accurate to
+//! 1.6 %. Snapshots hold only non-empty buckets. Unlike percentiles, they can be merged across
+//! hosts.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,18 +10,18 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// Buckets for each doubling, as a power of two.
+/// Base-2 logarithm of the buckets per doubling.
 const STEPS_LOG2: u32 = 5;
-/// Buckets for each doubling.
+/// Buckets per doubling.
 const STEPS: u64 = 1 << STEPS_LOG2;
-/// Latencies below 2 to this power of nanoseconds share one row of equal buckets.
+/// Latencies below `2^LINEAR_LOG2` ns share one row of equal-width buckets.
 const LINEAR_LOG2: u32 = 10;
-/// Latencies from 2 to this power of nanoseconds on, 73 minutes, are in the last bucket.
+/// Latencies of `2^LONGEST_LOG2` ns (73 minutes) or more go into the last bucket.
 const LONGEST_LOG2: u32 = 42;
-/// One row of equal buckets, then one for each doubling.
+/// One linear row, plus one row per doubling.
 const BUCKETS: usize = ((LONGEST_LOG2 - LINEAR_LOG2 + 1) as usize) << STEPS_LOG2;
 
-/// Counts of latencies. Any number of threads may record and read at once.
+/// Latency counts. Any number of threads may record and read concurrently.
 pub struct Histogram {
     buckets: Box<[AtomicU64]>,
 }
@@ -34,12 +35,12 @@ impl Default for Histogram {
 }
 
 impl Histogram {
-    /// Counts one latency. One longer than 73 minutes counts as that.
+    /// Records one latency, clamped to 73 minutes.
     pub fn record(&self, latency: Duration) {
         self.buckets[bucket(latency)].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// How many latencies were recorded.
+    /// Returns the number of recorded latencies.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.buckets
@@ -54,7 +55,8 @@ impl Histogram {
         self.snapshot().percentile(percent)
     }
 
-    /// The counts now. Latencies recorded meanwhile are in it or not, each as a whole.
+    /// Returns the current counts. A concurrently recorded latency is either fully included or
+    /// absent.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         let counts = self
@@ -69,16 +71,16 @@ impl Histogram {
     }
 }
 
-/// What a [`Histogram`] held at one moment, or several added up. Small on the wire: only buckets in use.
+/// A snapshot of one or more merged [`Histogram`]s. Only non-empty buckets are serialized.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Snapshot {
-    /// Index of each bucket in use, and its count.
+    /// Counts by bucket index, for non-empty buckets.
     buckets: BTreeMap<u16, u64>,
 }
 
 impl Snapshot {
-    /// Adds the counts of `other`, such as those of another host.
+    /// Adds the counts of `other`, such as another host's snapshot.
     pub fn merge(&mut self, other: &Self) {
         for (index, count) in &other.buckets {
             let sum = self.buckets.entry(*index).or_default();
@@ -86,7 +88,7 @@ impl Snapshot {
         }
     }
 
-    /// What was recorded since `earlier`, a snapshot of the same histogram.
+    /// Returns the difference from `earlier`, a snapshot of the same histogram.
     #[must_use]
     pub fn since(&self, earlier: &Self) -> Self {
         let added = |(index, count): (&u16, &u64)| {
@@ -99,13 +101,14 @@ impl Snapshot {
         }
     }
 
-    /// How many latencies were recorded.
+    /// Returns the number of recorded latencies.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.buckets.values().copied().fold(0, u64::saturating_add)
     }
 
-    /// How many latencies do not exceed each of `bounds`, which rise. One so near to a bound that it cannot be told from it counts as below.
+    /// Returns the cumulative count for each of the ascending `bounds`. A bucket counts towards a
+    /// bound if its midpoint does not exceed the bound.
     #[must_use]
     pub fn up_to(&self, bounds: &[Duration]) -> Vec<u64> {
         let mut buckets = self.buckets.iter().peekable();
@@ -119,9 +122,10 @@ impl Snapshot {
         bounds.iter().map(count).collect()
     }
 
-    /// The latency that `percent` of the recorded ones do not exceed, to 1.6 % (from 1 µs on); none if there are none.
+    /// Returns the given percentile, accurate to 1.6 % from 1 µs up, or `None` if the snapshot is
+    /// empty.
     ///
-    /// `percent` is from 0 to 100: 50 is the median, 0 the shortest and 100 the longest latency.
+    /// `percent` ranges from 0 to 100: 0 is the minimum, 50 the median and 100 the maximum.
     #[must_use]
     pub fn percentile(&self, percent: f64) -> Option<Duration> {
         let rank = rank(percent, self.count())?;
@@ -134,14 +138,15 @@ impl Snapshot {
     }
 }
 
-/// Which of `count` sorted latencies, from 1, is the one asked for.
+/// Returns the 1-based rank of the percentile among `count` sorted latencies.
 fn rank(percent: f64, count: u64) -> Option<u64> {
     let share = (percent / 100.0).clamp(0.0, 1.0);
-    // Counts beyond 2^53 lose digits as floats; nobody can tell their neighbouring ranks apart.
+    // Counts above 2^53 lose precision as floats, but neighbouring ranks are indistinguishable at
+    // that scale.
     (count > 0).then(|| ((share * count as f64).ceil() as u64).clamp(1, count))
 }
 
-/// Index of the bucket of a latency.
+/// Returns the bucket index of a latency.
 fn bucket(latency: Duration) -> usize {
     let nanoseconds = u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX);
     if nanoseconds < 1 << LINEAR_LOG2 {
@@ -157,9 +162,9 @@ fn bucket(latency: Duration) -> usize {
         .min(BUCKETS - 1)
 }
 
-/// The latency in the middle of a bucket: at most half a bucket from any in it.
+/// Returns a bucket's midpoint, which is within half a bucket of any latency in it.
 fn middle(index: u16) -> Duration {
-    // A peer of another version may know more buckets.
+    // A peer running another version may have more buckets.
     let index = u64::from(index).min(BUCKETS as u64 - 1);
     let (row, step) = (index >> STEPS_LOG2, index & (STEPS - 1));
     let (least, width) = match row.checked_sub(1) {
@@ -181,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_latency_comes_back_within_three_percent() {
-        // A factor that is no power of two visits every part of the buckets.
+        // A factor that is not a power of two covers every part of the buckets.
         let mut nanoseconds = 1_000.0f64;
         while nanoseconds < 3.7e12 {
             let latency = Duration::from_nanos(nanoseconds as u64);

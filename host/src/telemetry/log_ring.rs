@@ -1,29 +1,30 @@
-//! The last lines of a host's log, within a bound of bytes: what `bookshop-host logs` shows.
+//! A size-bounded ring buffer of a host's latest log lines, shown by `bookshop-host logs`.
 //!
-//! Holds records only. Who may write how often is in [`rate`](super::rate); where else a line goes is the log's business.
+//! It only stores records. Rate limiting is in [`rate`](super::rate), and the log handles the other
+//! outputs.
 
 use super::fields::Fields;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// How much a line matters, from least to most.
+/// Log severity, from lowest to highest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
-    /// Every step, for someone who looks for a mistake.
+    /// Step-by-step output for debugging.
     Trace,
-    /// Details, for someone who looks for a mistake.
+    /// Details for debugging.
     Debug,
-    /// Something that an operator may want to know.
+    /// Information that may interest an operator.
     Info,
-    /// Something that an operator should look at.
+    /// A problem that an operator should investigate.
     Warn,
-    /// Something that does not work.
+    /// A failure.
     Error,
 }
 
 impl Level {
-    /// All of them, in this order.
+    /// All levels, in ascending order.
     pub const ALL: [Self; 5] = [
         Self::Trace,
         Self::Debug,
@@ -32,7 +33,7 @@ impl Level {
         Self::Error,
     ];
 
-    /// Its name in lower case, as it is written in JSON.
+    /// Returns the lower-case name used in JSON.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -45,28 +46,28 @@ impl Level {
     }
 }
 
-/// One line of the log.
+/// One log line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogRecord {
-    /// Position in the log of its host: 1, 2, 3 and so on, from the start of the host.
+    /// Position in the host's log, counting from 1 at host start.
     pub sequence: u64,
-    /// When it was written, in milliseconds since 1970-01-01T00:00:00Z, as the host believed.
+    /// Timestamp by the host's clock, in milliseconds since 1970-01-01T00:00:00Z.
     pub wall_ms: u64,
-    /// The host that wrote it.
+    /// The host that wrote the line.
     pub host: String,
-    /// The service it is about; none if it is about the host.
+    /// The service that the line concerns, or `None` for the host itself.
     pub service: Option<String>,
-    /// How much it matters.
+    /// The severity.
     pub level: Level,
-    /// The line.
+    /// The message text.
     pub message: String,
-    /// What is known besides.
+    /// Structured fields.
     #[serde(default, skip_serializing_if = "Fields::is_empty")]
     pub fields: Fields,
 }
 
 impl LogRecord {
-    /// Memory it takes, in bytes.
+    /// Returns the memory used, in bytes.
     fn bytes(&self) -> usize {
         let service_bytes = self.service.as_ref().map_or(0, String::len);
         let texts = self.host.len() + service_bytes + self.message.len();
@@ -74,20 +75,20 @@ impl LogRecord {
     }
 }
 
-/// The last lines of a log, as many as fit into its bytes. Older ones make room for newer ones.
+/// The latest log lines that fit in a byte budget. New lines evict the oldest.
 #[derive(Debug)]
 pub struct LogRing {
-    /// Their sequence numbers have no gaps.
+    /// Sequence numbers are consecutive.
     records: VecDeque<LogRecord>,
     bytes: usize,
     bytes_max: usize,
     last_sequence: u64,
-    /// Lines of each level, kept or not.
+    /// Line counts per level, including evicted lines.
     written: [u64; Level::ALL.len()],
 }
 
 impl LogRing {
-    /// An empty ring that never holds more than `bytes_max` bytes of records.
+    /// Creates an empty ring that holds at most `bytes_max` bytes of records.
     #[must_use]
     pub fn new(bytes_max: usize) -> Self {
         Self {
@@ -99,7 +100,8 @@ impl LogRing {
         }
     }
 
-    /// Adds a line and returns its sequence number, which is that of `record` from then on. A line that alone exceeds the bound has one, but is not kept.
+    /// Adds a line, assigning and returning its sequence number. A line larger than the whole
+    /// budget gets a number but is not retained.
     pub fn push(&mut self, mut record: LogRecord) -> u64 {
         self.last_sequence += 1;
         self.written[record.level as usize] += 1;
@@ -116,10 +118,10 @@ impl LogRing {
         self.last_sequence
     }
 
-    /// The first `limit` of the kept lines that come after number `sequence` and pass `filter`, oldest first.
+    /// Returns the first `limit` retained lines after `sequence` that pass `filter`, oldest first.
     ///
-    /// Who passes the last number received gets every line once, unless it was pushed out in between;
-    /// 0 starts with the oldest line that is kept.
+    /// A caller that passes the last number it received gets every line exactly once, except for
+    /// lines evicted in between. 0 starts at the oldest retained line.
     #[must_use]
     pub fn after(
         &self,
@@ -138,7 +140,7 @@ impl LogRing {
             .collect()
     }
 
-    /// The last `limit` of the kept lines that pass `filter`, oldest first.
+    /// Returns the last `limit` retained lines that pass `filter`, oldest first.
     #[must_use]
     pub fn last(&self, limit: usize, filter: impl Fn(&LogRecord) -> bool) -> Vec<LogRecord> {
         let newest_first = self.records.iter().rev();
@@ -151,13 +153,14 @@ impl LogRing {
         lines
     }
 
-    /// How many lines of each level were ever added.
+    /// Returns the total number of lines added per level.
     #[must_use]
     pub fn written(&self) -> [(Level, u64); Level::ALL.len()] {
         Level::ALL.map(|level| (level, self.written[level as usize]))
     }
 
-    /// Number of the newest line, kept or not; 0 before the first.
+    /// Returns the newest line's sequence number, even if it was evicted, or 0 before the first
+    /// line.
     #[must_use]
     pub fn last_sequence(&self) -> u64 {
         self.last_sequence
@@ -187,7 +190,7 @@ mod tests {
         let ring = filled(9, 3 * line_bytes);
         assert!(ring.bytes <= 3 * line_bytes);
         check(&ring, 0, 10, expect!["7 8 9"]);
-        // A reader that fell behind goes on with what is left.
+        // A reader that fell behind continues with the oldest retained line.
         check(&ring, 2, 1, expect!["7"]);
     }
 

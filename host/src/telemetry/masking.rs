@@ -1,20 +1,22 @@
-//! Keeps out of the log what identifies and pays for customers: e-mail addresses, numbers of payment cards and their codes, whoever writes them and in whichever
-//! service. It is a net, not a licence: a service should not write them.
+//! Masks customer data in the log: e-mail addresses, payment card numbers and security codes, from
+//! any source and any service. This is a safety net. Services should still not log such data.
 
 use std::borrow::Cow;
 
-/// Digits of a card number, without what stands between them. Shorter ones are as often something else.
+/// Digits in a card number, excluding separators. Shorter numbers are just as likely to be
+/// something else.
 const CARD_DIGITS: std::ops::RangeInclusive<usize> = 14..=19;
-/// What stands before a code: in JSON, in the debug form of a record, in a sentence.
+/// Labels that precede a security code in JSON, debug output or prose.
 const CODE_NAMES: [&str; 3] = ["cvv", "cvc", "security code"];
-/// Characters between such a name and the code: a quote, a colon, a space, a quote.
+/// Maximum characters between the label and the code: a quote, a colon, a space and a quote.
 const CODE_DISTANCE_MAX: usize = 5;
 const CODE_DIGITS: std::ops::RangeInclusive<usize> = 3..=4;
-/// The longest parts of an address (RFC 5321). Without them a text of many signs would be read as often as it has some.
+/// Maximum lengths of the parts of an address (RFC 5321). Without these limits, scanning a string
+/// with many `@` signs would be quadratic.
 const LOCAL_BYTES_MAX: usize = 64;
 const DOMAIN_BYTES_MAX: usize = 255;
 
-/// `text` without them.
+/// Returns `text` with the sensitive data masked.
 #[must_use]
 pub fn masked(text: &str) -> Cow<'_, str> {
     let mut found = Vec::new();
@@ -27,7 +29,7 @@ pub fn masked(text: &str) -> Cow<'_, str> {
     found.sort_unstable_by_key(|(start, ..)| *start);
     let (mut out, mut done) = (String::with_capacity(text.len()), 0);
     for (start, end, what) in found {
-        // A part of what is hidden already.
+        // Overlaps a range that is already masked.
         if start < done {
             continue;
         }
@@ -39,13 +41,13 @@ pub fn masked(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// From, to, and what stands there instead.
+/// Start, end and replacement of each match.
 type Found = Vec<(usize, usize, &'static str)>;
 
 fn addresses(text: &str, found: &mut Found) {
     let is_local = |byte: &u8| byte.is_ascii_alphanumeric() || b"._%+-".contains(byte);
     let is_domain = |byte: &u8| byte.is_ascii_alphanumeric() || b".-".contains(byte);
-    // In the query of a URL it is written as %40.
+    // In a URL query, `@` is encoded as %40.
     for sign in ["@", "%40"] {
         for (at, _) in text.match_indices(sign) {
             let (before, after) = (&text.as_bytes()[..at], &text.as_bytes()[at + sign.len()..]);
@@ -53,12 +55,12 @@ fn addresses(text: &str, found: &mut Found) {
             let local = before.take_while(|it| is_local(it)).count();
             let after = after.iter().take(DOMAIN_BYTES_MAX);
             let domain = after.take_while(|it| is_domain(it)).count();
-            // Both are ASCII. A sentence may end after it.
+            // Both parts are ASCII. Trailing punctuation may belong to the sentence.
             let domain = text[at + sign.len()..][..domain].trim_end_matches(['.', '-']);
             let Some((name, top)) = domain.rsplit_once('.') else {
                 continue;
             };
-            // Versions of interfaces are written alike: `wasi:http/types@0.2.12`.
+            // Interface versions look similar: `wasi:http/types@0.2.12`.
             let is_name = name
                 .split('.')
                 .next()
@@ -79,7 +81,7 @@ fn cards(text: &str, found: &mut Found) {
             at += 1;
             continue;
         }
-        // Digits with at most one space or dash between two of them.
+        // Digits separated by at most one space or dash.
         let (start, mut end, mut digits) = (at, at, Vec::new());
         while let Some(byte) = bytes.get(at) {
             let is_between =
@@ -92,7 +94,7 @@ fn cards(text: &str, found: &mut Found) {
             }
             at += 1;
         }
-        // A part of a word, or of an identity in groups of hexadecimal digits, is none.
+        // Digits within a word or a dash-separated hexadecimal ID are not a card number.
         let is_word = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
         let before = &bytes[..start];
         let before = before.strip_suffix(b"-").unwrap_or(before);
@@ -103,7 +105,7 @@ fn cards(text: &str, found: &mut Found) {
     }
 }
 
-/// Whether these are the digits of a card: by its first one, its length, and the sum that every card number has (Luhn).
+/// Returns whether the first digit, the length and the Luhn checksum match a card number.
 fn is_card(digits: &[u8]) -> bool {
     let doubled = |digit: u8| (digit * 2) / 10 + (digit * 2) % 10;
     let sum = digits
@@ -120,7 +122,7 @@ fn is_card(digits: &[u8]) -> bool {
 }
 
 fn codes(text: &str, found: &mut Found) {
-    // As long as `text`, byte for byte.
+    // Byte offsets match those in `text`.
     let lower = text.to_ascii_lowercase();
     for name in CODE_NAMES {
         for (at, _) in lower.match_indices(name) {
@@ -175,7 +177,7 @@ mod tests {
 
     #[test]
     fn a_long_text_is_read_once() {
-        // Each of these took minutes when every sign was followed to the end of the text.
+        // Each of these would take minutes if every match were scanned to the end of the string.
         for part in ["a%40", "a@", "cvv", "cvv-", "4-"] {
             let text = part.repeat(1 << 20);
             check(&text, &text);

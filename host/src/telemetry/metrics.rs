@@ -1,7 +1,8 @@
-//! Metrics of a service's own: what its code counts and measures, by names and labels that it chooses.
+//! Custom service metrics, with names and labels chosen by the guest.
 //!
-//! The guest's side is `bookshop:platform/telemetry`; `admin::metrics` writes them out. Bounded in names and series, whatever a guest does. Those that are known
-//! are changed without waiting for each other.
+//! Guests record them through `bookshop:platform/telemetry`, and `admin::metrics` exports them. The
+//! numbers of names and series are bounded regardless of guest behaviour. Updates to existing
+//! series do not block each other.
 
 use super::masking::masked;
 use crate::os::console;
@@ -17,21 +18,22 @@ use name::{check_labels, check_name, shown};
 use series::Series;
 pub use series::{Change, Kind, Value};
 
-/// Metrics of one service on one host.
+/// Maximum number of metrics per service on one host.
 pub const METRICS_MAX: usize = 64;
-/// Combinations of labels that they have together. What is beyond it is one more of each metric, with the value `others` in every label.
+/// Maximum number of label combinations across a service's metrics. Beyond it, each metric gets one
+/// overflow series with the value `others` in every label.
 pub const SERIES_MAX: usize = 512;
-/// The value of labels that are not told apart.
+/// The label value of the overflow series.
 const OTHERS: &str = "others";
-/// A longer value of a label is cut.
+/// Longer label values are truncated.
 const VALUE_BYTES_MAX: usize = 128;
-/// Mistakes that the log is told of. A service with more has been told enough.
+/// Maximum number of distinct errors logged per service.
 const ERRORS_MAX: usize = 32;
 
-/// Names and values.
+/// Label names and values.
 pub type Labels = Vec<(String, String)>;
 
-/// All metrics of one service on one host. Empty ones take nothing.
+/// All metrics of one service on one host. Allocates nothing while empty.
 #[derive(Default)]
 pub struct Metrics {
     known: RwLock<Known>,
@@ -46,30 +48,31 @@ struct Known {
 
 struct Metric {
     kind: Kind,
-    /// Their names, in order.
+    /// Label names, sorted.
     labels: Vec<String>,
-    /// By the values of the labels.
+    /// Keyed by label values.
     series: BTreeMap<Vec<String>, Series>,
 }
 
-/// A metric at one moment.
+/// A snapshot of one metric.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetricSnapshot {
-    /// As the guest calls it, with `_total` if it is a counter.
+    /// The guest's name for the metric, plus `_total` for a counter.
     pub name: String,
-    /// What it is.
+    /// The metric type.
     pub kind: Kind,
-    /// The names of its labels.
+    /// The label names.
     pub labels: Vec<String>,
-    /// The values of its labels, and its own.
+    /// The label values and value of each series.
     pub series: Vec<(Vec<String>, Value)>,
 }
 
 impl Metrics {
-    /// Records something.
+    /// Records a change to a metric.
     ///
     /// # Errors
-    /// What was not recorded, or not as it was meant. The operator has to hear of it if [`Metrics::is_new`] says so.
+    /// The change was dropped or not recorded as requested. Log the error if [`Metrics::is_new`]
+    /// returns true for it.
     pub fn record(
         &self,
         name: &str,
@@ -97,14 +100,14 @@ impl Metrics {
         known.add(name, labels, values, change)
     }
 
-    /// Whether nobody was told of this mistake yet. From now on somebody was.
+    /// Returns whether this error has not been reported yet, and marks it as reported.
     #[must_use]
     pub fn is_new(&self, error: &MetricError) -> bool {
         let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
         told.len() < ERRORS_MAX && told.insert(error.clone())
     }
 
-    /// All of them now, by name.
+    /// Returns a snapshot of all metrics, sorted by name.
     #[must_use]
     pub fn snapshot(&self) -> Vec<MetricSnapshot> {
         let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
@@ -126,7 +129,7 @@ impl Metrics {
 }
 
 impl Known {
-    /// Changes a series that is there; says whether it is.
+    /// Updates the series if it exists, and returns whether it does.
     fn change(&self, name: &str, labels: &[String], values: &[String], change: Change) -> bool {
         let metric = self.metrics.get(name);
         let metric = metric.filter(|it| it.kind == change.kind() && it.labels == labels);
@@ -185,9 +188,9 @@ impl Known {
     }
 }
 
-/// A text of a guest as operators may see it: [`masked`], without control characters, and not too long.
+/// Sanitizes a guest's string for operators: [`masked`], free of control characters and truncated.
 pub(super) fn clean(text: &str, bytes_max: usize) -> String {
-    // Cut last: a part of a card's number is not known to be one.
+    // Mask before truncating, because a partial card number is not recognized.
     let shown = masked(text);
     let shown = &shown[..shown.floor_char_boundary(bytes_max)];
     console::visible(shown, &[]).into_owned()

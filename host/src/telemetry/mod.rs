@@ -1,4 +1,4 @@
-//! What operators see: the log, the figures of each service, and traces.
+//! Observability: the log, per-service metrics and traces.
 
 use crate::os::{Clock, console, structured};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,34 +29,35 @@ pub use metrics::Metrics;
 use output::Unfinished;
 use rate::TokenBucket;
 
-/// Memory for the lines that `logs` can show. Older ones are only in what standard error was sent to.
+/// Memory budget for the lines that `logs` can show. Older lines remain only in the captured
+/// stderr.
 const LOG_BYTES_MAX: usize = 4 << 20;
-/// A longer line is cut.
+/// Longer lines are truncated.
 const LINE_BYTES_MAX: usize = 8 << 10;
-/// Failures of one service that are reported per second; the rest are counted.
+/// Maximum failures logged per second and service. The rest are only counted.
 const FAILURES_PER_SECOND: u32 = 20;
 
-/// The log of one host: standard error, and a ring that `bookshop-host logs` reads. A handle rather than a global, since tests and the simulator have
-/// several hosts in one process.
+/// A host's log. Lines go to stderr and to a ring buffer that `bookshop-host logs` reads. It is a
+/// handle rather than a global because tests and the simulator run several hosts in one process.
 #[derive(Clone)]
 pub struct Log(Arc<Inner>);
 
 struct Inner {
     host: String,
     clock: Arc<dyn Clock>,
-    /// Whether lines go to standard error too.
+    /// Whether lines also go to stderr.
     is_heard: bool,
     ring: Mutex<LogRing>,
 }
 
 impl Log {
-    /// An empty log of `host`.
+    /// Creates an empty log for `host`.
     #[must_use]
     pub fn new(host: &str, clock: Arc<dyn Clock>) -> Self {
         Self::start(host, clock, true)
     }
 
-    /// The same, but only kept: for simulations, of which there are thousands.
+    /// Creates a log that does not write to stderr. Used by simulations, which run by the thousand.
     #[must_use]
     pub fn silent(host: &str, clock: Arc<dyn Clock>) -> Self {
         Self::start(host, clock, false)
@@ -71,28 +72,29 @@ impl Log {
         }))
     }
 
-    /// Something that an operator may want to know.
+    /// Logs information that may interest an operator.
     pub fn info(&self, service: Option<&str>, message: &str) {
         self.line(Level::Info, service, message);
     }
 
-    /// Something that an operator should look at.
+    /// Logs a problem that an operator should investigate.
     pub fn warn(&self, service: Option<&str>, message: &str) {
         self.line(Level::Warn, service, message);
     }
 
-    /// Something that does not work.
+    /// Logs a failure.
     pub fn error(&self, service: Option<&str>, message: &str) {
         self.line(Level::Error, service, message);
     }
 
-    /// Adds one line.
+    /// Logs one line.
     pub fn line(&self, level: Level, service: Option<&str>, message: &str) {
         self.line_with(level, service, message, Fields::default());
     }
 
-    /// Adds one line with what is known besides. Control characters and marks of direction are made visible, so that no guest can forge lines or drive the
-    /// terminal, and what identifies and pays for customers is [`masked`].
+    /// Logs one line with structured fields. Control characters and bidirectional marks are
+    /// escaped, so a guest cannot forge lines or control the terminal. Customer and payment data is
+    /// [`masked`].
     pub fn line_with(&self, level: Level, service: Option<&str>, message: &str, fields: Fields) {
         let record = LogRecord {
             sequence: 0,
@@ -109,19 +111,19 @@ impl Log {
         self.lock().push(record);
     }
 
-    /// Works on the lines kept.
+    /// Locks the ring of retained lines.
     pub fn lock(&self) -> std::sync::MutexGuard<'_, LogRing> {
         self.0.ring.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Writes a line to standard error.
+/// Writes a line to stderr.
 fn hear(record: &LogRecord) {
     let time = timestamp(record.wall_ms);
     if structured::is_on() {
         let line = serde_json::to_value(record).ok();
         let mut line = line.and_then(|line| line.as_object().cloned());
-        // A line has a number only among those that are kept.
+        // Sequence numbers are only assigned in the ring.
         line.iter_mut()
             .for_each(|line| drop(line.remove("sequence")));
         let mut line = line.unwrap_or_default();
@@ -146,7 +148,7 @@ fn clean(message: &str) -> String {
     text
 }
 
-/// The log as one service writes to it: bounded in lines per second.
+/// One service's rate-limited handle to the log.
 pub struct ServiceLog {
     log: Log,
     service: Arc<str>,
@@ -156,7 +158,7 @@ pub struct ServiceLog {
 }
 
 impl ServiceLog {
-    /// Lets the guest write `lines_per_second`.
+    /// Creates a handle that limits the guest to `lines_per_second`.
     #[must_use]
     pub fn new(log: Log, service: Arc<str>, lines_per_second: u32) -> Self {
         let guest = Mutex::new(TokenBucket::new(lines_per_second, lines_per_second));
@@ -173,17 +175,17 @@ impl ServiceLog {
         self.log.0.clock.monotonic()
     }
 
-    /// A line of the guest's own.
+    /// Logs a line written by the guest.
     pub fn guest_line(&self, level: Level, message: &str, fields: impl Into<Fields>) {
         self.limited(&self.guest, level, message, fields);
     }
 
-    /// A failed call.
+    /// Logs a failed call.
     pub fn failure(&self, message: &str) {
         self.limited(&self.failures, Level::Error, message, Fields::default());
     }
 
-    /// A failed call that belongs to this trace.
+    /// Logs a failed call with its trace ID.
     pub fn failure_in(&self, trace_id: u128, message: &str) {
         let call = Call {
             trace_id,
@@ -192,12 +194,12 @@ impl ServiceLog {
         self.limited(&self.failures, Level::Error, message, call);
     }
 
-    /// Something about the service that its operator should look at, at most as often as failures.
+    /// Logs a warning about the service. Shares its rate limit with failures.
     pub fn warn(&self, message: &str) {
         self.limited(&self.failures, Level::Warn, message, Fields::default());
     }
 
-    /// Fields are made only for lines that are written.
+    /// Builds the fields only if the line passes the rate limit.
     fn limited(
         &self,
         bucket: &Mutex<TokenBucket>,

@@ -1,40 +1,41 @@
-//! What guests write to their outputs, as lines: a guest may write one in pieces, each through another handle to the same output.
+//! Line buffering for guest output. A guest may write one line in several pieces, each through a
+//! different handle to the same stream.
 //!
-//! A piece waits for the rest of its line, but not for long: until the line is too long, the call is over, or [`WAIT_MAX`] has passed.
+//! A partial line is buffered until it is too long, the call ends, or [`WAIT_MAX`] has passed.
 
 use super::{Call, Level, ServiceLog};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-/// Bytes of an unfinished line that are kept; a longer line is cut into lines of this length.
+/// Maximum size of a buffered line. Longer lines are split at this length.
 const LINE_BYTES_MAX: usize = 8 << 10;
-/// How long a piece waits for the rest of its line: whoever follows a log wants to see a question that nobody answers.
+/// Maximum time a partial line is buffered, so that an unanswered prompt still appears in the log.
 pub const WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// One output of a guest. Its clones are the same output.
+/// A guest output stream. Clones share the same stream.
 #[derive(Clone)]
 pub struct Output {
     level: Level,
     begun: Arc<Mutex<Begun>>,
 }
 
-/// A line that is not ended.
+/// An unterminated line.
 #[derive(Default)]
 struct Begun {
     bytes: Vec<u8>,
     since: Duration,
-    /// The call that writes.
+    /// The call that is writing.
     call: Call,
-    /// Whether it is among those that are looked through.
+    /// Whether the line is registered in `Unfinished`.
     is_listed: bool,
 }
 
-/// Outputs with a line that is not ended.
+/// Outputs with an unterminated line.
 #[derive(Default)]
 pub(super) struct Unfinished(Mutex<Vec<(Level, Weak<Mutex<Begun>>)>>);
 
 impl Output {
-    /// An output whose lines have this level.
+    /// Creates an output that logs at `level`.
     #[must_use]
     pub fn new(level: Level) -> Self {
         Self {
@@ -43,7 +44,7 @@ impl Output {
         }
     }
 
-    /// What is written from now on is of this call.
+    /// Attributes later writes to `call`.
     pub fn belong_to(&self, call: Call) {
         lock(&self.begun).call = call;
     }
@@ -54,7 +55,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl ServiceLog {
-    /// The guest wrote these bytes.
+    /// Buffers bytes written by the guest and logs each completed line.
     pub fn write(&self, output: &Output, bytes: &[u8]) {
         let mut ended = Vec::new();
         let mut begun = lock(&output.begun);
@@ -83,7 +84,7 @@ impl ServiceLog {
         }
     }
 
-    /// The call of the guest is over: what it has begun is a line.
+    /// Flushes the partial line when the guest's call ends.
     pub fn end_line(&self, output: &Output) {
         let mut begun = lock(&output.begun);
         let (line, call) = (std::mem::take(&mut begun.bytes), begun.call);
@@ -93,7 +94,7 @@ impl ServiceLog {
         }
     }
 
-    /// Ends lines whose rest has not come for [`WAIT_MAX`].
+    /// Flushes partial lines that have waited for [`WAIT_MAX`].
     pub fn end_old_lines(&self) {
         let (now, mut ended) = (self.now(), Vec::new());
         lock(&self.unfinished.0).retain(|(level, begun)| {
@@ -127,7 +128,7 @@ mod tests {
     use crate::os::clock::Sleep;
     use crate::telemetry::Log;
 
-    /// A clock that stands where a test puts it.
+    /// A manually advanced clock.
     #[derive(Default)]
     struct Hand(Mutex<Duration>);
 
@@ -209,7 +210,7 @@ mod tests {
             scene.check(&vec!["name? "; round]);
             assert_eq!(lock(&scene.service.unfinished.0).len(), 0);
         }
-        // One that was ended meanwhile is forgotten.
+        // An output is registered only once, and is removed after it is dropped.
         scene.service.write(&output, b"x");
         scene.service.write(&output, b"\n");
         scene.service.write(&output, b"y");

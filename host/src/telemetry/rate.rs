@@ -1,16 +1,16 @@
-//! A token bucket: how many log lines a guest may write in a second, and how many it wrote in vain.
+//! A token bucket that limits a guest's log lines per second and counts the dropped ones.
 //!
-//! Has no clock: who asks brings the time.
+//! It has no clock: the caller passes the time.
 
 use std::time::Duration;
 
-/// A token is this many parts, so that a slow rate gains some in every nanosecond.
+/// Fractions per token, so that even a slow rate accrues some every nanosecond.
 const PARTS: u64 = 1_000_000_000;
 
-/// Allows a number of events per second, with a burst after a pause.
+/// Allows a fixed rate of events, with a burst after an idle period.
 #[derive(Debug, Clone)]
 pub struct TokenBucket {
-    /// Tokens gained in a second, which is parts of a token gained in a nanosecond.
+    /// Tokens per second, which equals token fractions per nanosecond.
     per_second: u32,
     parts_max: u64,
     parts: u64,
@@ -19,7 +19,8 @@ pub struct TokenBucket {
 }
 
 impl TokenBucket {
-    /// A full bucket: at first `burst` events are allowed at once, later `per_second` in each second. Zero allows none.
+    /// Creates a full bucket that allows an initial `burst` and then `per_second` events per
+    /// second. Zero allows no events.
     #[must_use]
     pub fn new(per_second: u32, burst: u32) -> Self {
         let parts_max = u64::from(burst) * PARTS;
@@ -32,9 +33,11 @@ impl TokenBucket {
         }
     }
 
-    /// Whether an event may happen at `now`, a moment of a monotonic clock. If not, it is counted as dropped.
+    /// Returns whether an event is allowed at monotonic time `now`, and counts it as dropped
+    /// otherwise.
     ///
-    /// A moment before an earlier one counts as that one, as when two threads ask with times they read in another order.
+    /// A time earlier than a previous one is treated as that previous time. This happens when two
+    /// threads read the clock in one order and call in the other.
     pub fn allow(&mut self, now: Duration) -> bool {
         self.fill(now);
         match self.parts.checked_sub(PARTS) {
@@ -49,7 +52,8 @@ impl TokenBucket {
         }
     }
 
-    /// How many events were dropped since this was last asked. Asked after each allowed one, it says what is missing before that.
+    /// Returns and resets the number of dropped events. When called after each allowed event, it
+    /// gives the size of the gap before that event.
     pub fn take_dropped(&mut self) -> u64 {
         std::mem::take(&mut self.dropped)
     }
@@ -99,7 +103,7 @@ mod tests {
             let count = moments.filter(|now| bucket.allow(*now)).count();
             let possible = 10_000_000 / every_us;
             let due = 300.min(possible);
-            // Asking at fixed moments wastes less than the time between two of them for each event.
+            // Polling at a fixed interval wastes less than one interval per event.
             assert!(
                 (due * 4 / 5..=301).contains(&count),
                 "every {every_us} us: {count}"

@@ -1,10 +1,13 @@
-//! Who is who between hosts: the cluster's authority, the certificates it signs, and TLS configurations made of them.
+//! Authentication between hosts: the cluster's certificate authority (CA), the certificates that it
+//! signs, and the TLS configurations built from them.
 //!
-//! A certificate names a cluster and a host of it, or a client: a program outside. [`Credentials`] is what a running host
-//! holds: it presents the host's certificate, verifies those of others, and follows its files while they change. The files
-//! are written by [`Registrar`], for `bookshop-host certs`, and by [`prepare`], for development on one machine.
+//! A certificate names a cluster and either a host or an external client. A running host holds
+//! [`Credentials`], which presents the host's certificate, verifies those of peers, and reloads the
+//! files when they change. [`Registrar`] writes the files for `bookshop-host certs`, and
+//! [`prepare`] writes them for single-machine development.
 //!
-//! Owns no connections. `transport` and `api` speak TLS with the configurations made here; `run` calls [`prepare`].
+//! This module owns no connections. `transport` and `api` use its TLS configurations, and `run`
+//! calls [`prepare`].
 
 use std::io;
 use std::path::PathBuf;
@@ -37,111 +40,111 @@ pub use prepare::{Prepared, complete, prepare};
 pub use registrar::{AUTHORITIES_MAX, DAYS_DEFAULT, DAYS_MAX, Registrar, Written};
 pub use tls::{Purpose, REPLICA, purpose};
 
-/// What is wrong with certificates or their files.
+/// An error in certificates or their files.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
     /// A file cannot be read.
     #[error("cannot read {}", .path.display())]
     Read {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// The reason.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
-    /// A file or folder cannot be written.
+    /// A file or directory cannot be written.
     #[error("cannot write {}", .path.display())]
     Write {
-        /// The file or folder.
+        /// The path of the file or directory.
         path: PathBuf,
-        /// The reason.
+        /// The I/O error.
         #[source]
         source: io::Error,
     },
-    /// There is no authority, and nobody may make one without being asked.
+    /// No CA exists, and one may only be created on explicit request.
     #[error("there is no certificate authority in {}; run `bookshop-host certs init {file}`, or copy the files that were made for this host there", .folder.display())]
     NoAuthority {
-        /// The folder of the certificates.
+        /// The certificate directory.
         folder: PathBuf,
-        /// The cluster file, as far as it is known.
+        /// The cluster file, if known.
         file: String,
     },
-    /// Somebody has no certificate.
+    /// A host or client has no certificate.
     #[error("{who} has no certificate: {} is missing; run `bookshop-host certs issue FILE {}{option}` where the authority's key is, and copy it here", .path.display(), .who.name)]
     Missing {
-        /// Whose certificate.
+        /// The certificate's holder.
         who: Identity,
-        /// The option of the command that a client needs.
+        /// The extra command-line option for a client.
         option: &'static str,
-        /// The file.
+        /// The missing file.
         path: PathBuf,
     },
-    /// A file is not what it should be, or does not fit the others.
+    /// A file is invalid or inconsistent with the others.
     #[error("{} {reason}", .path.display())]
     Unusable {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// What is wrong with it, and what to do.
+        /// The problem and how to fix it.
         reason: String,
     },
-    /// This host's own certificate ended.
+    /// This host's certificate has expired.
     #[error("the certificate of {who} ended on {date}; run `bookshop-host certs rotate FILE {}`", .who.name)]
     Ended {
-        /// Whose certificate.
+        /// The certificate's holder.
         who: Identity,
-        /// The day it ended.
+        /// The expiry date.
         date: String,
     },
-    /// This host's own certificate was revoked.
+    /// This host's certificate was revoked.
     #[error("the certificate of {who} was revoked; run `bookshop-host certs rotate FILE {}` if it may come back", .who.name)]
     Revoked {
-        /// Whose certificate.
+        /// The certificate's holder.
         who: Identity,
     },
-    /// Something is there that a command would have overwritten.
+    /// The command would overwrite an existing file.
     #[error("{} already exists, and nothing is overwritten; {remedy}", .path.display())]
     Exists {
-        /// The file.
+        /// The existing file.
         path: PathBuf,
-        /// What to run instead.
+        /// The command to run instead.
         remedy: String,
     },
-    /// The key of an authority is not here, so it cannot sign.
+    /// The CA's private key is not on this machine, so the CA cannot sign.
     #[error("the key of {authority} is not in {}; run this where the cluster's certificates are issued", .path.display())]
     NoKey {
-        /// The name of the authority.
+        /// The CA's name.
         authority: String,
-        /// The file.
+        /// The key file.
         path: PathBuf,
     },
-    /// A name that the files of the folder need for themselves.
+    /// The name is reserved for a file in the certificate directory.
     #[error("nobody can have a certificate under the name {name}: {reason}; choose another name")]
     ReservedName {
-        /// The name.
+        /// The rejected name.
         name: String,
-        /// What the name is used for.
+        /// The reason that the name is reserved.
         reason: &'static str,
     },
-    /// Too many authorities are trusted at once.
+    /// Too many CAs are trusted at the same time.
     #[error(
         "{AUTHORITIES_MAX} authorities are trusted already; run `bookshop-host certs retire FILE` first"
     )]
     TooManyAuthorities,
-    /// An authority cannot be given up yet.
+    /// A CA cannot be retired yet.
     #[error("still signed by an older authority: {}; run `bookshop-host certs rotate FILE` first, with --client for clients", .holders.join(", "))]
     AuthorityInUse {
-        /// Whose certificates it signed.
+        /// The holders of the certificates that it signed.
         holders: Vec<String>,
     },
-    /// There is only one authority.
+    /// Only one CA exists.
     #[error(
         "there is only one authority; nothing can be retired before `bookshop-host certs rotate FILE --authority`"
     )]
     NothingToRetire,
-    /// A certificate names nobody.
+    /// A certificate has no valid identity.
     #[error("the certificate names neither a host nor a client of a cluster")]
     Unnamed,
-    /// The cryptography refuses what this program asks of it.
+    /// The cryptography library returned an error.
     #[error("cannot make a certificate: {0}")]
     Make(String),
 }

@@ -1,8 +1,9 @@
-//! Faults on the links from this host to the others, injected and healed while it runs.
+//! Runtime fault injection on the links from this host to its peers.
 //!
-//! The transport asks [`Chaos::fate`] before each message leaves; `admin::chaos` sets and heals. A rule belongs to one direction and
-//! lives in the memory of the host that sends: a host that starts again has none. Nothing here touches a connection, and
-//! nobody is told of a message that is dropped: whoever waits for it finds out as for one that was lost.
+//! The transport calls [`Chaos::fate`] before sending each message, and `admin::chaos` sets and
+//! heals faults. A rule applies to one direction and lives in the sender's memory, so a restart
+//! clears it. This module never touches a connection. A drop is silent, so to the waiting side it
+//! looks like a lost message.
 
 use crate::config::{Config, HostName};
 use crate::os::Os;
@@ -22,26 +23,27 @@ mod tests;
 pub use percent::Percent;
 pub use rule::{Delay, Fault, Rule, Timed, milliseconds};
 
-/// The longest a message may be delayed: longer than almost every deadline, and short enough that what waits stays little.
+/// Maximum message delay: longer than almost every deadline, yet short enough to keep the backlog
+/// small.
 pub const DELAY_MAX: Duration = Duration::from_secs(60);
-/// The longest time after which a fault may end by itself. One that should last longer lasts until it is healed.
+/// Maximum duration of a timed fault. For a longer fault, omit the duration and heal it explicitly.
 pub const LASTS_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// What happens to one message.
+/// The outcome for one message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// It leaves now.
+    /// Send the message now.
     Deliver,
-    /// It leaves after this long, at most [`DELAY_MAX`]; those behind it do not wait for it.
+    /// Send the message after this delay, at most [`DELAY_MAX`]. Later messages do not wait for it.
     Delay(Duration),
-    /// It never leaves.
+    /// Drop the message.
     Drop,
 }
 
-/// Why a fault is not injected.
+/// The reason a fault cannot be injected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChaosError {
-    /// The configuration does not allow it.
+    /// The configuration does not enable fault injection.
     #[error(
         "faults can be injected only with `[chaos] enabled = true` in {} (two lines: the header, then the key); add them and start the hosts again", .file.display()
     )]
@@ -49,21 +51,21 @@ pub enum ChaosError {
         /// The cluster file.
         file: PathBuf,
     },
-    /// No such fault makes sense; the text says what would.
+    /// The fault is invalid. The message explains how to fix it.
     #[error("{0}")]
     Invalid(String),
 }
 
-/// The faults on all links from one host. Clones are handles to the same ones.
+/// The faults on all of one host's outgoing links. Clones share state.
 #[derive(Clone)]
 pub struct Chaos(Arc<Inner>);
 
 struct Inner {
     /// The cluster file, if it does not enable chaos.
     disabled_by: Option<PathBuf>,
-    /// One for each host of the configuration, in its order. That of this host itself never has a rule.
+    /// One link per configured host, in order. This host's own link never has a rule.
     links: Vec<Link>,
-    /// Wakes whoever waits for the next rule to end.
+    /// Wakes the task that waits for the next rule to expire.
     changed: Notify,
     log: Log,
     os: Os,
@@ -72,13 +74,13 @@ struct Inner {
 struct Link {
     to: HostName,
     is_own: bool,
-    /// Whether `rule` has anything in it: all that a message costs on a link without faults.
+    /// Whether `rule` is non-empty. Checking this is the only cost on a healthy link.
     is_faulty: AtomicBool,
     rule: Mutex<Rule>,
 }
 
 impl Chaos {
-    /// No faults on any link from `host`.
+    /// Creates the links from `host`, with no faults.
     #[must_use]
     pub fn new(config: &Config, host: &HostName, log: Log, os: Os) -> Self {
         let link = |to: &crate::config::Host| Link {
@@ -96,10 +98,11 @@ impl Chaos {
         }))
     }
 
-    /// What happens to a message to the host at index `to` of `Config::hosts`. Without a fault on that link this is one atomic load.
+    /// Decides the fate of a message to the host at index `to` in `Config::hosts`. On a healthy
+    /// link this is one atomic load.
     ///
     /// # Panics
-    /// There is no such host: a bug of the caller.
+    /// Panics if `to` is out of range, which is a bug in the caller.
     #[must_use]
     pub fn fate(&self, to: usize) -> Fate {
         let link = &self.0.links[to];
@@ -111,10 +114,10 @@ impl Chaos {
         rule.fate(os.clock.monotonic(), os.entropy.as_ref())
     }
 
-    /// Whether faults may be injected at all.
+    /// Checks that fault injection is enabled.
     ///
     /// # Errors
-    /// [`ChaosError::Disabled`]: they may not.
+    /// [`ChaosError::Disabled`] if it is not.
     pub fn check_enabled(&self) -> Result<(), ChaosError> {
         match &self.0.disabled_by {
             None => Ok(()),
@@ -122,11 +125,11 @@ impl Chaos {
         }
     }
 
-    /// Injects `fault` into the link to the host at index `to`. Of what the link has already, the same kind is replaced, the other kept.
-    /// Returns all that is wrong with the link now.
+    /// Injects `fault` into the link to the host at index `to`. It replaces an existing fault of
+    /// the same kind and preserves the other kind. Returns the link's resulting rule.
     ///
     /// # Errors
-    /// See [`ChaosError`]; this host has no link to itself.
+    /// See [`ChaosError`]. A host has no link to itself.
     pub fn set(&self, to: usize, fault: Fault) -> Result<Rule, ChaosError> {
         self.check_enabled()?;
         let link = self.link(to)?;
@@ -150,10 +153,10 @@ impl Chaos {
         Ok(after)
     }
 
-    /// Takes every fault from the link to the host at index `to`. Returns whether it had one.
+    /// Removes all faults from the link to the host at index `to`, and returns whether it had any.
     ///
     /// # Errors
-    /// See [`ChaosError`]; this host has no link to itself.
+    /// See [`ChaosError`]. A host has no link to itself.
     pub fn heal(&self, to: usize) -> Result<bool, ChaosError> {
         self.check_enabled()?;
         let link = self.link(to)?;
@@ -172,7 +175,7 @@ impl Chaos {
         Ok(true)
     }
 
-    /// The links that have a fault now: the index of the other host, and the rule.
+    /// Returns the peer index and rule of each faulty link.
     #[must_use]
     pub fn rules(&self) -> Vec<(usize, Rule)> {
         self.sweep(self.now());
@@ -180,7 +183,8 @@ impl Chaos {
         links.filter(|(_, rule)| !rule.is_empty()).collect()
     }
 
-    /// Ends faults when their time has come, until it is dropped. [`fate`](Self::fate) does not need it; the log does.
+    /// Expires faults on time until the future is dropped. Needed only for timely log lines, not
+    /// for [`fate`](Self::fate).
     pub async fn expire(self) {
         loop {
             let changed = self.0.changed.notified();
@@ -195,7 +199,7 @@ impl Chaos {
         }
     }
 
-    /// Ends what should have ended by `now`, and returns when the next one is due.
+    /// Removes the faults that have expired by `now`, and returns the next expiry time.
     fn sweep(&self, now: Duration) -> Option<Duration> {
         let mut next = None;
         for link in &self.0.links {
@@ -223,7 +227,7 @@ impl Chaos {
         Ok(link)
     }
 
-    /// The monotonic time that rules end by.
+    /// Returns the monotonic time against which rules expire.
     #[must_use]
     pub fn now(&self) -> Duration {
         self.0.os.clock.monotonic()

@@ -1,4 +1,5 @@
-//! Components on the disks of enough hosts: an entry of the cluster's state never names code that could be lost with one of them.
+//! Replicates components to a majority of hosts, so that the cluster state never refers to code
+//! that one host's failure could lose.
 
 use crate::component::Digest;
 use crate::component::depot::{DepotError, SharedDepot};
@@ -8,33 +9,33 @@ use crate::os::task::{self, Task};
 use crate::transport::components::{Carrier, CarryError};
 use std::path::PathBuf;
 
-/// A component is on too few hosts, or on none that can be reached.
+/// A component is on too few hosts, or on no reachable host.
 #[derive(Debug, thiserror::Error)]
 pub enum SpreadError {
-    /// Somebody has to hand it to this host first.
+    /// The component must first be uploaded to this host.
     #[error(
         "its bytes are not on this host; apply the file with `bookshop-host apply`, which sends them"
     )]
     NotHere,
-    /// Most hosts do not have it, and cannot be given it.
+    /// The component could not be copied to a majority of hosts.
     #[error("its bytes are on {have} of {all} hosts, and have to be on more than half before they may be named; {}", .problems.join("; "))]
     Minority {
-        /// Hosts that have it, this one too.
+        /// Number of hosts that have the component, including this one.
         have: usize,
-        /// All hosts.
+        /// Total number of hosts.
         all: usize,
-        /// Why it is not on the others.
+        /// The errors for the other hosts.
         problems: Vec<String>,
     },
-    /// No other host has it, or can be asked.
+    /// No reachable host has the component.
     #[error("no host has its bytes; {}", .0.join("; "))]
     Nowhere(Vec<String>),
-    /// The disk of this host does not do it.
+    /// The local disk failed.
     #[error(transparent)]
     Depot(#[from] DepotError),
 }
 
-/// The components of this host, and the ways to those of the others.
+/// This host's components, and access to those of its peers.
 #[derive(Clone)]
 pub struct Spread {
     depot: SharedDepot,
@@ -42,19 +43,19 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// Carries what `depot` has by `carrier`.
+    /// Creates a replicator for `depot` that transfers through `carrier`.
     #[must_use]
     pub fn new(depot: SharedDepot, carrier: Carrier) -> Self {
         Self { depot, carrier }
     }
 
-    /// The components of this host.
+    /// Returns the local component store.
     #[must_use]
     pub fn depot(&self) -> &SharedDepot {
         &self.depot
     }
 
-    /// A component of this host, to be loaded.
+    /// Returns a loadable reference to a local component.
     #[must_use]
     pub fn pinned(&self, digest: Digest) -> Pinned {
         Pinned {
@@ -63,7 +64,7 @@ impl Spread {
         }
     }
 
-    /// Returns once a component of this host is on the disks of more than half of all hosts.
+    /// Ensures that a local component is on the disks of a majority of hosts.
     ///
     /// # Errors
     /// See [`SpreadError`].
@@ -115,7 +116,8 @@ impl Spread {
         })
     }
 
-    /// Returns once this host has a component: from `file`, if that is the one, or else from another host.
+    /// Ensures that this host has a component. Uses `file` if its digest matches, and otherwise
+    /// fetches from a peer.
     ///
     /// # Errors
     /// See [`SpreadError`].

@@ -1,6 +1,7 @@
-//! Components on their way from host to host: `HEAD`, `GET` and `PUT /component/DIGEST`, on the lane for what is large.
+//! Component transfer between hosts: `HEAD`, `GET` and `PUT /component/DIGEST` on the bulk lane.
 //!
-//! Whatever comes is compared with its digest before it counts, so neither side has to trust the other, or its memory.
+//! Received bytes are verified against the digest before use, so neither side has to trust the
+//! other host or its memory.
 
 use crate::component::depot::COMPONENT_BYTES_MAX;
 use crate::os::Os;
@@ -18,15 +19,16 @@ use hyper::body::Incoming;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Where components are; the digest follows.
+/// The path prefix for components. The digest follows it.
 pub const COMPONENT_PATH: &str = "/component/";
 
-/// A host that is there says at once whether it has a component: it looked at all of them when it began.
+/// Timeout for a `HEAD` request. A live host responds immediately, because it checked all its
+/// components at startup.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
-/// The largest component over a slow link, and a disk that is slow to make it last.
+/// Timeout for a transfer. Allows for the largest component, a slow link and a slow fsync.
 pub const CARRY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Why a component did not come or go: what the other host did, to be read after its name.
+/// A failed component transfer. The message is meant to follow the peer's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct CarryError(String);
@@ -37,7 +39,7 @@ impl From<TaskError> for CarryError {
     }
 }
 
-/// Asks other hosts for components, and hands them some.
+/// Fetches components from peers and uploads components to them.
 #[derive(Clone)]
 pub struct Carrier {
     peers: Arc<Peers>,
@@ -46,24 +48,24 @@ pub struct Carrier {
 }
 
 impl Carrier {
-    /// Uses the connections of one thread.
+    /// Creates a carrier that uses one thread's connections.
     #[must_use]
     pub fn new(peers: Arc<Peers>, wire: Arc<Wire>, os: Os) -> Self {
         Self { peers, wire, os }
     }
 
-    /// The other hosts of the cluster, by their places among all.
+    /// Returns the indexes of the other hosts in the cluster.
     pub fn others(&self) -> impl Iterator<Item = usize> + use<> {
         self.peers.indexes()
     }
 
-    /// The name of another host.
+    /// Returns a peer's name.
     #[must_use]
     pub fn name(&self, host: usize) -> &str {
         self.peers.get(host).name.as_str()
     }
 
-    /// Whether another host has a component on its disk.
+    /// Returns whether a peer has a component on disk.
     ///
     /// # Errors
     /// See [`CarryError`].
@@ -77,7 +79,7 @@ impl Carrier {
         }
     }
 
-    /// Hands a component to another host; when this returns it lasts there.
+    /// Uploads a component to a peer. It is durable there when this returns.
     ///
     /// # Errors
     /// See [`CarryError`].
@@ -91,7 +93,7 @@ impl Carrier {
         }
     }
 
-    /// The bytes of a component that another host has; none if it does not have it.
+    /// Fetches a component from a peer. Returns `None` if the peer does not have it.
     ///
     /// # Errors
     /// See [`CarryError`].

@@ -1,41 +1,44 @@
-//! Places for connections that have not shown yet whose they are.
+//! Slots for connections that have not yet authenticated.
 //!
-//! Whoever reaches the port of the hosts can take one. A host of the cluster shows its certificate within milliseconds, so where there are too
-//! many, the connection that has taken longest loses its place to the new one, and those from elsewhere lose theirs first.
+//! Any client that can reach the peer port can take a slot. A cluster host presents its certificate
+//! within milliseconds, so at the limit a new connection evicts the oldest one. Connections from
+//! unknown addresses are evicted first.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::oneshot;
 
-/// Connections at once that are looked at: some hosts with many threads come again together after a restart, with a few connections for each thread.
+/// Maximum concurrent handshakes. After a restart, several hosts with many threads reconnect
+/// together, with a few connections per thread.
 const PLACES: usize = 1024;
-/// Of these, what one address gets that is not known as one of a host: more than a host behind a name or a gateway needs.
+/// Maximum slots for one address that is not a known host's. This is more than a host behind a DNS
+/// name or gateway needs.
 const PLACES_OF_STRANGER: usize = 256;
 
-/// What is said of a connection that lost its place.
+/// The reason reported for an evicted connection.
 pub const CROWDED: &str =
     "too many connections at once do not show who they are, and it took longest";
 
-/// All places of one host.
+/// A host's handshake slots.
 #[derive(Default)]
 pub struct Greetings(Mutex<Waiting>);
 
 #[derive(Default)]
 struct Waiting {
     next: u64,
-    /// By number, so the first is the oldest.
+    /// Keyed by arrival number, so the first is the oldest.
     places: BTreeMap<u64, Place>,
 }
 
 struct Place {
     address: IpAddr,
     is_of_host: bool,
-    /// Dropping it tells the connection.
+    /// Dropping this notifies the connection.
     _held: oneshot::Sender<()>,
 }
 
-/// A place, until it is dropped.
+/// A slot, released on drop.
 pub struct Greeting {
     greetings: Arc<Greetings>,
     number: u64,
@@ -43,7 +46,8 @@ pub struct Greeting {
 }
 
 impl Greetings {
-    /// A place for a connection from `address`, which `is_of_host` if a host of the cluster has it. Another connection may lose its own.
+    /// Takes a slot for a connection from `address`, possibly evicting another connection.
+    /// `is_of_host` is true if the address belongs to a cluster host.
     pub fn enter(self: &Arc<Self>, address: IpAddr, is_of_host: bool) -> Greeting {
         let (held, lost) = oneshot::channel();
         let mut waiting = self.waiting();
@@ -82,7 +86,7 @@ impl Waiting {
         }
     }
 
-    /// Returns whether there was one.
+    /// Evicts the oldest matching connection and returns whether there was one.
     fn end_oldest(&mut self, is_one: impl Fn(&Place) -> bool) -> bool {
         let oldest = self.places.iter().find(|(_, place)| is_one(place));
         let oldest = oldest.map(|(number, _)| *number);
@@ -91,9 +95,9 @@ impl Waiting {
 }
 
 impl Greeting {
-    /// Resolves when another connection got the place.
+    /// Resolves when this connection is evicted.
     pub async fn lost(&mut self) {
-        // The other end says nothing; it is dropped.
+        // The sender never sends; it is only dropped.
         let _ = (&mut self.lost).await;
     }
 }
@@ -152,7 +156,7 @@ mod tests {
         let mut another = greetings.enter(HOST, true);
         assert_eq!(lost(&mut strangers), [0, 1]);
         assert!(!is_lost(&mut host) && !is_lost(&mut another));
-        // Whoever has shown who it is needs no place, and who leaves gives it back.
+        // A connection releases its slot when it authenticates or closes.
         drop(strangers);
         assert_eq!(greetings.waiting().places.len(), 2);
     }

@@ -1,4 +1,4 @@
-//! Who somebody is that connects as another host, before anything is read of what it has to say.
+//! Authenticates an incoming peer connection before any application data is read.
 
 use crate::os::Os;
 use crate::os::clock::timeout;
@@ -9,13 +9,14 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-/// A peer has this long to show who it is.
+/// The time that a peer has to complete the handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the connection and the peer's place in the configuration.
+/// Performs the handshake and returns the connection and the peer's index in the configuration.
 ///
 /// # Errors
-/// It is no other host of this cluster, or does not say so in time; a sentence about it.
+/// The peer is not another host of this cluster, or did not authenticate in time. The message
+/// describes the problem.
 pub async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
     peers: &Peers,

@@ -1,14 +1,14 @@
-//! The envelope of a call as HTTP headers.
+//! Encodes a call's envelope as HTTP headers.
 //!
 //! | header | value |
 //! |---|---|
-//! | `traceparent` | W3C Trace Context, version 00; its parent-id is this call's span, its flag says whether hosts record the trace |
-//! | `tracestate` | optional: what others that the trace passed through want to find again |
-//! | `bookshop-timeout-us` | how long the answer is of use, from now; no clock of another host is ever compared with ours |
-//! | `bookshop-caller` | the service that calls, or where the call entered |
-//! | `bookshop-hops-left` | calls that may still be made below this one |
-//! | `bookshop-consistency` | optional: `stale` if a query may be answered from a state that is a little older than the call |
-//! | `idempotency-key` | optional: calls with equal keys have one effect |
+//! | `traceparent` | W3C Trace Context 00; parent-id is this call's span; the flag means sampled |
+//! | `tracestate` | optional: vendor trace data, passed through |
+//! | `bookshop-timeout-us` | the remaining time; relative, so hosts never compare clocks |
+//! | `bookshop-caller` | the calling service, or the entry point |
+//! | `bookshop-hops-left` | the remaining depth for nested calls |
+//! | `bookshop-consistency` | optional: `stale` if a query may read slightly outdated state |
+//! | `idempotency-key` | optional: calls with the same key take effect once |
 
 use crate::call::envelope::trace::{self, TraceParent};
 use crate::call::envelope::{
@@ -26,23 +26,24 @@ const HOPS_LEFT: HeaderName = HeaderName::from_static("bookshop-hops-left");
 const CONSISTENCY: HeaderName = HeaderName::from_static(CONSISTENCY_HEADER);
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
-/// The callee's host gets this much less time than the caller has left, at most, so that its answer that it is late still
-/// arrives in time. Of a short time it is a tenth.
+/// Subtracted from the time sent to the callee's host, so that its timeout error still reaches the
+/// caller in time. Capped at a tenth of the remaining time.
 const NETWORK_MARGIN: Duration = Duration::from_millis(2);
-/// Longest name of a caller: a service's has at most 63 characters, and that of a program outside begins with what it is, as in `client:reports`.
+/// Maximum length of a caller name. Service names have at most 63 characters, and external clients
+/// add a role prefix, as in `client:reports`.
 const CALLER_MAX: usize = 80;
 
-/// A header of the envelope is missing or makes no sense.
+/// An envelope header is missing or invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the header {header} is {problem}")]
 pub struct HeadError {
-    /// Which one.
+    /// The header's name.
     pub header: &'static str,
-    /// What is wrong with it.
+    /// A description of the problem.
     pub problem: &'static str,
 }
 
-/// Writes `envelope` as of `now`, a moment of this host's monotonic clock.
+/// Writes `envelope` as headers. `now` is on this host's monotonic clock.
 pub fn write(envelope: &Envelope, now: Duration, headers: &mut HeaderMap) {
     let left = envelope.deadline.saturating_sub(now);
     let left = left - NETWORK_MARGIN.min(left / 10);
@@ -63,7 +64,7 @@ pub fn write(envelope: &Envelope, now: Duration, headers: &mut HeaderMap) {
     if envelope.is_stale_ok {
         headers.insert(CONSISTENCY, HeaderValue::from_static(STALE));
     }
-    // A key that is no header value came from a header all the same, so there is none that cannot be sent.
+    // Keys originate from headers, so every key is a valid header value.
     if let Some(key) = &envelope.idempotency_key
         && let Ok(key) = HeaderValue::from_str(key)
     {
@@ -71,7 +72,8 @@ pub fn write(envelope: &Envelope, now: Duration, headers: &mut HeaderMap) {
     }
 }
 
-/// A value that no other call has: HTTP/2 would remember it for the next one, and forget one that does come again for it (RFC 7541, section 7.1.3).
+/// Marks a per-call value as never indexed, so that it does not evict recurring values from the
+/// HPACK table (RFC 7541, section 7.1.3).
 fn different(mut value: HeaderValue) -> HeaderValue {
     value.set_sensitive(true);
     value
@@ -80,7 +82,7 @@ fn different(mut value: HeaderValue) -> HeaderValue {
 /// Reads an envelope that arrived at `now`.
 ///
 /// # Errors
-/// [`HeadError`]: all but the key must be there and be what they should.
+/// [`HeadError`]: a required header is missing, or a header is invalid.
 pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
     let text = |header: &HeaderName, name: &'static str| {
         let value = headers.get(header).ok_or(HeadError {
@@ -130,7 +132,8 @@ pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
     )?;
     Ok(Envelope {
         trace_id: parent.trace_id,
-        // What is done here is a call of its own: the same one may also come to another host, or once more to this.
+        // The local execution gets a new span, because the same call may also reach another host,
+        // or this host again.
         span_id: mix(parent.span_id, now.subsec_nanos()),
         parent_id: parent.span_id,
         is_first: false,
@@ -149,7 +152,7 @@ pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
     })
 }
 
-/// Takes away what only hosts may say.
+/// Removes the headers that only hosts may set.
 pub fn strip(headers: &mut HeaderMap) {
     for name in [
         TRACEPARENT,
@@ -189,7 +192,7 @@ mod tests {
     fn an_envelope_arrives_with_a_little_less_time() {
         let mut headers = HeaderMap::new();
         write(&envelope(), Duration::from_secs(9), &mut headers);
-        // The other host's clock has nothing to do with ours.
+        // The receiver's clock is unrelated to the sender's.
         let read = read(&headers, Duration::from_secs(500)).expect("it was written here");
         assert_eq!(read.deadline, Duration::from_millis(500_998));
         assert_eq!((read.trace_id, read.parent_id, read.hops_left), (7, 9, 3));

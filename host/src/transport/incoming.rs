@@ -1,7 +1,8 @@
-//! Calls of other hosts to this one.
+//! Serves calls from other hosts.
 //!
-//! Serves one connection at a time on the thread it was given to. A connection whose certificate does not name another host of this cluster
-//! is closed before anything is read from it. Hands calls to [`Dispatch`], for this host only.
+//! Each connection is served on the thread that it was assigned to. A connection whose certificate
+//! does not name another host of this cluster is closed before any data is read. Calls go to
+//! [`Dispatch`] for local execution only.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Dispatch, Invocation, Reach};
@@ -47,50 +48,53 @@ mod components;
 mod remote_types;
 mod replicas;
 
-/// A peer that has shown who it is has this long for its first message.
+/// The time that an authenticated peer has to send its first message.
 const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Calls of one peer's thread at once; twice what it sends, since it may see an end before we do.
+/// Maximum concurrent calls from one peer thread. This is twice the sender's limit, because the
+/// sender may see a stream end first.
 const STREAMS_MAX: u32 = 4096;
-/// Answer bytes that wait for one peer to read them, on each stream.
+/// Maximum buffered response bytes per stream.
 const SEND_BYTES_MAX: usize = 1 << 20;
-/// Cancelled calls are remembered for a moment, and may come in bursts.
+/// Reset streams of cancelled calls are tracked briefly, and may arrive in bursts.
 const RESET_STREAMS_MAX: usize = 2048;
-/// A peer that says nothing for so long is asked, and has as long again to answer. Calls wait at most a deadline, so this only cleans up.
+/// The idle time before a ping, and the timeout for its response. Calls have deadlines, so this
+/// only cleans up dead connections.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 
-/// Bytes of a wait, which is two numbers.
+/// Maximum size of a wait request, which holds two numbers.
 const WAITING_BYTES_MAX: u64 = 1 << 10;
 
-/// What every connection of a peer needs.
+/// State shared by all incoming peer connections.
 pub struct Incoming {
-    /// The table of services.
+    /// The service table.
     pub services: Arc<Services>,
-    /// Carries out calls on this thread.
+    /// Executes calls on this thread.
     pub dispatch: Arc<dyn Dispatch>,
     /// The function that HTTP handlers export.
     pub handle: Arc<FunctionName>,
-    /// Who may call.
+    /// The hosts that may call.
     pub peers: Arc<Peers>,
-    /// How they prove it.
+    /// The TLS credentials for authenticating them.
     pub credentials: Credentials,
-    /// Faults of the links back to them.
+    /// Injected faults on the links back to them.
     pub chaos: Chaos,
-    /// What this host says of itself.
+    /// Builds this host's probe responses.
     pub introducer: Arc<Introducer>,
-    /// What this host has for others with replicas of its services; none if it has no replicas.
+    /// Serves requests from replicas on other hosts. `None` if this host has no replicas.
     pub replicas: Option<Sources>,
-    /// The components that this host keeps by digest; none if the cluster keeps no state of its own.
+    /// This host's components, stored by digest. `None` if the cluster has no control state.
     pub components: Option<SharedDepot>,
-    /// Places for those that have not shown yet who they are.
+    /// Slots for unauthenticated connections.
     pub greetings: Arc<Greetings>,
-    /// Where refusals are reported, and how often.
+    /// The rate-limited log of refused connections.
     pub refusals: Arc<Refusals>,
-    /// The outside.
+    /// The OS interface.
     pub os: Os,
 }
 
 impl Incoming {
-    /// Serves one connection until it ends, this host stops, or the certificates change: the peer then comes again with a new handshake.
+    /// Serves one connection until it closes, this host stops or the certificates change. After a
+    /// change, the peer reconnects with a new handshake.
     pub async fn connection(self: Arc<Self>, stream: TcpStream, mut stop: watch::Receiver<bool>) {
         let Ok(address) = stream.peer_addr() else {
             return;
@@ -117,18 +121,20 @@ impl Incoming {
             let (incoming, unread) = (Arc::clone(&incoming), unread.clone());
             async move { Ok::<_, Infallible>(incoming.answer(peer, request, &unread).await) }
         });
-        // Ends calls together with the connection that nobody could answer them on.
+        // Cancels the calls when their connection ends, because their responses could not be
+        // delivered.
         let tasks = Tasks::default();
         let mut builder = http2::Builder::new(tasks.executor());
         builder
             .timer(TokioTimer::new())
             .max_concurrent_streams(STREAMS_MAX)
-            // What a connection is for is not known before its first message, so this is the bound of the strictest.
+            // The connection's lane is unknown before its first message, so use the smallest
+            // window.
             .initial_stream_window_size(FORWARD_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_send_buf_size(SEND_BYTES_MAX)
             .max_header_list_size(message::REQUEST_HEADER_BYTES_MAX)
-            // A request that is wrong ends alone, however many there are.
+            // A malformed request resets only its stream, however often that happens.
             .max_local_error_reset_streams(None::<usize>)
             .max_pending_accept_reset_streams(RESET_STREAMS_MAX)
             .auto_date_header(false)
@@ -136,14 +142,15 @@ impl Incoming {
             .keep_alive_timeout(KEEP_ALIVE);
         let connection = builder.serve_connection(TokioIo::new(tls), service);
         tokio::pin!(connection);
-        // Connections are made for a message that is sent at once. The keep-alive does not begin before HTTP/2 has.
+        // Peers connect only to send a message immediately. The keep-alive does not cover the time
+        // before HTTP/2 starts.
         let silence = async {
             sleep(self.os.clock.as_ref(), FIRST_MESSAGE_TIMEOUT).await;
             if has_asked.load(Ordering::Relaxed) {
                 std::future::pending().await
             }
         };
-        // Errors here are peers that went away; their own side knows why.
+        // Errors here mean that the peer disconnected, and the peer knows the reason.
         tokio::select! {
             biased;
             _ = &mut connection => return,
@@ -193,7 +200,7 @@ impl Incoming {
         match self.chaos.fate(peer) {
             Fate::Deliver => {}
             Fate::Delay(delay) => sleep(self.os.clock.as_ref(), delay).await,
-            // The peer waits until it gives up and cancels, which drops this future.
+            // The peer eventually times out and cancels, which drops this future.
             Fate::Drop => std::future::pending().await,
         }
         response
@@ -208,7 +215,7 @@ impl Incoming {
             .map_err(|error| malformed(error.to_string()))?;
         let path = &request.uri().path()[CALL_PATH.len()..];
         let (slot, function) = self.find(path)?;
-        // Of a service with partitions only the arguments say which one it is.
+        // For a partitioned service, only the arguments determine the partition.
         let mut extent = match slot.groups.len() {
             0 | 1 => Extent::One(None),
             _ => Extent::All,
@@ -217,7 +224,7 @@ impl Incoming {
             .carry_out(slot, function, envelope, request, unread, &mut extent)
             .await;
         match (extent, called) {
-            // The caller may have asked the wrong one, and learns here which is the right one.
+            // The caller may have picked the wrong partition, so report the right one.
             (Extent::One(slice), Err(error)) => {
                 let partition = slot.locate(slice);
                 let led = slot
@@ -270,7 +277,7 @@ impl Incoming {
                 message::ReadError::TooLarge(_) => incompatible(format!(
                     "the arguments take more than {arguments_max} bytes; raise limits.arguments"
                 )),
-                // Nobody is there any more who could read this.
+                // The caller is gone and will not see this error.
                 message::ReadError::BrokenOff(_) => CallError::Cancelled,
             })?;
         let bytes_max = usize::try_from(arguments_max).unwrap_or(usize::MAX);
@@ -312,7 +319,7 @@ impl Incoming {
         Ok(response)
     }
 
-    /// Service and function of `SERVICE/INTERFACE.FUNCTION`.
+    /// Resolves `SERVICE/INTERFACE.FUNCTION` to a service and function.
     fn find(&self, path: &str) -> Result<(&Slot, Arc<FunctionType>), CallError> {
         let (service, function) = path
             .split_once('/')
@@ -366,7 +373,7 @@ impl Incoming {
             Duration::from_millis(timeout_ms),
             clock,
         );
-        // The caller does not read an answer that comes later.
+        // The caller ignores a response after the deadline.
         let position = timeout_at(clock, envelope.deadline, beyond)
             .await
             .unwrap_or(Ok(after))?;
@@ -408,7 +415,7 @@ impl Incoming {
                             message::ANSWER_HEADER_BYTES_MAX
                         ),
                     };
-                    // The client gets the trace, and no reason.
+                    // The client receives only the trace ID, so log the reason.
                     let line = format!("a request failed (trace {trace_id:032x}): {error}");
                     slot.service.log.failure_in(trace_id, &line);
                     return Err(error);
@@ -448,7 +455,7 @@ impl Incoming {
         } else {
             self.peers.heard(&said.leads);
             self.peers.moved(peer, said.peer);
-            // It reached us, so it is likely to be reachable.
+            // The peer reached this host, so it is probably reachable.
             if matches!(
                 known.view().health,
                 crate::transport::peers::Health::Down { .. }
@@ -464,7 +471,8 @@ impl Incoming {
     }
 }
 
-/// A peer that says what this host does not understand; it is of another version, or no host at all.
+/// Builds the error for an unintelligible request. The sender runs another version, or is not a
+/// host.
 fn malformed(message: String) -> CallError {
     CallError::Incompatible {
         service: "host".into(),

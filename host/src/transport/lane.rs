@@ -1,42 +1,46 @@
-//! Which of the connections to a peer a message takes.
+//! Assigns each message to one of the connections to a peer.
 //!
-//! HTTP/2 does not prioritise, and TCP delivers in order: what shares a connection waits for what was sent before it. So that a large
-//! answer does not hold up small calls, and neither of them the probes that say whether a peer lives, each has a connection of its own.
+//! HTTP/2 does not prioritise and TCP delivers in order, so messages on one connection suffer
+//! head-of-line blocking. Each kind of traffic has a dedicated connection, so that a large response
+//! does not delay small calls, and neither delays the liveness probes.
 
 /// A kind of traffic between two hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lane {
-    /// Probes: small, rare, and late is as bad as lost.
+    /// Probes. They are small and rare, and a late one is as bad as a lost one.
     Control,
-    /// Calls, one connection for each serving thread, so that no call changes its thread.
+    /// Calls. Each serving thread has one connection, so a call never changes threads.
     Call,
-    /// Arguments above [`BULK_BYTES_MIN`], components and parts of snapshots.
+    /// Arguments above [`BULK_BYTES_MIN`], components and snapshot chunks.
     Bulk,
-    /// HTTP requests for handlers on the other host, and their answers. Clients outside send and read them, as slowly as they like.
+    /// Forwarded HTTP requests and their responses. External clients may send and read them
+    /// arbitrarily slowly.
     Forward,
 }
 
-/// Arguments of this size and more take the bulk lane: sending them takes longer than a small call as a whole.
+/// Arguments of at least this size use the bulk lane, because sending them takes longer than an
+/// entire small call.
 pub const BULK_BYTES_MIN: usize = 64 << 10;
 
-/// Values are read as they come, so this only has to cover a long way between two hosts.
+/// Values are read as they arrive, so the window only has to cover a high-latency link.
 const VALUES_WINDOW_BYTES: u32 = 1 << 20;
-/// What a host keeps of a body whose reader, a client or a handler, stands still: 2048 of them take 512 MiB. Over a way of 20 ms one body comes
-/// with up to 12 MB a second.
+/// Bytes buffered for a body whose reader (client or handler) has stalled. 2048 such bodies use 512
+/// MiB. On a 20 ms link, one body transfers at up to 12 MB/s.
 pub const FORWARD_WINDOW_BYTES: u32 = 256 << 10;
-/// What may be under way on all streams of a connection together: all that HTTP/2 can say (RFC 9113, section 6.9.1), so that the bounds of the
-/// streams are the only ones. Bodies that stand still would otherwise fill it, and stop all others. The number of small frames that may wait to be
-/// read grows with it, too.
+/// The connection-level flow-control window. It is the HTTP/2 maximum (RFC 9113, section 6.9.1), so
+/// only the stream windows apply. Stalled bodies would otherwise fill it and block all others. The
+/// allowed number of small unread frames also scales with it.
 pub const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
-/// The same for answers that are read as they come. Without it a host that is slower than its peer would hold the results of all its calls at once.
+/// The connection-level window for responses that are read as they arrive. Without this limit, a
+/// host that is slower than its peer would buffer the results of all its calls.
 const ANSWERS_WINDOW_BYTES: u32 = 64 << 20;
 
 impl Lane {
-    /// How many there are.
+    /// The number of lanes.
     pub const COUNT: usize = 4;
 
-    /// The lane for a message of known size.
+    /// Returns the lane for a call of the given size.
     #[must_use]
     pub fn of_call(bytes: usize) -> Self {
         if bytes < BULK_BYTES_MIN {
@@ -46,7 +50,7 @@ impl Lane {
         }
     }
 
-    /// Its place among the connections to one peer.
+    /// Returns the lane's index among the connections to one peer.
     #[must_use]
     pub fn index(self) -> usize {
         match self {
@@ -57,7 +61,7 @@ impl Lane {
         }
     }
 
-    /// What the other host may answer on all streams together before it is read.
+    /// Returns the connection-level flow-control window for responses.
     #[must_use]
     pub fn answers_window_bytes(self) -> u32 {
         match self {
@@ -66,7 +70,7 @@ impl Lane {
         }
     }
 
-    /// What the other host may send on one stream before it is read.
+    /// Returns the per-stream flow-control window.
     #[must_use]
     pub fn window_bytes(self) -> u32 {
         match self {

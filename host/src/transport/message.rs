@@ -1,13 +1,19 @@
-//! The form of what hosts send one another, beside the envelope.
+//! The format of messages between hosts, apart from the envelope.
 //!
-//! - A call: `POST /call/SERVICE/INTERFACE.FUNCTION`, `content-type: application/vnd.bookshop.values`, `bookshop-type` = hashes of the types that the
-//!   caller knows the function with, the arguments in the component model's binary value format. The answer: 200 with the results in the same form,
-//!   and of the same types. A host that does not know types of these hashes answers with the header `bookshop-unknown-types` and a failure.
-//! - Types of a function, for such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with [`SentTypes`](crate::services::remote_types::SentTypes) as JSON. The answer: 200.
-//! - A wait for changes: `POST /changes/SERVICE` with [`Waiting`] as JSON. The answer: 200 with [`Waited`], once there is something to say.
-//! - An HTTP request for a handler: as it came, with `bookshop-service` = the handler's service. The answer: as the handler gave it.
-//! - A failure: a status above 399 with the header `bookshop-error` and `{"error": …, "led": …}`: the error as [`crate::call::call_error::wire`] has it, and
-//!   of a host that has a replica of the service [`Led`], who leads it.
+//! - Call: `POST /call/SERVICE/INTERFACE.FUNCTION` with
+//!   `content-type: application/vnd.bookshop.values`. `bookshop-type` holds the hashes of the
+//!   caller's types for the function. The body holds the arguments in the component model's binary
+//!   value format. The response is 200 with the results in the same format and types. A host that
+//!   does not know these hashes responds with a failure and the header `bookshop-unknown-types`.
+//! - Function types, sent to such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with
+//!   [`SentTypes`](crate::services::remote_types::SentTypes) as JSON. The response is 200.
+//! - Wait for changes: `POST /changes/SERVICE` with [`Waiting`] as JSON. The response is 200 with
+//!   [`Waited`], sent on a change or timeout.
+//! - HTTP request for a handler: the original request, with the handler's service in
+//!   `bookshop-service`. The response is the handler's.
+//! - Failure: a status of 400 or above with the header `bookshop-error` and the body
+//!   `{"error": …, "led": …}`. The error uses the format of [`crate::call::call_error::wire`]. A
+//!   host with a replica of the service adds the current leader as [`Led`].
 
 use crate::call::call_error::{CallError, wire as error_wire};
 use crate::call::envelope::trace;
@@ -22,13 +28,13 @@ use hyper::body::Incoming;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// The hashes of the types that a caller knows a function with: those of the arguments and of the results.
+/// The hashes of the caller's argument and result types for a function.
 pub const TYPE: HeaderName = HeaderName::from_static("bookshop-type");
-/// The service that a forwarded HTTP request is for.
+/// The target service of a forwarded HTTP request.
 pub const SERVICE: HeaderName = HeaderName::from_static("bookshop-service");
-/// Marks an answer of the host itself, not of the handler behind it; its value is the code of the failure.
+/// Marks a response that comes from the host and not from the handler. The value is the error code.
 pub const ERROR: HeaderName = HeaderName::from_static("bookshop-error");
-/// What a client says by headers that between hosts are those of the envelope, and where they are kept on the way to its handler.
+/// Client headers that collide with envelope headers, and the names that carry them between hosts.
 const OF_CLIENT: [(HeaderName, HeaderName); 2] = [
     (
         HeaderName::from_static(trace::HEADER),
@@ -39,50 +45,51 @@ const OF_CLIENT: [(HeaderName, HeaderName); 2] = [
         HeaderName::from_static("bookshop-client-idempotency-key"),
     ),
 ];
-/// How a forwarded HTTP request came in, since HTTP/2 has no other place for it.
+/// The original scheme of a forwarded request. The HTTP/2 hop has no other field for it.
 const SCHEME: HeaderName = HeaderName::from_static("bookshop-scheme");
 /// The media type of values in binary form.
 pub const VALUES: &str = "application/vnd.bookshop.values";
 
-/// Marks the answer of a host that does not know the types of a call.
+/// Marks the response of a host that does not know a call's types.
 pub const UNKNOWN_TYPES: HeaderName = HeaderName::from_static("bookshop-unknown-types");
 
-/// Where types of functions are told.
+/// The path prefix for sending function types.
 pub const TYPES_PATH: &str = "/types/";
 
-/// Where waits for changes begin.
+/// The path prefix for waiting for changes.
 pub const WAIT_PATH: &str = "/changes/";
 
-/// A wait for changes of a service.
+/// A request to wait for changes to a service.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Waiting {
-    /// The position that is known already.
+    /// The position that the caller has already seen.
     pub after: u64,
-    /// How long to wait.
+    /// The maximum time to wait.
     pub timeout_ms: u64,
 }
 
-/// What a wait came to.
+/// The result of a wait.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Waited {
-    /// Where the service is; where it was, after the timeout.
+    /// The service's current position. Unchanged after a timeout.
     pub position: u64,
 }
 
-/// A value of so many bytes as limits count them takes at most this many times that in binary form: a 16-bit number is 2 bytes, and up
-/// to 3 when written; everything else gains less.
+/// Maximum ratio of a value's encoded size to its size as counted by limits. The worst case is a
+/// 16-bit integer, which counts as 2 bytes and encodes to at most 3.
 const ENCODED_BYTES_PER_BYTE: u64 = 2;
-/// Room for the few bytes of very small values.
+/// A fixed allowance for very small values.
 const ENCODED_BYTES_BASE: u64 = 64;
 
-/// Header bytes of a request, as [`header_bytes`] counts them: twice what the front takes from a client, which the envelope comes on top of.
+/// Maximum request header size, as counted by [`header_bytes`]. It is twice the front's limit for
+/// clients, which leaves space for the envelope.
 pub const REQUEST_HEADER_BYTES_MAX: u32 = 128 << 10;
-/// The same of an answer: twice what the engine lets a handler send.
+/// Maximum response header size: twice what wasmtime lets a handler send.
 pub const ANSWER_HEADER_BYTES_MAX: u32 = 256 << 10;
-/// What HTTP/2 counts for each header beside its name and value (RFC 9113, section 6.5.2).
+/// The HTTP/2 overhead per header, in addition to its name and value (RFC 9113, section 6.5.2).
 const HEADER_BYTES_EACH: usize = 32;
 
-/// Headers that concern one connection only (RFC 9110, section 7.6.1), and are not allowed in HTTP/2.
+/// Hop-by-hop headers (RFC 9110, section 7.6.1), which HTTP/2 forbids.
 const HOP_BY_HOP: [&str; 7] = [
     "connection",
     "keep-alive",
@@ -93,19 +100,19 @@ const HOP_BY_HOP: [&str; 7] = [
     "trailer",
 ];
 
-/// Why a body could not be read.
+/// An error while reading a body.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// It is larger than allowed; no more than that was kept.
+    /// The body exceeds the limit. No more than the limit was buffered.
     #[error("it takes more than {0} bytes")]
     TooLarge(u64),
-    /// It ended too early.
+    /// The body ended prematurely.
     #[error("{0}")]
     BrokenOff(String),
 }
 
-/// Reads values that may take `bytes_max` bytes as limits count them. A length that says more is refused before anything is read, and
-/// memory is taken only for what has arrived.
+/// Reads encoded values of at most `bytes_max` bytes, as counted by limits. An oversized declared
+/// length is rejected before reading, and memory is allocated only for received data.
 ///
 /// # Errors
 /// See [`ReadError`].
@@ -117,7 +124,7 @@ pub async fn read(mut body: Incoming, bytes_max: u64) -> Result<Bytes, ReadError
     if hint.lower() > encoded_max {
         return Err(ReadError::TooLarge(encoded_max));
     }
-    // Nearly every message is one frame, which is then not copied.
+    // Nearly every message is a single frame, which needs no copy.
     let mut first = Bytes::new();
     let mut all = BytesMut::new();
     while let Some(frame) = body.frame().await {
@@ -139,7 +146,8 @@ pub async fn read(mut body: Incoming, bytes_max: u64) -> Result<Bytes, ReadError
     Ok(if all.is_empty() { first } else { all.freeze() })
 }
 
-/// The answer to a call of unknown types. Who tells them may call again; others fail with `error`.
+/// Builds the response to a call with unknown types. The caller may send the types and retry, or
+/// else fails with `error`.
 #[must_use]
 pub fn unknown_types(error: &CallError) -> Response<Body> {
     let mut response = failure(error);
@@ -148,13 +156,13 @@ pub fn unknown_types(error: &CallError) -> Response<Body> {
     response
 }
 
-/// An answer that says why there is no other.
+/// Builds an error response.
 #[must_use]
 pub fn failure(error: &CallError) -> Response<Body> {
     refusal(error, None, 0)
 }
 
-/// The same of a host that has a replica of the service, with who leads it.
+/// Builds an error response that includes the leader, for a host with a replica of the service.
 #[must_use]
 pub fn refusal(error: &CallError, led: Option<&Led>, partition: u32) -> Response<Body> {
     let body = json!({ "error": error_wire::to_json(error), "led": led, "partition": partition })
@@ -170,8 +178,8 @@ pub fn refusal(error: &CallError, led: Option<&Led>, partition: u32) -> Response
     response
 }
 
-/// What headers count between hosts. More than a host takes would end the connection with all that is under way on it, so it is looked at before
-/// they are sent.
+/// Returns the size of the headers as HTTP/2 counts it. Check this before sending: exceeding the
+/// peer's limit would close the connection and fail everything in flight on it.
 #[must_use]
 pub fn header_bytes(headers: &HeaderMap) -> usize {
     let bytes = |(name, value): (&HeaderName, &HeaderValue)| {
@@ -180,7 +188,7 @@ pub fn header_bytes(headers: &HeaderMap) -> usize {
     headers.iter().map(bytes).sum()
 }
 
-/// A body that is there as a whole.
+/// Builds a body from in-memory bytes.
 #[must_use]
 pub fn full(bytes: Bytes) -> Body {
     Full::new(bytes)
@@ -188,7 +196,8 @@ pub fn full(bytes: Bytes) -> Body {
         .boxed_unsync()
 }
 
-/// Makes an HTTP request that came from outside one that a peer understands. What only hosts may say is taken out of it first.
+/// Rewrites an external HTTP request for forwarding to a peer. First removes the headers that only
+/// hosts may set.
 pub fn prepare_forward(request: &mut Request<Body>, service: &str) {
     let scheme = request.uri().scheme_str().unwrap_or("http").to_owned();
     let authority = authority(request);
@@ -211,14 +220,14 @@ pub fn prepare_forward(request: &mut Request<Body>, service: &str) {
         }
     }
     for (name, value) in [(SERVICE, service), (SCHEME, scheme.as_str())] {
-        // A service's name is letters, digits and dashes.
+        // Service names contain only letters, digits and dashes.
         if let Ok(value) = HeaderValue::from_str(value) {
             headers.insert(name, value);
         }
     }
 }
 
-/// Makes a forwarded request again what came from outside.
+/// Restores a forwarded request to its original form.
 pub fn restore_forward(request: &mut Request<Body>) {
     let scheme = request
         .headers()
@@ -246,7 +255,7 @@ pub fn restore_forward(request: &mut Request<Body>) {
     }
 }
 
-/// Whom the request was sent to, by its own word.
+/// Returns the authority that the request claims.
 fn authority(request: &Request<Body>) -> Authority {
     let host = request
         .headers()
@@ -295,7 +304,7 @@ mod tests {
         prepare_forward(&mut forwarded, "frontend");
         assert_eq!(forwarded.uri(), "https://shop.example:8080/books?page=2");
         assert_eq!(forwarded.headers()[SERVICE], "frontend");
-        // The envelope of the call has headers of the same names.
+        // The call's envelope uses the same header names.
         for name in ["idempotency-key", trace::HEADER] {
             let ours = HeaderValue::from_static("of the host");
             assert!(forwarded.headers_mut().insert(name, ours).is_none());

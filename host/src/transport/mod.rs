@@ -1,8 +1,10 @@
-//! Between hosts: calls to services that run elsewhere, calls from elsewhere to services that run here, and who is there at all.
+//! Communication between hosts: outgoing calls, incoming calls and peer liveness.
 //!
-//! HTTP/2 over TLS 1.3 with a certificate on both sides. [`outgoing`] is called by the router, [`incoming`] calls `Dispatch`; [`peers`] is
-//! what this host knows of the others, kept up to date by [`probe`]; [`wire`] has the connections. [`message`] and [`head`] say what is sent.
-//! Messages between replicas go another way, with connections and a form of their own: [`replicas`]. [`components`] carries code.
+//! Hosts use HTTP/2 over mutual TLS 1.3. The router calls [`outgoing`], and [`incoming`] calls
+//! `Dispatch`. [`peers`] holds this host's view of the others, which [`probe`] updates. [`wire`]
+//! owns the connections, and [`message`] and [`head`] define the message format. Messages between
+//! replicas use separate connections and a separate format: see [`replicas`]. [`components`]
+//! transfers code.
 
 use crate::os::Os;
 use crate::telemetry::Log;
@@ -28,18 +30,18 @@ pub mod replicas;
 pub mod unread;
 pub mod wire;
 
-/// Refused connections that are reported in a second, and at once after a pause; the rest are counted.
+/// Rate and burst limits for logging refused connections. The rest are only counted.
 const REFUSALS_PER_SECOND: u32 = 2;
 const REFUSALS_BURST: u32 = 20;
 
-/// Reports connections of strangers, who could otherwise fill the log.
+/// Logs refused connections with a rate limit, so that unknown clients cannot flood the log.
 pub struct Refusals {
     log: Log,
     bucket: Mutex<TokenBucket>,
 }
 
 impl Refusals {
-    /// Reports to `log`.
+    /// Creates a reporter that writes to `log`.
     #[must_use]
     pub fn new(log: Log) -> Self {
         Self {
@@ -48,7 +50,8 @@ impl Refusals {
         }
     }
 
-    /// A connection from `address`, which would have been that of a `role`, was refused; `reason` is a sentence about it.
+    /// Logs that a connection from `address` was refused as a `role`. `reason` is a clause about
+    /// the remote side.
     pub fn report(&self, os: &Os, address: SocketAddr, role: &str, reason: &str) {
         let mut bucket = self.bucket.lock().unwrap_or_else(PoisonError::into_inner);
         if bucket.allow(os.clock.monotonic()) {

@@ -1,7 +1,8 @@
-//! Calls of this host to services that run on others.
+//! Calls from this host to services on other hosts.
 //!
-//! Called by the router when a service does not run here. Chooses the host, and another one when the first cannot have done anything, or when
-//! doing it twice does no harm because the call carries an idempotency key. Every failure says which host it was.
+//! The router calls this module when a service does not run locally. It picks a host, and retries
+//! on another if the first cannot have executed the call, or if an idempotency key makes a repeat
+//! safe. Every error names the host.
 
 use crate::call::call_error::{CallError, wire as error_wire};
 use crate::call::envelope::Envelope;
@@ -30,40 +31,41 @@ mod forwarding;
 pub mod leading;
 mod waiting;
 
-/// What a host that has too much under way asks its callers to wait: about one round of calls.
+/// The retry delay suggested when too many calls are in flight: about one round of calls.
 const BUSY_RETRY_AFTER: Duration = Duration::from_millis(50);
-/// How often a call that waits for a host looks whether it is back.
+/// How often a call checks whether a restarting host is back.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
-/// Bytes of an error that a peer answers with.
+/// Maximum size of a peer's error response.
 const ERROR_BYTES_MAX: usize = 64 << 10;
 
-/// One thread's way to the services of other hosts.
+/// One thread's client for services on other hosts.
 pub struct Outgoing {
     peers: Arc<Peers>,
     wire: Arc<Wire>,
-    /// Waits for changes that are under way.
+    /// Number of waits for changes in flight.
     waits: AtomicU32,
     os: Os,
 }
 
-/// One attempt on one host failed.
+/// A failed attempt on one host.
 struct Failed {
     error: CallError,
-    /// Whether the host can have done nothing, so that another may be asked.
+    /// Whether the host certainly did not execute the call, so that another host may be tried.
     did_nothing: bool,
-    /// Who leads the service, if the host said so.
+    /// The service's leader, if the host reported it.
     led: Option<Led>,
 }
 
 impl Failed {
-    /// Whether the call may be made again on another host: nothing happened, or a key (`has_key`) keeps it from happening twice.
+    /// Returns whether the call may be retried on another host: it was not executed, or an
+    /// idempotency key (`has_key`) prevents a second effect.
     fn may_be_repeated(&self, has_key: bool) -> bool {
         !self.error.is_final_for_key() && (self.did_nothing || has_key)
     }
 }
 
 impl Outgoing {
-    /// Calls by way of `wire`, to `peers`.
+    /// Creates a client that calls `peers` over `wire`.
     #[must_use]
     pub fn new(peers: Arc<Peers>, wire: Arc<Wire>, os: Os) -> Self {
         Self {
@@ -74,16 +76,18 @@ impl Outgoing {
         }
     }
 
-    /// Whether other hosts should run this service.
+    /// Returns whether the configuration places this service on other hosts.
     #[must_use]
     pub fn has_places(&self, slot: &Slot) -> bool {
         self.peers.has_places(slot.service.id)
     }
 
-    /// Calls a function that concerns `partition` on another host. The deadline in the envelope holds for all attempts together; `started` is when the caller asked.
+    /// Calls a function for `partition` on another host. The envelope's deadline covers all
+    /// attempts. `started` is the time of the original call.
     ///
     /// # Errors
-    /// As a local call. [`CallError::Unavailable`] and [`CallError::DeadlineExceeded`] name the host and say whether it may have acted.
+    /// Same as a local call. [`CallError::Unavailable`] and [`CallError::DeadlineExceeded`] name
+    /// the host and state whether it may have executed the call.
     pub async fn call(
         &self,
         (slot, partition): (&Slot, u32),
@@ -119,8 +123,8 @@ impl Outgoing {
         Err(last.unwrap_or_else(|| self.nowhere(slot)))
     }
 
-    /// The best host that was not tried, which counts as tried from now on. Where there is none, one that restarts, once it is back: until then nobody could
-    /// do what only it does.
+    /// Returns the best untried host and marks it as tried. If no host is left, waits for a
+    /// restarting one, which may be the only host of the service.
     async fn host(
         &self,
         place: (&Slot, u32),
@@ -142,7 +146,8 @@ impl Outgoing {
         }
     }
 
-    /// The best host that was not tried. Looked up anew each time, since a host that failed is left out for everybody at once.
+    /// Returns the best untried host. Recomputed on each attempt, because a failed host is
+    /// immediately excluded for all callers.
     fn next(
         &self,
         (slot, partition): (&Slot, u32),
@@ -150,7 +155,8 @@ impl Outgoing {
         tried: &[usize],
     ) -> Option<usize> {
         let is_new = |index: &usize| !tried.contains(index);
-        // A leader answers queries without asking anybody else how far they have to see.
+        // Prefer the leader, which serves queries without requesting a read index from another
+        // replica.
         if slot.service.config.has_several_replicas() && !envelope.is_stale_ok {
             let leader = self.peers.lead(slot.service.id, partition).borrow().leader;
             let may_serve = |index: &usize| self.peers.get(*index).may_serve(slot.service.id);
@@ -176,16 +182,19 @@ impl Outgoing {
         envelope.sent(index);
         let mut sent = self.send(index, function, envelope, body.clone()).await;
         match &sent {
-            // The peer closed a connection for reasons of its own, such as other certificates; it is there all the same.
+            // The peer closed the connection deliberately, for example after a certificate change,
+            // but is still up.
             Err(ExchangeError::Refused { .. }) => {
                 sent = self.send(index, function, envelope, body.clone()).await;
             }
-            // One connection ended, and nobody says that the peer did. The key keeps the call from having effects twice.
+            // One connection was lost, but the peer is not known to be down. The key prevents
+            // duplicate effects.
             Err(ExchangeError::Lost { .. })
                 if envelope.idempotency_key.is_some() && !self.peers.get(index).is_down() =>
             {
                 let again = self.send(index, function, envelope, body.clone()).await;
-                // That it cannot be reached now says nothing of what it did before.
+                // An unsent retry does not prove that the first attempt had no effect, so keep the
+                // first error.
                 if !matches!(again, Err(ExchangeError::NotSent { .. })) {
                     sent = again;
                 }
@@ -193,7 +202,8 @@ impl Outgoing {
             Ok(_) | Err(_) => {}
         }
         if matches!(&sent, Ok(response) if response.headers().contains_key(UNKNOWN_TYPES)) {
-            // It runs another version, and nothing was done. Should it not take the types, it says the same again.
+            // The peer runs another version and did not execute the call. If it rejects the types,
+            // the retry returns the same error.
             let _ = self.tell(index, function).await;
             sent = self.send(index, function, envelope, body).await;
         }
@@ -204,7 +214,7 @@ impl Outgoing {
         self.results(index, slot, function, response).await
     }
 
-    /// Tells a peer with which types this host calls a function.
+    /// Sends a peer the types with which this host calls a function.
     async fn tell(&self, index: usize, function: &Signature) -> Result<(), ExchangeError> {
         let told = json!(SentTypes::of(&function.types)).to_string();
         let path = function.uri.path().trim_start_matches(CALL_PATH);
@@ -214,7 +224,7 @@ impl Outgoing {
             *request.uri_mut() = uri;
         }
         let response = self.wire.exchange(index, Lane::Bulk, request).await?;
-        // The answer says nothing more than that it came.
+        // The response is only an acknowledgement.
         let _ = message::read(response.into_body(), ERROR_BYTES_MAX as u64).await;
         Ok(())
     }
@@ -239,7 +249,7 @@ impl Outgoing {
             .await
     }
 
-    /// Reads the results of a function.
+    /// Reads a function's results.
     async fn results(
         &self,
         index: usize,
@@ -249,7 +259,8 @@ impl Outgoing {
     ) -> Result<Vec<Val>, Failed> {
         let limits: &Limits = &slot.service.config.limits;
         let results = &function.types.results;
-        // The call was carried out: whatever is wrong with its answer, it must not be made again.
+        // The call was executed, so a bad response must not be treated as a call that had no
+        // effect.
         let unreadable = |message: String| Failed {
             error: CallError::Incompatible {
                 service: slot.service.name.to_string(),
@@ -286,7 +297,7 @@ impl Outgoing {
             .map_err(|error| unreadable(format!("its result cannot be read: {error}")))
     }
 
-    /// Reads the error that a peer answered with.
+    /// Parses a peer's error response.
     async fn refusal(
         &self,
         index: usize,
@@ -298,9 +309,9 @@ impl Outgoing {
         let said = read.ok().and_then(|bytes| {
             let mut value: serde_json::Value = serde_json::from_slice(&bytes).ok()?;
             let error = error_wire::from_json(&value["error"]).ok()?;
-            // Hosts of an older version do not say it.
+            // Older hosts omit this field.
             let led = serde_json::from_value(value["led"].take()).unwrap_or_default();
-            // While slices move it may be another one than this host had in mind.
+            // While slices move, the partition may differ from the one that this host expected.
             let partition = serde_json::from_value(value["partition"].take()).unwrap_or(partition);
             Some((error, led, partition))
         });
@@ -316,7 +327,8 @@ impl Outgoing {
                 led: None,
             };
         };
-        // The same errors about another service come from further down: this one was executed.
+        // If these errors name another service, they come from a nested call, so this call was
+        // executed.
         let did_nothing = error.service() == Some(&*slot.service.name)
             && matches!(
                 error,
@@ -338,10 +350,11 @@ impl Outgoing {
         }
     }
 
-    /// Turns a failed exchange into the caller's terms.
+    /// Converts a failed exchange into a call error.
     ///
-    /// One connection that ended or could not be made says nothing about the others: only a probe, which is sent now, decides whether the peer is
-    /// left out and everything under way to it ends.
+    /// One lost or failed connection proves nothing about the others, so this triggers an immediate
+    /// probe. Only the probe decides whether to exclude the peer and abort everything in flight to
+    /// it.
     fn failed(&self, index: usize, slot: &Slot, error: ExchangeError) -> Failed {
         match error {
             ExchangeError::NotSent { reason, .. } => {
@@ -433,10 +446,11 @@ impl Outgoing {
     }
 }
 
-/// A function of a service as this host knows it.
+/// Returns this host's signature for a service's function.
 ///
 /// # Errors
-/// [`CallError::NotFound`]; [`CallError::Unavailable`]: its types are not known here.
+/// [`CallError::NotFound`], or [`CallError::Unavailable`] if the service's types are not known
+/// here.
 pub fn find(slot: &Slot, function: &FunctionName) -> Result<Arc<Signature>, CallError> {
     let Some(types) = slot.types() else {
         return Err(CallError::Unavailable {

@@ -1,7 +1,7 @@
-//! What this host knows of the others: where they are, whether they answer, which services run there.
+//! This host's view of its peers: their addresses, health and running services.
 //!
-//! Read on every call that leaves the host, changed by probes and by calls that failed. Knows nothing of connections, except that it tells
-//! them when to break.
+//! Every outgoing call reads this state, and probes and failed calls update it. It owns no
+//! connections, but signals when they must be closed.
 
 use crate::call::dispatch::ServiceId;
 use crate::call::envelope::mix;
@@ -24,39 +24,42 @@ use leads::{Lead, Leads, Led};
 pub use peer::Peer;
 pub use view::{Health, View};
 
-/// A peer that fails again within this time of its last failure has to answer more probes in a row before it is used again.
+/// A peer that fails again within this time is flapping, and must pass more consecutive probes
+/// before it is used again.
 const FLAPPING: Duration = Duration::from_secs(10);
-/// The most probes in a row that are asked of a flapping peer.
+/// Maximum consecutive probes required of a flapping peer.
 const PROOFS_MAX: u32 = 5;
-/// How long calls may wait for a host that restarts: it finishes what it has, and its services have to load.
+/// How long calls may wait for a restarting host to drain and reload its services.
 const RESTART_MAX: Duration = Duration::from_secs(5);
-/// Hosts that start together do not find each other at once; only after this time is it worth a line in the log.
+/// Hosts that start together take a moment to find each other. Failures are logged only after this
+/// time.
 const START_PATIENCE: Duration = Duration::from_secs(2);
 
-/// A leader that was silent for so many election timeouts, and has no successor, may be there all the same, and only not heard here.
+/// A leader that has been silent for this many election timeouts without a successor may be alive,
+/// and only cut off from this host.
 const SILENCE_ELECTIONS: u32 = 3;
 
-/// What a peer says of itself.
+/// A peer's response to a probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Said {
-    /// State of each service by its name.
+    /// The state of each service, by name.
     pub services: BTreeMap<String, String>,
-    /// How long it took to say so.
+    /// The probe's round-trip time.
     pub round_trip: Duration,
-    /// How far its wall clock is ahead of ours, in milliseconds.
+    /// How far the peer's wall clock is ahead of this host's, in milliseconds.
     pub skew_ms: i64,
-    /// Who leads the groups that it has replicas of, by their names.
+    /// The leaders of the groups that the peer has replicas of, by group name.
     pub leads: BTreeMap<String, Led>,
 }
 
-/// All other hosts, by their place in the configuration.
+/// All peers, indexed by their position in the configuration.
 pub struct Peers {
     peers: Vec<Peer>,
     own: usize,
-    /// For each service the hosts it is placed on, this one left out.
+    /// For each service, the other hosts that it is placed on.
     placements: Vec<Vec<usize>>,
     names: BTreeMap<String, ServiceId>,
-    /// Service and partition of each group, by its name.
+    /// The service and partition of each group, by group name.
     groups: BTreeMap<String, (ServiceId, u32)>,
     leads: Leads,
     /// `cluster.election-timeout`.
@@ -67,7 +70,7 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Nothing is known yet of anybody.
+    /// Creates the table with every peer's health unknown.
     #[must_use]
     pub fn new(config: &Config, own: &HostName, log: Log, os: Os) -> Self {
         let place = |name: &HostName| config.hosts.iter().position(|host| host.name == *name);
@@ -109,20 +112,20 @@ impl Peers {
         }
     }
 
-    /// The peer at a place of the configuration. This host has one too, which nobody asks.
+    /// Returns the peer at an index of the configuration. This host has an unused entry too.
     #[must_use]
     pub fn get(&self, index: usize) -> &Peer {
         &self.peers[index]
     }
 
-    /// Whether `host` is a peer that does not answer probes.
+    /// Returns whether `host` is a peer that fails its probes.
     #[must_use]
     pub fn is_down(&self, host: &HostName) -> bool {
         let view = self.find(host.as_str()).map(|index| self.get(index).view());
         view.is_some_and(|view| matches!(view.health, Health::Down { .. }))
     }
 
-    /// The place of a peer by its name; none for this host and for strangers.
+    /// Returns a peer's index by name, or `None` for this host and unknown names.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<usize> {
         let index = self
@@ -132,32 +135,33 @@ impl Peers {
         (index != self.own).then_some(index)
     }
 
-    /// Places of all other hosts.
+    /// Returns the indexes of all other hosts.
     pub fn indexes(&self) -> impl Iterator<Item = usize> + use<> {
         let own = self.own;
         (0..self.peers.len()).filter(move |index| *index != own)
     }
 
-    /// Whether one of the other hosts listens at an address, on any port.
+    /// Returns whether any peer listens on this IP address.
     #[must_use]
     pub fn have_address(&self, address: IpAddr) -> bool {
         self.indexes()
             .any(|index| self.peers[index].place.address().ip() == address)
     }
 
-    /// This host's own place.
+    /// Returns this host's index.
     #[must_use]
     pub fn own(&self) -> usize {
         self.own
     }
 
-    /// Who leads a partition of a replicated service, as far as it is known, and waiting for news of that.
+    /// Subscribes to the known leader of a replicated service's partition.
     #[must_use]
     pub fn lead(&self, service: ServiceId, partition: u32) -> watch::Receiver<Lead> {
         self.leads.watch(service, partition)
     }
 
-    /// Somebody says who leads a partition of a replicated service. A host that is not in the configuration leads nothing.
+    /// Records a report of a partition's leader. A host that is not in the configuration counts as
+    /// no leader.
     pub fn learn(&self, service: ServiceId, partition: u32, term: u64, leader: Option<&str>) {
         let place = |name| {
             self.peers
@@ -169,7 +173,7 @@ impl Peers {
         self.leads.learn(service, partition, term, leader, now);
     }
 
-    /// A peer says who leads the groups that it has replicas of.
+    /// Records the leaders that a peer reported for its groups.
     pub fn heard(&self, leads: &BTreeMap<String, Led>) {
         for (name, led) in leads {
             if let Some((service, partition)) = self.groups.get(name) {
@@ -178,8 +182,8 @@ impl Peers {
         }
     }
 
-    /// Whether a peer that was elected at `since` may be asked. One that failed before that has come back; one that failed later may be why
-    /// another is elected now.
+    /// Returns whether commands may be sent to a peer that became leader at `elected`. A peer that
+    /// failed before then has recovered. One that failed later may have triggered a new election.
     #[must_use]
     pub fn may_lead(&self, index: usize, elected: Duration) -> bool {
         let view = self.peers[index].view.load();
@@ -189,15 +193,15 @@ impl Peers {
         }
     }
 
-    /// A replica on a peer said something.
+    /// Records that a replica message arrived from a peer.
     pub fn heard_replica(&self, index: usize) {
         let now = micros(self.os.clock.monotonic());
         self.peers[index].heard_us.store(now, Ordering::Relaxed);
     }
 
-    /// Whether a peer that leads a group, and has to show that to the replica on this host, has not done so for half the time after which another is
-    /// elected. What is sent to it now may vanish, and nobody would ever know whether it was executed. Once another must have been elected this says nothing
-    /// any more.
+    /// Returns whether a leading peer has sent nothing to the local replica for half an election
+    /// timeout. A command sent now might vanish with an unknown outcome. Returns `false` again once
+    /// a successor would have been elected.
     #[must_use]
     pub fn is_silent(&self, index: usize) -> bool {
         let heard = self.peers[index].heard_us.load(Ordering::Relaxed);
@@ -206,7 +210,7 @@ impl Peers {
         heard.is_some_and(|heard| is_silence(now.saturating_sub(heard), self.election))
     }
 
-    /// Whether other hosts run a service at all, as the configuration has it.
+    /// Returns whether the configuration places a service on any other host.
     #[must_use]
     pub fn has_places(&self, service: ServiceId) -> bool {
         self.placements
@@ -214,11 +218,13 @@ impl Peers {
             .is_some_and(|places| !places.is_empty())
     }
 
-    /// The hosts that may serve a call, the best first.
+    /// Returns the hosts that may serve a call, best first.
     ///
-    /// All calls of one request that go to one service prefer the same host, whoever makes them, so that a service finds what it kept of
-    /// that request; different requests spread evenly (highest random weight, Thaler and Ravishankar 1998). A host that fails moves
-    /// only its own share. Where no other is left, those that are on probation may serve: a call that might fail is better than one that does.
+    /// All of a request's calls to one service prefer the same host, regardless of the caller, so
+    /// the service finds the data that it stored for that request. Different requests spread evenly
+    /// (highest random weight, Thaler and Ravishankar 1998), and a host failure moves only that
+    /// host's share. Hosts on probation are the last resort, because a call that might fail is
+    /// better than one that certainly does.
     #[must_use]
     pub fn candidates(&self, service: ServiceId, trace_id: u128) -> Vec<usize> {
         let Some(places) = self.placements.get(service.0 as usize) else {
@@ -238,7 +244,8 @@ impl Peers {
         candidates
     }
 
-    /// Why no other host can serve a call, one part for each host that should; empty if none should.
+    /// Explains why no peer can serve a call, with one clause per configured host. Empty if the
+    /// service has no other hosts.
     #[must_use]
     pub fn why_not(&self, service: ServiceId) -> String {
         let now = self.os.clock.monotonic();
@@ -261,7 +268,7 @@ impl Peers {
         places.iter().map(why).collect::<Vec<_>>().join("; ")
     }
 
-    /// A probe was answered.
+    /// Records a successful probe.
     pub fn answered(&self, index: usize, said: Said) {
         self.heard(&said.leads);
         let peer = &self.peers[index];
@@ -278,7 +285,8 @@ impl Peers {
             }
             Health::Down { .. } => true,
         };
-        // Asked again at its turn: what flaps should be quiet for a while, not just answer often.
+        // The next probe follows the normal schedule: a flapping peer must stay healthy for a
+        // while, not just pass many probes quickly.
         let is_on_probation = was_down && record.proofs < record.failures.min(PROOFS_MAX);
         if was_down && !is_on_probation {
             if record.is_reported {
@@ -305,35 +313,38 @@ impl Peers {
         }));
     }
 
-    /// A peer failed: it is left out until its probes succeed, and whatever waits for it on open connections learns of it now.
+    /// Excludes a failed peer until its probes succeed, and immediately fails the requests on its
+    /// open connections.
     ///
-    /// One that is shutting down does not answer probes any more, and still the calls that it has; if it dies, its connections end by themselves.
+    /// A peer that is shutting down keeps its connections: it no longer responds to probes, but
+    /// still completes its calls. If it dies, the connections close anyway.
     pub fn failed(&self, index: usize, reason: &str) {
         if !self.leave_out(index, reason) {
             self.peers[index].breaks.send_modify(|breaks| *breaks += 1);
         }
     }
 
-    /// A peer said that it is shutting down: it gets no more calls, and finishes those that it has. One that restarts is there again soon.
+    /// Records that a peer is shutting down. It gets no new calls and finishes those in flight. A
+    /// restarting peer is expected back soon.
     pub fn leaves(&self, index: usize, is_restarting: bool) {
         let now = self.os.clock.monotonic();
         let mut record = self.peers[index].record();
         record.is_leaving = true;
-        // It says so again in each probe that it answers while it finishes.
+        // The peer repeats this in every probe response while it drains.
         let back_by = record.back_by.unwrap_or(now + RESTART_MAX);
         record.back_by = is_restarting.then_some(back_by);
         drop(record);
         self.leave_out(index, "is shutting down");
     }
 
-    /// Whether a peer restarts, and may soon be there again.
+    /// Returns whether a peer is restarting and expected back soon.
     #[must_use]
     pub fn is_awaited(&self, index: usize) -> bool {
         let back_by = self.peers[index].record().back_by;
         back_by.is_some_and(|moment| self.os.clock.monotonic() < moment)
     }
 
-    /// The same of any that should run a service.
+    /// Returns whether any host of the service is restarting and expected back soon.
     #[must_use]
     pub fn has_awaited(&self, service: ServiceId) -> bool {
         let places = self.placements.get(service.0 as usize);
@@ -341,7 +352,7 @@ impl Peers {
         places.any(|index| self.is_awaited(*index))
     }
 
-    /// Returns whether the peer is shutting down.
+    /// Excludes a peer and returns whether it is shutting down.
     fn leave_out(&self, index: usize, reason: &str) -> bool {
         let peer = &self.peers[index];
         let now = self.os.clock.monotonic();
@@ -378,7 +389,8 @@ impl Peers {
         record.is_leaving
     }
 
-    /// A peer said where it listens now: after it was started again with another configuration, for example.
+    /// Records the address that a peer reported, which may change when it restarts with a new
+    /// configuration.
     pub fn moved(&self, index: usize, said: SocketAddr) {
         let peer = &self.peers[index];
         let Some((before, now)) = peer.place.moved(said) else {
@@ -394,7 +406,7 @@ impl Peers {
     }
 }
 
-/// Whether a leader that said nothing for so long may be gone without anybody having taken its place.
+/// Returns whether a leader that has been silent this long may be gone but not yet replaced.
 fn is_silence(silent: Duration, election: Duration) -> bool {
     (election / 2..election * SILENCE_ELECTIONS).contains(&silent)
 }
@@ -403,7 +415,7 @@ fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// How much a request prefers a host, compared with the others.
+/// Returns a host's rendezvous hashing weight for a request.
 fn weight(trace_id: u128, index: usize) -> u64 {
     #[expect(
         clippy::cast_possible_truncation,

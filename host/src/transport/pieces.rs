@@ -1,8 +1,9 @@
-//! Bodies of forwarded HTTP on their way to another host, in pieces that are worth a frame each.
+//! Coalesces the chunks of forwarded HTTP bodies into reasonably sized frames.
 //!
-//! A client or a handler may write a byte at a time, or nothing at all, and its reader may stand still. HTTP/2 counts frames with little in
-//! them that nobody has read yet, and empty ones for ever; too many end the connection, with everything that others have under way on it.
-//! So small pieces are joined and empty ones left out before they are sent: requests by `outgoing`, answers by `incoming`.
+//! A client or handler may write single bytes or empty chunks while the reader is stalled. HTTP/2
+//! counts small frames until they are read, and empty ones forever. Too many close the connection,
+//! failing everything else in flight on it. Small chunks are therefore joined and empty ones
+//! dropped before sending: by `outgoing` for requests and by `incoming` for responses.
 
 use crate::os::Clock;
 use crate::os::clock::Sleep;
@@ -14,27 +15,29 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-/// A piece of this size is sent as it came: it is far above the 256 bytes from which on a frame costs its reader no more than what is in it.
+/// Chunks of at least this size are sent unchanged. It is far above 256 bytes, the size from which
+/// a frame costs its reader no more than its payload.
 const ENOUGH_BYTES: usize = 4 << 10;
-/// After a small piece the next one waits so long for more to come: nobody notices it in a stream of events, and a body that trickles has
-/// 50 frames a second. A small piece that comes later than that is sent at once.
+/// After a small chunk is sent, further ones are buffered for this long. The delay is imperceptible
+/// in an event stream, and limits a trickling body to 50 frames per second. A small chunk that
+/// arrives later is sent immediately.
 const JOIN_WITHIN: Duration = Duration::from_millis(20);
 
-/// A body with the same content in fewer pieces.
+/// A body with the same content in fewer chunks.
 pub struct Pieces {
     body: Body,
     clock: Arc<dyn Clock>,
-    /// Small pieces that were not sent yet.
+    /// Buffered small chunks.
     joined: BytesMut,
-    /// What came behind them: a large piece, trailers, or a failure.
+    /// The item that follows them: a large chunk, trailers or an error.
     next: Option<Result<Frame<Bytes>, wasmtime_wasi_http::Error>>,
     is_done: bool,
-    /// Until when small pieces are joined.
+    /// The timer that ends the current coalescing period.
     pause: Option<Sleep>,
 }
 
 impl Pieces {
-    /// Joins the pieces of `body`.
+    /// Wraps `body` to coalesce its chunks.
     pub fn new(body: Body, clock: Arc<dyn Clock>) -> Self {
         Self {
             body,
@@ -99,7 +102,7 @@ impl http_body::Body for Pieces {
     }
 
     fn size_hint(&self) -> SizeHint {
-        // Asked before the first piece, for the length in the head.
+        // Called before the first chunk, to set the content length.
         if self.has_kept() {
             SizeHint::default()
         } else {
@@ -116,10 +119,10 @@ mod tests {
     use http_body_util::BodyExt;
     use std::collections::VecDeque;
 
-    /// What a body does when it is asked.
+    /// One step of a scripted body.
     enum Step {
         Piece(usize),
-        /// Nothing is there until so much time has passed.
+        /// No data until this much time has passed.
         Wait(Duration),
         Trailers,
         Break,
@@ -163,7 +166,7 @@ mod tests {
         }
     }
 
-    /// The lengths of the pieces that come out, `trailers` and `broken` for what else there is.
+    /// Returns the lengths of the output chunks, with `trailers` and `broken` for the other items.
     async fn joined(steps: Vec<Step>) -> Vec<String> {
         let clock: Arc<dyn Clock> = Arc::new(RealClock::start());
         let scripted = Scripted {

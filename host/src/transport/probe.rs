@@ -1,7 +1,8 @@
-//! Asks every other host, again and again, whether it is there and what it runs.
+//! Periodically probes every peer for liveness and service states.
 //!
-//! `POST /probe` with JSON both ways: each side says its name, where it listens, its wall clock and the states of its services. A peer that
-//! does not answer in time is left out of routing until it does.
+//! A probe is `POST /probe` with JSON in both directions. Each side sends its name, listen address,
+//! wall clock and service states. A peer that does not respond in time is excluded from routing
+//! until it does.
 
 use crate::os::Os;
 use crate::os::clock::{sleep, timeout};
@@ -22,63 +23,65 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Where probes go.
+/// The request path of probes.
 pub const PATH: &str = "/probe";
-/// As many services as a host may keep the state of fit, all with long names.
+/// Maximum probe size. Fits the maximum number of replicated services per host, all with long
+/// names.
 pub const PROBE_BYTES_MAX: usize = 4096 * 512;
 
-/// What a host is about to do.
+/// A host's next lifecycle step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Intention {
-    /// It goes on.
+    /// Keep running.
     #[default]
     Stay,
-    /// It ends.
+    /// Shut down.
     Stop,
-    /// It ends and begins again in the same process, which takes about a second.
+    /// Restart in place, which takes about a second.
     Restart,
 }
 
-/// What one host says of itself, in a probe and in its answer.
+/// A host's self-description, sent in probes and their responses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Introduction {
-    /// Its name.
+    /// The host's name.
     pub host: String,
-    /// Where it listens for its peers. Said under its certificate, so it may come back on another port without a restart of the others.
+    /// The host's peer address. It is authenticated by the certificate, so a host can return on
+    /// another port without restarting the others.
     pub peer: SocketAddr,
-    /// Milliseconds since 1970, as it believes.
+    /// The host's wall clock, in milliseconds since the Unix epoch.
     pub wall_ms: i64,
-    /// Whether it is shutting down: calls should go elsewhere.
+    /// Whether the host is shutting down, so calls should go elsewhere.
     pub is_stopping: bool,
-    /// Whether it will be there again at once: calls that have nowhere else to go may wait for it.
+    /// Whether the host will be back shortly, so calls with no alternative may wait for it.
     #[serde(default)]
     pub is_restarting: bool,
-    /// The state of each service there.
+    /// The state of each service on the host.
     pub services: BTreeMap<String, String>,
-    /// Who leads the groups that it has replicas of, as it knows, by their names.
+    /// The known leaders of the groups that the host has replicas of, by group name.
     #[serde(default)]
     pub leads: BTreeMap<String, Led>,
-    /// For each group, the term whose leader an operator chose, if it knows of one.
+    /// For each group, the term in which an operator chose the leader, if known.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub chosen: BTreeMap<String, u64>,
 }
 
-/// What a host needs to introduce itself.
+/// Builds this host's `Introduction`.
 pub struct Introducer {
-    /// Its name.
+    /// The host's name.
     pub host: String,
-    /// Where it listens for its peers.
+    /// The host's peer address.
     pub peer: SocketAddr,
-    /// Its services.
+    /// The host's services.
     pub services: Arc<Services>,
-    /// What it is about to do.
+    /// The host's next lifecycle step.
     pub intention: watch::Receiver<Intention>,
-    /// The outside.
+    /// The OS interface.
     pub os: Os,
 }
 
 impl Introducer {
-    /// As things are now.
+    /// Returns the host's current introduction.
     #[must_use]
     pub fn introduction(&self) -> Introduction {
         let state = |slot: &crate::services::Slot| {
@@ -105,12 +108,12 @@ impl Introducer {
     }
 }
 
-/// How often a peer is asked, and how long it may take.
+/// The probe interval and timeout.
 #[derive(Debug, Clone, Copy)]
 pub struct Schedule {
-    /// From one answer to the next question.
+    /// The delay between a response and the next probe.
     pub interval: Duration,
-    /// For one answer.
+    /// The timeout for one probe.
     pub timeout: Duration,
 }
 
@@ -139,7 +142,8 @@ pub fn start(
     peers.indexes().map(probing).collect()
 }
 
-/// Tells all peers at once that this host is shutting down, so that no call comes that would have to be refused.
+/// Notifies all peers concurrently that this host is shutting down, so that they stop sending
+/// calls.
 pub async fn announce(
     peers: &Arc<Peers>,
     wire: &Arc<Wire>,
@@ -152,7 +156,7 @@ pub async fn announce(
             let (peers, wire, introducer) =
                 (Arc::clone(peers), Arc::clone(wire), Arc::clone(introducer));
             task::spawn(async move {
-                // A peer that does not hear it finds out by itself.
+                // A peer that misses this finds out through its own probes.
                 let _ = timeout(
                     introducer.os.clock.as_ref(),
                     within,
@@ -188,7 +192,7 @@ async fn probe(
         Ok(Ok(answer)) => {
             introducer.services.learn_chosen(&answer.chosen);
             let round_trip = clock.monotonic().saturating_sub(sent);
-            // Its clock was read half-way, as far as anybody can know (RFC 5905).
+            // Assume that the peer read its clock halfway through the round trip (RFC 5905).
             let halfway = milliseconds(wall + round_trip / 2);
             peers.answered(
                 index,

@@ -1,11 +1,13 @@
-//! Messages between replicas on their way from host to host.
+//! Transport for messages between replicas on different hosts.
 //!
-//! Two connections to each peer that has replicas of the same services, one for each [`ReplicaLane`], made by the host that sends and used
-//! in that direction only: TLS as between hosts everywhere, and then nothing but [`frame`]s. There is no HTTP/2 in between, since nothing here
-//! is asked and answered, and what is queued while the system takes one batch leaves together in the next.
+//! A host opens two one-way connections to each peer that has replicas of the same services, one
+//! per [`ReplicaLane`]. They use the usual peer TLS and carry only [`frame`]s. HTTP/2 is
+//! unnecessary because there are no requests and responses. Messages queued while one batch is
+//! being written leave together in the next.
 //!
-//! Everything runs on the thread that calls [`Replicas::start`], which is that of the groups: handing a message to another thread
-//! would cost more than what a replica does with it. Owns no messages: what cannot leave is dropped, and the groups send again.
+//! Everything runs on the groups' thread, which calls [`Replicas::start`]. Handing a message to
+//! another thread would cost more than processing it. Delivery is best effort: unsendable messages
+//! are dropped, and the groups retransmit.
 
 use crate::config::{ClusterName, Config, HostName};
 use crate::os::Os;
@@ -36,41 +38,44 @@ mod stream;
 #[cfg(test)]
 mod tests;
 
-/// Bytes of messages that may wait until groups have taken them in, for each peer and lane: a group that is behind makes its peers wait, not
-/// this host's memory grow, and a peer that is stuck amid a message holds up nobody else. The largest message fits with room for more; on
-/// the control lane thousands of small ones do.
+/// Maximum bytes of received messages not yet consumed by groups, per peer and lane. A lagging
+/// group applies backpressure to its peers instead of growing this host's memory, and a peer that
+/// stalls mid-message blocks no other. The append lane fits more than the largest message, and the
+/// control lane fits thousands of small ones.
 const ROOM_BYTES: [usize; 2] = [32 << 20, 2 << 20];
-/// Accepted connections on their way here. Peers that restart together come with two each; those that find no place come again.
+/// Maximum accepted connections queued for this thread. Peers that restart together open two each,
+/// and retry if the queue is full.
 pub const ACCEPTED_MAX: usize = 64;
 
-/// Is handed what comes in, on the thread that everything here runs on. Must not wait: what follows waits with it.
+/// The callback for incoming events, run on this module's thread. It must not block, because that
+/// delays all later events.
 pub type Receive = Box<dyn Fn(Incoming) + Send + Sync>;
 
-/// What this is made with.
+/// The dependencies of `Replicas`.
 pub struct Parts {
-    /// Who there is.
+    /// The peer table.
     pub peers: Arc<Peers>,
-    /// Those to connect to.
+    /// The hosts to connect to.
     pub partners: Vec<HostName>,
-    /// The connections for calls of the thread that this runs on.
+    /// This thread's connections for calls.
     pub wire: Arc<Wire>,
-    /// Connections that peers made for this, before their handshake.
+    /// Incoming replica connections, before their handshake.
     pub accepted: mpsc::Receiver<Accepted>,
-    /// The name that both sides have to have for the cluster.
+    /// The cluster name, which must match on both sides.
     pub cluster: ClusterName,
-    /// How hosts prove who they are.
+    /// The TLS credentials.
     pub credentials: Credentials,
-    /// Faults of the links to them.
+    /// Injected faults on the links to peers.
     pub chaos: Chaos,
-    /// Where refused connections are reported.
+    /// The log of refused connections.
     pub refusals: Arc<Refusals>,
-    /// Where this host reports.
+    /// The host's log.
     pub log: Log,
-    /// The outside.
+    /// The OS interface.
     pub os: Os,
 }
 
-/// The ways to all replicas elsewhere. Dropping it closes them.
+/// The connections to all remote replicas. Dropping this closes them.
 pub struct Replicas {
     inner: Arc<Inner>,
     wire: Arc<Wire>,
@@ -86,23 +91,23 @@ struct Inner {
     receive: Receive,
     log: Log,
     os: Os,
-    /// By a peer's place in the configuration; none for those that are not connected to.
+    /// Indexed by the peer's position in the configuration. `None` for hosts that are not partners.
     links: Vec<Option<Link>>,
     presence: Mutex<Vec<Presence>>,
-    /// The connections that each peer made, by lane.
+    /// Each peer's incoming connections, by lane.
     readers: Mutex<Vec<[Option<Arc<inbound::Reader>>; 2]>>,
-    /// By peer and lane.
+    /// Receive budgets, by peer and lane.
     rooms: Vec<[Arc<Semaphore>; 2]>,
 }
 
-/// What waits to be sent to one peer.
+/// The send queues for one peer.
 struct Link {
     queues: [Queue; 2],
-    /// The peer was heard of: it is worth trying again now.
+    /// Signals that the peer has connected to this host, so a reconnect is worth trying now.
     retry: Notify,
 }
 
-/// The other hosts that should have replicas of services which this host has replicas of.
+/// Returns the other hosts that share a replicated service with `host`.
 #[must_use]
 pub fn partners(config: &Config, host: &HostName) -> Vec<HostName> {
     let shared = config
@@ -119,7 +124,8 @@ pub fn partners(config: &Config, host: &HostName) -> Vec<HostName> {
 }
 
 impl Replicas {
-    /// Begins to connect, and to take connections. Must be called on the thread that `receive` is to be called on, inside its runtime.
+    /// Starts connecting and accepting. Must be called within the runtime of the thread that is to
+    /// run `receive`.
     #[must_use]
     pub fn start(parts: Parts, receive: Receive) -> Arc<Self> {
         let Parts {
@@ -210,7 +216,7 @@ impl ReplicaNetwork for Replicas {
 }
 
 impl Inner {
-    /// A control connection to or from a peer is there now, or not any more.
+    /// Records that a control connection to or from a peer went up or down.
     fn note(&self, index: usize, way: Way, is_up: bool, reason: &str) {
         let change = {
             let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
@@ -225,7 +231,7 @@ impl Inner {
                 (self.receive)(Incoming::Connected(name.clone()));
             }
             Some(Change::Lost) => {
-                // First those who can do something about it, then the log.
+                // Notify the groups before logging, so that they can react sooner.
                 (self.receive)(Incoming::Lost(name.clone()));
                 self.log
                     .warn(None, &format!("replicas on {name} are lost: {reason}"));
@@ -233,7 +239,7 @@ impl Inner {
         }
     }
 
-    /// Whether the control connection of one way is there.
+    /// Returns whether the control connection in this direction is up.
     fn is_up(&self, index: usize, way: Way) -> bool {
         self.presence()[index].is_up(way)
     }

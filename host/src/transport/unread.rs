@@ -1,8 +1,9 @@
-//! Answers that wait for whoever asked to read them, on one connection.
+//! Limits the unread response bytes on one connection.
 //!
-//! HTTP/2 takes a body that comes in one piece whole, however little its reader takes; in slices it takes no more than the reader has room
-//! for, and the rest waits here and is counted. A reader that only asks gets no further answers then, instead of this host's memory. Used for
-//! connections of peers and of programs outside.
+//! HTTP/2 buffers a single-chunk body whole, however slowly the client reads. Given slices, it
+//! takes only what flow control allows, and the rest is counted here. A client that sends requests
+//! without reading is then refused, and cannot exhaust this host's memory. Used for peer and
+//! external connections.
 
 use crate::call::call_error::CallError;
 use bytes::Bytes;
@@ -14,28 +15,30 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-/// What HTTP/2 is given of an answer at once: a few frames.
+/// The size of the slices passed to HTTP/2: a few frames.
 const SLICE_BYTES: usize = 64 << 10;
-/// Bytes of answers that may wait on one connection; as many seconds as its reader needs for them are no use to anybody.
+/// Maximum unread response bytes per connection. Reading this much takes seconds, so responses
+/// queued behind it would be useless.
 const UNREAD_BYTES_MAX: usize = 64 << 20;
-/// When a reader that was refused may come again: by then it has read some.
+/// The suggested retry delay, by which time the client will have read some data.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// The answers of one connection; clones count together.
+/// The unread response bytes of one connection. Clones share the count.
 #[derive(Debug, Clone, Default)]
 pub struct Unread(Arc<AtomicUsize>);
 
-/// What is left of one answer.
+/// The unsent part of one response.
 pub struct Answer {
     rest: Bytes,
     unread: Unread,
 }
 
 impl Unread {
-    /// Whether a call of `service` may begin. Another look is taken at its end, since many may begin before the first ends.
+    /// Checks whether a call to `service` may start. The check is repeated at the end, because many
+    /// calls may start before the first finishes.
     ///
     /// # Errors
-    /// [`CallError::Overloaded`]: too much waits to be read.
+    /// [`CallError::Overloaded`]: too many response bytes are unread.
     pub fn check(&self, service: &str) -> Result<(), CallError> {
         if self.is_full() {
             return Err(CallError::Overloaded {
@@ -46,10 +49,11 @@ impl Unread {
         Ok(())
     }
 
-    /// An answer with the results of `service`.
+    /// Wraps the results of `service` as a response body.
     ///
     /// # Errors
-    /// [`CallError::Unavailable`]: too much waits to be read, so this is thrown away.
+    /// Returns [`CallError::Unavailable`] and discards this response if too many response bytes are
+    /// unread.
     pub fn answer(&self, bytes: Bytes, service: &str) -> Result<Answer, CallError> {
         if self.is_full() {
             return Err(CallError::Unavailable {
@@ -64,7 +68,7 @@ impl Unread {
         Ok(self.refusal(bytes))
     }
 
-    /// An answer that is small, such as those that say why there is no other: it is sent whatever waits.
+    /// Wraps a small response, such as an error, that is sent regardless of the limit.
     #[must_use]
     pub fn refusal(&self, bytes: Bytes) -> Answer {
         self.0.fetch_add(bytes.len(), Ordering::Relaxed);

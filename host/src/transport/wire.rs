@@ -1,7 +1,8 @@
-//! Connections to the other hosts: HTTP/2 over TLS 1.3 with certificates on both sides, made when they are first needed.
+//! Connections to peers: HTTP/2 over mutual TLS 1.3, opened on first use.
 //!
-//! Each thread that makes calls has a [`Wire`] of its own, so that a call never changes its thread. One message goes out, one comes back;
-//! what they mean is `outgoing`'s and `probe`'s business. Whether a failed message may have been acted on is decided here.
+//! Each thread that makes calls has a dedicated [`Wire`], so a call never changes threads. This
+//! module exchanges a request for a response, which `outgoing` and `probe` interpret. It also
+//! determines whether the peer may have acted on a failed request.
 
 use crate::os::Os;
 use crate::os::clock::{Elapsed, sleep, timeout, timeout_at};
@@ -24,45 +25,49 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio_rustls::TlsConnector;
 
-/// A peer that takes longer to shake hands is as good as gone.
+/// A peer that takes longer to complete the handshake is treated as down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// Messages under way on one connection. A service runs and queues about as many; more would only wait where nobody sees them.
+/// Maximum requests in flight per connection. A service runs and queues about this many, so more
+/// would only form a hidden queue.
 const UNDER_WAY_MAX: u32 = 2048;
-/// Calls may be cancelled in bursts, and their streams are remembered for a moment; a peer is not a stranger who could abuse that.
+/// Calls may be cancelled in bursts, and their reset streams are tracked briefly. Peers are trusted
+/// not to abuse this.
 const RESET_STREAMS_MAX: usize = UNDER_WAY_MAX as usize;
-/// A connection that ended between two messages is made again once. A peer that closes that one too does not want to talk.
+/// A connection that closed between requests is reopened once. If the peer closes that one too, the
+/// request fails.
 const CONNECTIONS_PER_MESSAGE_MAX: u32 = 2;
 
-/// Why there is no answer.
+/// The reason an exchange produced no response.
 #[derive(Debug, thiserror::Error)]
 pub enum ExchangeError {
-    /// The message did not reach the peer, so nothing was done. It is given back.
+    /// The request did not reach the peer, so it had no effect. It is returned to the caller.
     #[error("{reason}")]
     NotSent {
-        /// Why, as the rest of a sentence about the peer.
+        /// The reason, phrased to follow the peer's name.
         reason: String,
-        /// The message.
+        /// The unsent request.
         request: Box<Request<Body>>,
     },
-    /// The peer is closing this connection and did not look at the message. A new connection may do.
+    /// The peer is closing this connection and did not process the request. A new connection may
+    /// succeed.
     #[error("{reason}")]
     Refused {
-        /// Why, as the rest of a sentence about the peer.
+        /// The reason, phrased to follow the peer's name.
         reason: String,
     },
-    /// The connection failed after the message was sent: whether the peer acted on it is unknown.
+    /// The connection failed after the request was sent. The peer may have acted on it.
     #[error("{reason}")]
     Lost {
-        /// Why, as the rest of a sentence about the peer.
+        /// The reason, phrased to follow the peer's name.
         reason: String,
     },
-    /// The peer ended this exchange alone: whether it acted on it is unknown.
+    /// The peer reset only this stream. It may have acted on the request.
     #[error("{reason}")]
     Reset {
-        /// Why, as the rest of a sentence about the peer.
+        /// The reason, phrased to follow the peer's name.
         reason: String,
     },
-    /// As many messages are under way to it as may be.
+    /// The limit of requests in flight to the peer is reached.
     #[error("has {UNDER_WAY_MAX} calls of this host under way")]
     Busy,
 }
@@ -76,11 +81,11 @@ pub struct Wire {
     os: Os,
 }
 
-/// At most one connection.
+/// Holds at most one connection.
 #[derive(Default)]
 struct Link {
     open: Mutex<Option<Open>>,
-    /// Held while a connection is being made, so that calls that come together share it.
+    /// Held while connecting, so that concurrent calls share the new connection.
     connecting: tokio::sync::Mutex<()>,
     under_way: AtomicU32,
 }
@@ -92,7 +97,7 @@ struct Open {
 }
 
 impl Wire {
-    /// Connects to nobody yet.
+    /// Creates a wire with no open connections.
     #[must_use]
     pub fn new(peers: Arc<Peers>, credentials: Credentials, chaos: Chaos, os: Os) -> Self {
         let count = peers
@@ -109,7 +114,8 @@ impl Wire {
         }
     }
 
-    /// Sends a message and waits for the head of its answer. Dropping the future, or the answer's body, tells the peer that nobody waits.
+    /// Sends a request and waits for the response head. Dropping the future or the response body
+    /// cancels the request on the peer.
     ///
     /// # Errors
     /// See [`ExchangeError`].
@@ -123,7 +129,8 @@ impl Wire {
             .await
     }
 
-    /// [`Self::exchange`], where a connection that is not there by `deadline` of the clock is given up: the caller hears that nothing was sent.
+    /// Like [`Self::exchange`], but reports the request as not sent if no connection is established
+    /// by `deadline`.
     ///
     /// # Errors
     /// See [`ExchangeError`].
@@ -154,7 +161,7 @@ impl Wire {
             match sender.try_send_request(*request).await {
                 Ok(response) => return Ok(response),
                 Err(mut failure) => match failure.take_message() {
-                    // The connection had ended before it could be used.
+                    // The connection closed before it could be used.
                     Some(unsent) => {
                         link.forget_closed();
                         request = Box::new(unsent);
@@ -169,7 +176,7 @@ impl Wire {
         })
     }
 
-    /// The open connection, or a new one.
+    /// Returns the open connection, or makes a new one.
     async fn sender(
         &self,
         peer: &Peer,
@@ -180,13 +187,14 @@ impl Wire {
         if let Some(sender) = link.sender() {
             return Ok(sender);
         }
-        // Boxed, so that calls over a connection that is there do not make room for a handshake.
+        // Boxed, so that calls on an open connection do not pay for the size of the handshake
+        // future.
         let connected = Box::pin(self.connected(peer, link, lane));
         let connected = timeout_at(self.os.clock.as_ref(), deadline, connected).await;
         connected.unwrap_or_else(|Elapsed| Err("did not accept a connection in time".into()))
     }
 
-    /// A new connection, or the one that somebody else made meanwhile.
+    /// Makes a connection, unless another task did so while this one waited for the lock.
     async fn connected(
         &self,
         peer: &Peer,
@@ -222,7 +230,8 @@ impl Link {
     fn set(&self, open: Open) {
         let mut place = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(old) = place.replace(open) {
-            // What is still under way on it ends by its own deadline, and the connection with it.
+            // Let the old connection finish its requests, which their deadlines bound. It then
+            // closes.
             old.task.release();
         }
     }
@@ -238,7 +247,7 @@ impl Link {
     }
 }
 
-/// One message under way, until it is answered or given up.
+/// A guard that counts one request in flight until it completes or is abandoned.
 struct UnderWay<'a>(&'a AtomicU32);
 
 impl<'a> UnderWay<'a> {
@@ -256,7 +265,7 @@ impl Drop for UnderWay<'_> {
     }
 }
 
-/// A dropped message: nobody ever answers, until the peer is found to be down or the sender gives up.
+/// Simulates a dropped request, which hangs until the peer is marked down or the sender gives up.
 async fn vanished(peer: &Peer) -> ExchangeError {
     let mut breaks = peer.breaks();
     if breaks.changed().await.is_err() {
@@ -268,7 +277,8 @@ async fn vanished(peer: &Peer) -> ExchangeError {
     because(peer, lost)
 }
 
-/// A connection that this host broke itself, since the peer was found to be down, was lost for the reason that was found.
+/// Substitutes the probe's reason if this host closed the connection itself because the peer is
+/// down.
 fn because(peer: &Peer, error: ExchangeError) -> ExchangeError {
     match (error, &peer.view().health) {
         (ExchangeError::Lost { .. }, Health::Down { reason, .. }) => ExchangeError::Lost {
@@ -304,7 +314,8 @@ async fn connect(
         .initial_stream_window_size(lane.window_bytes())
         .initial_connection_window_size(lane.answers_window_bytes())
         .max_header_list_size(ANSWER_HEADER_BYTES_MAX)
-        // An answer that is wrong, such as one whose length is not what its head says, ends alone, however many there are.
+        // A malformed response, such as one with a wrong content length, resets only its stream,
+        // however often that happens.
         .max_local_error_reset_streams(None::<usize>)
         .max_concurrent_reset_streams(RESET_STREAMS_MAX)
         .max_pending_accept_reset_streams(RESET_STREAMS_MAX)
@@ -319,13 +330,15 @@ async fn connect(
         loop {
             tokio::select! {
                 biased;
-                // What is under way fails with its own error, whichever way the connection ends.
+                // Requests in flight fail with their own errors, however the connection ends.
                 _ = &mut connection => return,
-                // Dropping the connection ends everything under way on it: nobody would answer any more.
+                // Dropping the connection fails all requests in flight, which would never get a
+                // response.
                 _ = breaks.changed() => return,
                 changed = changes.changed(), if !retired.load(Ordering::Relaxed) => {
                     drop(changed);
-                    // Other certificates: what is under way may finish, what comes next makes a connection with the new ones.
+                    // The certificates changed. Requests in flight may finish, and later ones open
+                    // a new connection.
                     retired.store(true, Ordering::Relaxed);
                 }
             }
@@ -338,7 +351,7 @@ async fn connect(
     })
 }
 
-/// What a failure after sending says about the peer.
+/// Classifies a failure that occurred after sending.
 fn classify(error: &hyper::Error) -> ExchangeError {
     let mut source: Option<&(dyn Error + 'static)> = error.source();
     while let Some(cause) = source {
@@ -353,7 +366,8 @@ fn classify(error: &hyper::Error) -> ExchangeError {
 }
 
 fn classify_h2(error: &h2::Error) -> ExchangeError {
-    // A peer that shuts down says how far it read; what came later was never looked at (RFC 9113, sections 6.8 and 8.7).
+    // A peer that shuts down reports the last stream that it processed. Later streams were never
+    // processed (RFC 9113, sections 6.8 and 8.7).
     let is_refused = error.reason() == Some(h2::Reason::REFUSED_STREAM)
         || (error.is_go_away()
             && error.is_remote()

@@ -1,8 +1,10 @@
-//! Values of WIT types to bytes and back: what travels between hosts, and between a host and a program outside.
+//! Binary encoding of WIT values, used between hosts and between a host and an external client.
 //!
-//! The format is the component model's own for values: Binary.md of the component-model repository, section
-//! [Value Definitions](https://github.com/WebAssembly/component-model/blob/main/design/mvp/Binary.md#-value-definitions).
-//! A message is the values of all parameters, or of all results, one after the other: `val(t)` for each, with nothing in between.
+//! The format is the component model's value encoding: Binary.md in the component-model repository,
+//! section [Value
+//! Definitions](https://github.com/WebAssembly/component-model/blob/main/design/mvp/Binary.md#-value-definitions).
+//! A message is the concatenation of `val(t)` for all parameters, or for all results, without
+//! separators.
 //!
 //! | WIT | bytes |
 //! |---|---|
@@ -10,29 +12,32 @@
 //! | `u8`, `s8` | the byte |
 //! | `u16` to `u64`, `s16` to `s64` | LEB128, at most 3, 5 or 10 bytes |
 //! | `f32`, `f64` | IEEE 754, little-endian; the only NaNs are `0000c07f` and `000000000000f87f` |
-//! | `char` | its UTF-8, 1 to 4 bytes |
-//! | `string` | count of bytes as `u32`, then UTF-8 |
+//! | `char` | UTF-8, 1 to 4 bytes |
+//! | `string` | byte count as `u32`, then UTF-8 |
 //! | `record`, `tuple` | the fields in order |
-//! | `variant` | index of the case as `u32`, then the payload if the case has one |
-//! | `list` | count of elements as `u32`, then the elements |
-//! | `flags` of n names | n / 8 bytes, rounded up; the first name is the lowest bit of the first byte |
+//! | `variant` | case index as `u32`, then the payload if the case has one |
+//! | `list` | element count as `u32`, then the elements |
+//! | `flags` of n names | ceil(n / 8) bytes; the first name is the lowest bit of the first byte |
 //! | `enum` | index as `u32` |
 //! | `option` | `00`, or `01` and the value |
 //! | `result` | `00` for ok or `01` for error, then the payload if there is one |
 //!
-//! The section has no rule yet for two kinds of types. We write what they stand for: `list<t, n>` as a tuple of n elements,
-//! `map<k, v>` as `list<tuple<k, v>>`. It says nothing about the bits behind the last flag either; we demand zero.
-//! A number may be padded within its greatest length, as in every format of WebAssembly; ours never are.
+//! The specification has no rule yet for two kinds of types, so they are encoded as their
+//! equivalents: `list<t, n>` as a tuple of n elements, and `map<k, v>` as `list<tuple<k, v>>`. It
+//! also leaves the bits after the last flag unspecified; the decoder requires zeros. As in every
+//! WebAssembly format, an integer may be padded up to its maximum length. The encoder never pads.
 //!
 //! # Bounds
-//! Bytes come from outside and may say anything. A decoder has three bounds, each checked before memory is taken:
-//! - **input**: the least that `count` elements can take is compared with the bytes that are left;
-//! - **limit**: the values are counted as [`payload::value_bytes`](crate::values::payload::value_bytes) counts those of a local call;
-//! - **memory**: a [`Val`] takes tens of bytes, a record's field names are copied into each value. What is asked of the allocator, each
-//!   piece rounded up to 16 bytes, stays within 64 MiB, or, where the limit is so high that the engine allows more to a local call,
-//!   within that: `bytes_max * size_of::<Val>()` and 1 MiB. No sequence of bytes gets more.
+//! Input is untrusted. The decoder checks three bounds before allocating:
+//! - **input**: the minimum encoded size of `count` elements must fit in the remaining bytes.
+//! - **limit**: values are counted like those of a local call, by
+//!   [`payload::value_bytes`](crate::values::payload::value_bytes).
+//! - **memory**: a [`Val`] takes tens of bytes, and a record's field names are copied into each
+//!   value. Total allocations, each rounded up to 16 bytes, stay within 64 MiB for any input. If
+//!   wasmtime would allow a local call more under a very high limit, that bound applies instead:
+//!   `bytes_max * size_of::<Val>()` plus 1 MiB.
 //!
-//! Recursion is as deep as the type, and the engine bounds that.
+//! Recursion depth equals the type's depth, which wasmtime bounds.
 
 mod decode;
 mod encode;
@@ -59,10 +64,10 @@ use shape::Reader;
 use wasmtime::component::Val;
 use wasmtime::component::types::ComponentFunc;
 
-/// The name of a result, which has none. No parameter can be called so.
+/// The part name of a result. No parameter can have an empty name.
 const RESULT: &str = "";
 
-/// What the arguments, or the results, of one function look like; ready to write and read them.
+/// The type of a function's arguments or results, prepared for encoding and decoding.
 #[derive(Debug, Clone)]
 pub struct MessageType {
     parts: Vec<(String, Shape)>,
@@ -71,10 +76,10 @@ pub struct MessageType {
 }
 
 impl MessageType {
-    /// The arguments of `function`: a part for each parameter, with its name.
+    /// Returns the argument type of `function`, with one named part per parameter.
     ///
     /// # Errors
-    /// A parameter is not a plain value, see [`NotAValue`].
+    /// A parameter is not a plain value; see [`NotAValue`].
     pub fn arguments(function: &ComponentFunc) -> Result<Self, NotAValue> {
         let mut reader = Reader::default();
         let part = |(name, ty): (&str, _)| {
@@ -85,10 +90,10 @@ impl MessageType {
         Ok(Self::new(parts))
     }
 
-    /// The results of `function`: none or one part, whose name is empty.
+    /// Returns the result type of `function`: at most one part, with an empty name.
     ///
     /// # Errors
-    /// The result is not a plain value, see [`NotAValue`].
+    /// The result is not a plain value; see [`NotAValue`].
     pub fn results(function: &ComponentFunc) -> Result<Self, NotAValue> {
         let mut reader = Reader::default();
         let part = |ty| {
@@ -99,7 +104,7 @@ impl MessageType {
         Ok(Self::new(parts))
     }
 
-    /// From a description that was received: the [`parts`](Self::parts) of another.
+    /// Builds a message type from the received [`parts`](Self::parts) of another.
     #[must_use]
     pub fn new(parts: Vec<(String, Shape)>) -> Self {
         Self {
@@ -109,22 +114,24 @@ impl MessageType {
         }
     }
 
-    /// The same for two messages if, and only if, their parts are the same: names, shapes and order.
+    /// Returns a hash that is equal for two messages exactly if their parts have the same names,
+    /// shapes and order.
     #[must_use]
     pub fn hash(&self) -> TypeHash {
         self.hash
     }
 
-    /// Name and shape of each value. The name of a result is empty.
+    /// Returns the name and shape of each value. A result's name is empty.
     #[must_use]
     pub fn parts(&self) -> &[(String, Shape)] {
         &self.parts
     }
 
-    /// Writes `values`, which have the types of the [`parts`](Self::parts). A NaN becomes the canonical one.
+    /// Encodes `values`, which must have the types of the [`parts`](Self::parts). NaNs are
+    /// canonicalized.
     ///
     /// # Errors
-    /// A value does not have its type: a bug of whoever made it.
+    /// A value does not match its type, which is a bug in the code that built it.
     pub fn encode(&self, values: &[Val]) -> Result<Vec<u8>, EncodeError> {
         if values.len() != self.plans.len() {
             return Err(EncodeError::count(values.len(), self.plans.len()));
@@ -138,11 +145,12 @@ impl MessageType {
         Ok(encoder.bytes)
     }
 
-    /// Reads values from `bytes`, all of them. `bytes_max` is the limit that the values have to keep, in the units of
+    /// Decodes all of `bytes`. `bytes_max` limits the values' size as counted by
     /// [`payload::value_bytes`](crate::values::payload::value_bytes).
     ///
     /// # Errors
-    /// See [`DecodeError`]. Nothing is allocated beyond the bounds that the module describes, whatever the bytes say.
+    /// See [`DecodeError`]. No input causes allocations beyond the bounds in the module
+    /// documentation.
     pub fn decode(&self, bytes: &[u8], bytes_max: usize) -> Result<Vec<Val>, DecodeError> {
         let mut decoder = Decoder::new(bytes, bytes_max);
         let mut values = Vec::with_capacity(self.plans.len());
@@ -155,20 +163,20 @@ impl MessageType {
     }
 }
 
-/// Both messages of one function.
+/// A function's argument and result types.
 #[derive(Debug, Clone)]
 pub struct FunctionTypes {
-    /// What it is called with.
+    /// The argument types.
     pub arguments: MessageType,
-    /// What it answers.
+    /// The result types.
     pub results: MessageType,
 }
 
 impl FunctionTypes {
-    /// The messages of `function`. Whether it is `async` is no part of them.
+    /// Returns the message types of `function`. They do not depend on whether it is `async`.
     ///
     /// # Errors
-    /// A parameter or the result is not a plain value, see [`NotAValue`].
+    /// A parameter or the result is not a plain value; see [`NotAValue`].
     pub fn of(function: &ComponentFunc) -> Result<Self, NotAValue> {
         Ok(Self {
             arguments: MessageType::arguments(function)?,
@@ -176,13 +184,13 @@ impl FunctionTypes {
         })
     }
 
-    /// Whether both messages are the same: names, shapes and order.
+    /// Returns whether both messages have the same names, shapes and order.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         self.hashes() == other.hashes()
     }
 
-    /// The hashes of arguments and results.
+    /// Returns the hashes of the argument and result types.
     #[must_use]
     pub fn hashes(&self) -> (TypeHash, TypeHash) {
         (self.arguments.hash(), self.results.hash())

@@ -1,6 +1,6 @@
-//! Errors as people read them.
+//! Human-readable error formatting.
 
-/// An error with its causes, in one line.
+/// Formats an error and its causes on one line.
 #[must_use]
 pub fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();

@@ -1,11 +1,12 @@
-//! Names of functions and interfaces: which of two versions may stand for one another, and what the host itself offers.
+//! Function and interface names: version compatibility, and the interfaces that the host provides.
 
 use std::fmt;
 
 /// A function that a service exports.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct FunctionName {
-    /// The interface by its compatible version, for example `bookshop:shop/orders@0.1`; empty for a function outside any interface.
+    /// The interface with its compatible version, for example `bookshop:shop/orders@0.1`. Empty for
+    /// a function outside any interface.
     pub interface: String,
     /// The function, for example `place`.
     pub function: String,
@@ -21,9 +22,11 @@ impl fmt::Display for FunctionName {
     }
 }
 
-/// The name by which interfaces are matched: the version is reduced to what semantic versioning calls compatible.
+/// Returns the name by which interfaces are matched, with the version reduced to its
+/// semver-compatible prefix.
 ///
-/// `a:b/c@1.2.3` → `a:b/c@1`, `a:b/c@0.1.5` → `a:b/c@0.1`; `0.0.x` and pre-releases stay as they are, and so does a name without a version.
+/// `a:b/c@1.2.3` → `a:b/c@1`, `a:b/c@0.1.5` → `a:b/c@0.1`. `0.0.x` versions, pre-releases and
+/// unversioned names are unchanged.
 #[must_use]
 pub fn compatible(name: &str) -> String {
     let Some((path, version)) = name.split_once('@') else {
@@ -39,13 +42,13 @@ pub fn compatible(name: &str) -> String {
     }
 }
 
-/// The name without its version.
+/// Returns the name without its version.
 #[must_use]
 pub fn without_version(name: &str) -> &str {
     name.split_once('@').map_or(name, |(path, _)| path)
 }
 
-/// Whether the host, and not a service, provides interfaces of this name.
+/// Returns whether the host, rather than a service, provides this interface.
 #[must_use]
 pub fn is_platform(name: &str) -> bool {
     name.starts_with("wasi:") || name.starts_with("bookshop:platform/")

@@ -1,4 +1,4 @@
-//! Values of functions in the forms that they have in this program, on the wire and for people.
+//! Function values in their in-memory, wire and human-readable forms.
 
 pub mod codec;
 pub mod error_chain;

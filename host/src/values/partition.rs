@@ -1,7 +1,9 @@
-//! Which slice of a divided service a call belongs to, by one of its arguments, and which partition is to have that slice.
+//! Maps a call of a partitioned service to a slice, by one of its arguments, and a slice to its
+//! partition.
 //!
-//! The slice is the first eight bytes of the SHA-256 of the argument's text, read as a big-endian number, modulo 64. A whole number has the text of its
-//! decimal digits, so it may get a wider type. What is kept lies where this file says: it must never change.
+//! The slice is the first eight bytes of the SHA-256 of the argument's string form, read as a
+//! big-endian integer, modulo 64. An integer's string form is its decimal digits, so its type may
+//! be widened. This mapping locates stored data and must never change.
 
 use super::codec::Shape;
 use sha2::{Digest, Sha256};
@@ -9,10 +11,12 @@ use std::borrow::Cow;
 use std::sync::LazyLock;
 use wasmtime::component::Val;
 
-/// Slices of every divided service, and so the most partitions.
+/// The number of slices in every partitioned service, and therefore the maximum number of
+/// partitions.
 pub const SLICES: u8 = 64;
 
-/// For 1 to 64 partitions, the partition of each slice. Each further one takes its share, slice by slice, from the one that has most.
+/// Each slice's partition, for 1 to 64 partitions. Each added partition takes its share one slice
+/// at a time from the partition that has the most.
 static HOMES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
     let mut homes = vec![0; SLICES.into()];
     let mut shares = vec![SLICES];
@@ -32,68 +36,71 @@ static HOMES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
     all
 });
 
-/// A part of a service's state that its calls see as if it were all. So it can move to another partition, whatever the service keeps in it.
+/// A part of a service's state that its calls see as the whole state. It can therefore move to
+/// another partition, whatever the service stores in it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slice(u8);
 
 impl Slice {
-    /// The slice to which `text` belongs.
+    /// Returns the slice that `text` belongs to.
     #[must_use]
     pub fn of(text: &str) -> Self {
         Self(Sha256::digest(text)[7] % SLICES)
     }
 
-    /// The slice whose [byte](Self::byte) a key begins with.
+    /// Returns the slice whose [byte](Self::byte) starts `key`.
     #[must_use]
     pub fn of_key(key: &[u8]) -> Option<Self> {
         key.first().copied().filter(|it| *it < SLICES).map(Self)
     }
 
-    /// All of them, in their order.
+    /// Iterates over all slices in order.
     pub fn all() -> impl Iterator<Item = Self> {
         (0..SLICES).map(Self)
     }
 
-    /// What its keys begin with.
+    /// Returns the prefix byte of the slice's keys.
     #[must_use]
     pub fn byte(self) -> u8 {
         self.0
     }
 
-    /// Its place among all.
+    /// Returns the slice's index.
     #[must_use]
     pub fn index(self) -> usize {
         self.0.into()
     }
 
-    /// The partition, from 0, that is to have it when there are `count`. With more it is the same one, or a new one.
+    /// Returns the slice's zero-based partition when there are `count` partitions. Adding
+    /// partitions either leaves the slice in place or moves it to a new partition.
     #[must_use]
     pub fn home(self, count: u32) -> u32 {
         HOMES[count.clamp(1, SLICES.into()) as usize - 1][self.index()].into()
     }
 }
 
-/// Where a function has the argument that decides.
+/// The position of the partition key among a function's arguments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Argument {
     parameter: usize,
-    /// The field of a parameter that is a record.
+    /// The field index, if the parameter is a record.
     field: Option<usize>,
 }
 
-/// Why a function cannot be called by an argument.
+/// The reason that a function has no usable partition key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NoArgument {
-    /// None has that name.
+    /// No argument or record field has that name.
     #[error("has no argument of that name, nor a record with such a field")]
     Missing,
-    /// It has one, of which nobody could say what its text is.
+    /// The argument's type has no defined string form.
     #[error("has it as something else than a text or a whole number")]
     OtherType,
 }
 
 impl Argument {
-    /// The parameter of this name, or else the field of this name in the first record that has one.
+    /// Finds the parameter with this name, or else the field with this name in the first record
+    /// that has one.
     ///
     /// # Errors
     /// See [`NoArgument`].
@@ -121,7 +128,8 @@ impl Argument {
         Ok(Self { parameter, field })
     }
 
-    /// Its text in a call; none if the call does not have the types that it was found in.
+    /// Returns the key's string form in a call, or `None` if the arguments do not have the expected
+    /// types.
     #[must_use]
     pub fn text<'a>(&self, arguments: &'a [Val]) -> Option<Cow<'a, str>> {
         let argument = arguments.get(self.parameter)?;
@@ -163,7 +171,8 @@ fn text(value: &Val) -> Option<Cow<'_, str>> {
     })
 }
 
-/// Whether answers of several partitions with these types can be joined: they are lists, or results with a list.
+/// Returns whether results of these types can be joined across partitions: they must be lists, or
+/// results that hold a list.
 #[must_use]
 pub fn can_join(results: &[(String, Shape)]) -> bool {
     match results {
@@ -173,7 +182,7 @@ pub fn can_join(results: &[(String, Shape)]) -> bool {
     }
 }
 
-/// Joins answers that [can be](can_join): one list after the other, or the first error.
+/// Concatenates [joinable](can_join) results, or returns the first error.
 #[must_use]
 pub fn join(answers: Vec<Vec<Val>>) -> Vec<Val> {
     let (mut joined, mut is_result) = (Vec::new(), false);
@@ -200,7 +209,7 @@ pub fn join(answers: Vec<Vec<Val>>) -> Vec<Val> {
 mod tests {
     use super::*;
 
-    /// Where everything is that was ever written. No version may give other numbers.
+    /// These numbers locate all stored data, so no version may change them.
     #[test]
     fn a_key_stays_in_its_slice_for_ever() {
         let slices = ["", "17", "-17", "order-1", "Öö"].map(Slice::of);
@@ -282,7 +291,7 @@ mod tests {
             &[given("id", Val::U32(17))],
             Ok("17"),
         );
-        // The parameter counts, not the field.
+        // The parameter takes precedence over the field.
         check(
             &[
                 ("order", record("id", Shape::String)),

@@ -1,27 +1,29 @@
-//! What a call carries: arguments on the way in, results on the way out.
+//! A call's payload: its arguments or its results.
 //!
-//! The router hands it on without looking inside, so a faster typed path can be added here alone.
+//! The router treats it as opaque, so a faster typed path would only need changes here.
 
 use bytes::Bytes;
 use http_body_util::combinators::UnsyncBoxBody;
 use wasmtime::component::Val;
 
-/// The body of an HTTP message on its way into or out of a component.
+/// The body of an HTTP message entering or leaving a component.
 pub type Body = UnsyncBoxBody<Bytes, wasmtime_wasi_http::Error>;
 
 /// Arguments or results.
 pub enum Payload {
-    /// Of a WIT function, in the order of its parameters or results.
+    /// The values of a WIT function, in parameter or result order.
     Values(Vec<Val>),
-    /// Argument of a `wasi:http` handler.
+    /// The argument of a `wasi:http` handler.
     Request(http::Request<Body>),
-    /// Result of a `wasi:http` handler. Its body may still be produced by the callee.
+    /// The result of a `wasi:http` handler. The callee may still be producing its body.
     Response(http::Response<Body>),
 }
 
-/// Bytes that a value takes: of its scalars, of its text, and of what a list or an option adds in the component model's memory layout.
+/// Returns a value's size: its scalars, its strings, and the overhead of lists and options in the
+/// component model's memory layout.
 ///
-/// An estimate made without the type: what limits are counted in, the same for every language.
+/// This estimate needs no type information. Limits are measured in it, so they are the same for
+/// every language.
 #[must_use]
 pub fn value_bytes(value: &Val) -> usize {
     match value {
@@ -43,13 +45,13 @@ pub fn value_bytes(value: &Val) -> usize {
         Val::Variant(_, value) | Val::Option(value) => 1 + value.as_deref().map_or(0, value_bytes),
         Val::Result(Ok(value) | Err(value)) => 1 + value.as_deref().map_or(0, value_bytes),
         Val::Flags(names) => 4 + names.len() / 8,
-        // Refused when the component is loaded, so a handle never gets here; it would be an index.
+        // Handles are rejected at load time, so this is unreachable. A handle would be an index.
         Val::Resource(_) | Val::Future(_) | Val::Stream(_) | Val::ErrorContext(_) => 4,
     }
 }
 
-/// Of elements, which have one type: scalars are counted by the first, however many there are. Values that are not of one type are refused by whoever
-/// knows the type.
+/// Returns the size of list elements. They share one type, so scalars are sized from the first
+/// element alone. Mixed lists are rejected later by code that knows the type.
 fn list_bytes(items: &[Val]) -> usize {
     match items.first() {
         None => 0,
@@ -58,7 +60,7 @@ fn list_bytes(items: &[Val]) -> usize {
     }
 }
 
-/// Whether all values of its type take as many bytes.
+/// Returns whether all values of this type have the same size.
 fn is_scalar(value: &Val) -> bool {
     match value {
         Val::Bool(_)
@@ -91,7 +93,7 @@ fn is_scalar(value: &Val) -> bool {
     }
 }
 
-/// [`value_bytes`] of several.
+/// Returns the sum of [`value_bytes`] over `values`.
 #[must_use]
 pub fn values_bytes(values: &[Val]) -> usize {
     values.iter().map(value_bytes).sum()

@@ -1,16 +1,18 @@
-//! Values that a type has to be able to carry: its edges, and each of its parts at least once.
+//! Test vectors for a type: its boundary values, with each of its parts covered at least once.
 //!
-//! For whoever brings another language or toolchain: what comes back otherwise than it went is a mistake of the bindings.
+//! They validate a new language or toolchain. A value that does not round-trip indicates a bug in
+//! the bindings.
 
 use crate::values::codec::Shape;
 use wasmtime::component::Val;
 
-/// Values of one type. One with more cases than this is not covered whole.
+/// Maximum values per type. A type with more cases is only partly covered.
 const VALUES_MAX: usize = 256;
-/// Items of a long list and characters of a long text: more than the buffers that bindings begin with.
+/// The length of long lists and strings. It exceeds the initial buffer sizes of bindings.
 const LONG: usize = 1_000;
 
-/// Characters at which encodings change their length, that texts write in another way, or that are next to those which are none.
+/// Characters at encoding-length boundaries, characters that need escaping, and neighbours of
+/// invalid code points.
 const CHARACTERS: [char; 15] = [
     'a',
     '\0',
@@ -29,7 +31,8 @@ const CHARACTERS: [char; 15] = [
     '\u{10ffff}',
 ];
 
-/// Values of `shape`, the plainest first; none if there is a part that WAVE and JSON do not both have.
+/// Returns test values for `shape`, simplest first. Empty if the shape has a part that WAVE or JSON
+/// cannot express.
 #[must_use]
 pub fn vectors(shape: &Shape) -> Vec<Val> {
     let mut values = all(shape);
@@ -37,7 +40,7 @@ pub fn vectors(shape: &Shape) -> Vec<Val> {
     values
 }
 
-/// Whole numbers: none, one, all bits, and the ends.
+/// Integers: zero, one, all bits set, minimum and maximum.
 macro_rules! whole {
     ($case:ident, $number:ty) => {{
         let numbers: [$number; 5] = [0, 1, !0, <$number>::MIN, <$number>::MAX];
@@ -54,7 +57,7 @@ macro_rules! float {
             $number::MIN,
             $number::MAX,
             $number::MIN_POSITIVE,
-            // The smallest of all.
+            // The smallest subnormal.
             $number::from_bits(1),
             $number::INFINITY,
             $number::NEG_INFINITY,
@@ -88,7 +91,7 @@ fn all(shape: &Shape) -> Vec<Val> {
             let lists = (0..items.len()).map(|first| Val::FixedLengthList(list(first).collect()));
             lists.collect()
         }
-        // The engine does not load components that have it.
+        // Wasmtime does not load components that use maps.
         Shape::Map(..) => Vec::new(),
         Shape::Record(fields) => {
             let rows = rows(fields.iter().map(|(_, shape)| shape));
@@ -129,9 +132,9 @@ fn texts() -> Vec<Val> {
         "Ann".to_owned(),
         String::new(),
         " ".to_owned(),
-        // One letter as a person sees it, two characters.
+        // One grapheme made of two code points.
         "o\u{303}".to_owned(),
-        // Right to left, and joined by a character that nobody sees.
+        // Right-to-left text and a zero-width joiner.
         "שלום \u{200d}".to_owned(),
         whole,
         "漢".repeat(LONG),
@@ -152,7 +155,7 @@ fn lists(items: &[Val]) -> Vec<Val> {
     distinct(lists.map(Val::List))
 }
 
-/// What a case holds: nothing, or each value of its type.
+/// Returns a case's payloads: a single `None`, or each value of its type.
 fn payloads(shape: Option<&Shape>) -> Vec<Option<Box<Val>>> {
     match shape {
         None => vec![None],
@@ -163,14 +166,15 @@ fn payloads(shape: Option<&Shape>) -> Vec<Option<Box<Val>>> {
     }
 }
 
-/// Values for things that stand beside each other: each value of each of them is in some row, in as few rows as that takes.
+/// Combines the values of several shapes into the fewest rows that include every value of each
+/// shape.
 #[must_use]
 pub fn rows<'a>(shapes: impl IntoIterator<Item = &'a Shape>) -> Vec<Vec<Val>> {
     let columns: Vec<Vec<Val>> = shapes.into_iter().map(vectors).collect();
     let longest = columns.iter().map(Vec::len).max();
     let value = |column: &Vec<Val>, row: usize| column.get(row % column.len().max(1)).cloned();
     let row = |row| columns.iter().map(|column| value(column, row)).collect();
-    // Without parameters there is one way to call a function.
+    // A function without parameters has one empty row.
     (0..longest.unwrap_or(1)).map_while(row).collect()
 }
 

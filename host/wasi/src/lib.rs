@@ -1,7 +1,9 @@
-//! The engine's WASI functions, compiled for the stores of `bookshop-host`. Internal: it may change with any version.
+//! Wasmtime's WASI functions, compiled for the stores of `bookshop-host`. This crate is internal
+//! and may change in any version.
 //!
-//! They are generic over a store's data, so they are compiled in the crate that names its type, and they are about as much code as the host itself. Here that
-//! happens once, instead of at each change of the host and again for its tests.
+//! The functions are generic over the store's data, so they are compiled in the crate that names
+//! that type. They are about as much code as the host itself. A separate crate compiles them once,
+//! instead of after every host change and again for its tests.
 
 use std::any::Any;
 use wasmtime::component::Linker;
@@ -12,22 +14,22 @@ trait State: WasiView + WasiHttpView + Any {}
 
 impl<T: WasiView + WasiHttpView + Any> State for T {}
 
-/// The data of a store: the host's state of a call, without its type.
+/// A store's data: the host's per-call state, type-erased.
 pub struct StoreData(Box<dyn State>);
 
 impl StoreData {
-    /// Hides the type of `state`.
+    /// Erases the type of `state`.
     pub fn new(state: impl WasiView + WasiHttpView + Any) -> Self {
         Self(Box::new(state))
     }
 
-    /// The state; `None` when it has another type.
+    /// Returns the state, or `None` if it is not a `T`.
     #[must_use]
     pub fn get<T: Any>(&self) -> Option<&T> {
         <dyn Any>::downcast_ref(&*self.0)
     }
 
-    /// The state; `None` when it has another type.
+    /// Returns the state mutably, or `None` if it is not a `T`.
     pub fn get_mut<T: Any>(&mut self) -> Option<&mut T> {
         <dyn Any>::downcast_mut(&mut *self.0)
     }

@@ -1,4 +1,4 @@
-//! What the format of values costs: the shop's whole order to bytes and back, and a megabyte of bytes.
+//! Benchmarks the value codec on a full shop order and on a 1 MiB byte list.
 
 use bench::{Outcome, order, paths};
 use bookshop_host::component::engine::{self, Room};
@@ -10,17 +10,17 @@ use std::hint::black_box;
 use wasmtime::component::types::{ComponentFunc, ComponentItem};
 use wasmtime::component::{Component, Val};
 
-/// The program's own: most of the work is allocating.
+/// Uses the host's allocator, because most of the work is allocation.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-/// Nothing is called, so there is nothing to have room for.
+/// Minimal capacity, because nothing is called.
 const ROOM: Room = Room {
     calls: 1,
     memory_bytes: 1 << 20,
 };
 
-/// The limit on arguments unless it is set.
+/// The default argument limit.
 const BYTES_MAX: usize = 1 << 20;
 
 fn main() -> Outcome {
@@ -63,7 +63,7 @@ fn measure(criterion: &mut Criterion, name: &str, ty: &MessageType, values: &[Va
     Ok(())
 }
 
-/// `transaction-verification.init`, which takes a whole order.
+/// Returns the type of `transaction-verification.init`, which takes a full order.
 fn init() -> Outcome<ComponentFunc> {
     let (engine, _) = engine::runtime(ROOM)?;
     let component = Component::from_file(&engine, paths::guest("transaction-verification")?)?;

@@ -1,4 +1,5 @@
-//! S2 under criterion: compares each number with its own last run, where `bench hop` compares both sides within one run.
+//! S2 as a criterion benchmark. It compares each number with its previous run, whereas `bench hop`
+//! compares both sides within one run.
 
 use bench::callees::{Callee, Callees};
 use bench::in_process::InProcess;

@@ -1,6 +1,7 @@
-//! The peer of a hop: the same component called through the engine's own dynamic interface, with no host around it.
+//! The baseline for a hop: the same component called through wasmtime's dynamic API, without a
+//! host.
 //!
-//! The engine is configured as the host's is (same pool, same compiler settings), so what remains is what the host adds.
+//! Wasmtime uses the host's pool and compiler settings, so the difference is the host's overhead.
 
 use crate::{Outcome, scratch};
 use bookshop_host::component::engine::{self, Room};
@@ -17,16 +18,16 @@ use wasmtime::component::{
 use wasmtime::{Engine, Store};
 use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
 
-/// Instances of the pool, and the memory that each may have: as one service of the host by default.
+/// Pool size and memory per instance, equal to the host's defaults for one service.
 const ROOM: Room = Room {
     calls: 160,
     memory_bytes: 16 << 20,
 };
-/// Calls of one instance in [`Bare::call_reused`], as of a pooled service of the host by default.
+/// Calls per instance in [`Bare::call_reused`], equal to the host's default for a pooled service.
 const CALLS_PER_INSTANCE: u32 = 1000;
-/// What its calls may leave for one another, as for each service of the shop.
+/// The scratch capacity, equal to that of each shop service.
 const SCRATCH_BYTES: u64 = 64 << 20;
-/// Epochs until a guest would be stopped. The bare engine has no ticker.
+/// The epoch deadline. It never fires, because bare wasmtime has no ticker.
 const NEVER: u64 = 1 << 40;
 
 /// A component's function, ready to be called.
@@ -37,7 +38,7 @@ pub struct Bare {
     results: usize,
     scratch: Arc<Scratch>,
     os: Os,
-    /// Instances that wait for their next call, for [`Bare::call_reused`].
+    /// Idle instances for [`Bare::call_reused`].
     idle: Mutex<Vec<Instance>>,
 }
 
@@ -50,7 +51,7 @@ struct Instance {
 #[derive(Default)]
 struct State {
     table: ResourceTable,
-    /// Made when a guest first asks, as the host does: most calls need none.
+    /// Created on first use, as in the host, because most calls do not need it.
     wasi: Option<Box<WasiCtx>>,
 }
 
@@ -67,10 +68,11 @@ impl WasiView for State {
 }
 
 impl Bare {
-    /// Compiles the component in `wasm` and finds `function` in its export `interface`, named with its full version.
+    /// Compiles the component in `wasm` and finds `function` in the exported `interface`, which is
+    /// named with its full version.
     ///
     /// # Errors
-    /// There is no such component or function.
+    /// The component or function does not exist.
     pub fn load(wasm: &Path, interface: &str, function: &str) -> Outcome<Self> {
         let (engine, _) = engine::runtime(ROOM)?;
         let component = Component::from_file(&engine, wasm)?;
@@ -78,7 +80,7 @@ impl Bare {
         wasmtime_wasi::p2::add_to_linker_async(&mut linker)?;
         let (os, scratch) = (Os::real(), Arc::new(Scratch::new(SCRATCH_BYTES)));
         scratch::add_to_linker(&mut linker, &scratch, &os)?;
-        // Other functions of the component may need more. Whoever calls those gets an error.
+        // The component's other functions may need more imports. Calling those traps.
         linker.define_unknown_imports_as_traps(&component)?;
         let pre = linker.instantiate_pre(&component)?;
         let (ty, export) = find(&component, interface, function)?;
@@ -93,18 +95,18 @@ impl Bare {
         })
     }
 
-    /// Calls the function on an instance of its own.
+    /// Calls the function on a fresh instance.
     ///
     /// # Errors
-    /// As the engine says.
+    /// Wasmtime returned an error.
     pub async fn call_fresh(&self, arguments: &[Val]) -> Outcome<Vec<Val>> {
         self.call(&mut self.instance().await?, arguments).await
     }
 
-    /// Calls the function on an instance that served before, if one is free.
+    /// Calls the function on a reused instance, if one is idle.
     ///
     /// # Errors
-    /// As the engine says.
+    /// Wasmtime returned an error.
     pub async fn call_reused(&self, arguments: &[Val]) -> Outcome<Vec<Val>> {
         let idle = self
             .idle
@@ -126,10 +128,10 @@ impl Bare {
         Ok(results)
     }
 
-    /// Removes an order that a call left.
+    /// Removes an order that a call stored.
     ///
     /// # Errors
-    /// No call left it.
+    /// The order does not exist.
     pub fn forget(&self, order_id: &str) -> Outcome {
         scratch::forget(&self.scratch, &self.os, order_id)
     }
@@ -158,10 +160,11 @@ impl Bare {
     }
 }
 
-/// Arguments in JSON as values of the types that `function` in the export `interface` of the component in `wasm` has.
+/// Converts JSON arguments to the parameter types of `function` in the exported `interface` of the
+/// component in `wasm`.
 ///
 /// # Errors
-/// There is no such component or function, or it has other parameters.
+/// The component or function does not exist, or the parameters do not match.
 pub fn arguments(
     wasm: &Path,
     interface: &str,

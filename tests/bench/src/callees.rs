@@ -1,4 +1,5 @@
-//! What is called and compared within one process: the same function by the engine alone and by the host, and chains of services.
+//! The targets of in-process comparisons: one function through bare wasmtime and through the host,
+//! and chains of services.
 
 use crate::bare::Bare;
 use crate::in_process::{Call, InProcess};
@@ -8,12 +9,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wasmtime::component::Val;
 
-/// The interface of `init`, by its compatible version, as the host names it.
+/// The interface of `init` with its compatible version, as the host names it.
 const VERIFICATION: &str = "bookshop:shop/transaction-verification@0.1";
-/// The interface of `init` with the version that the component names.
+/// The interface of `init` with the component's full version.
 pub const VERIFICATION_VERSION: &str = "bookshop:shop/transaction-verification@0.1.0";
 
-/// Who is called in a comparison, and what becomes of the order that it is called with.
+/// A call target, and how the order in each call is handled.
 #[derive(Clone)]
 pub struct Callee {
     target: Target,
@@ -22,24 +23,24 @@ pub struct Callee {
 
 #[derive(Clone)]
 enum Target {
-    /// The host.
+    /// The in-process host.
     Host(Call),
-    /// The engine alone, a fresh instance a call.
+    /// Bare wasmtime with a fresh instance per call.
     BareFresh(Arc<Bare>, Vec<Val>),
-    /// The engine alone, instances used again.
+    /// Bare wasmtime with reused instances.
     BareReused(Arc<Bare>, Vec<Val>),
-    /// A host that is another process.
+    /// A host in another process.
     Remote(Remote),
 }
 
-/// Each call brings an order of its own: one that is known already would be answered in another way.
+/// Each call uses a new order, because a known order would take a different code path.
 #[derive(Clone, Copy)]
 enum Order {
-    /// The call is about none.
+    /// The call has no order.
     None,
-    /// It is cleared in the course of the call, or soon after.
+    /// The order is cleared during the call or soon after.
     Cleared,
-    /// The callee keeps it, so it is removed once the call is timed.
+    /// The callee retains the order, so it is removed after the call is timed.
     Kept,
 }
 
@@ -48,7 +49,7 @@ impl Callee {
         Self { target, order }
     }
 
-    /// A function of a service of another process.
+    /// Creates a target for a function of a service in another process.
     #[must_use]
     pub fn remote(remote: Remote) -> Self {
         let order = if remote.keeps_orders() {
@@ -59,10 +60,10 @@ impl Callee {
         Self::new(Target::Remote(remote), order)
     }
 
-    /// One call: how long it took, and the answer.
+    /// Makes one call and returns its duration and result.
     ///
     /// # Errors
-    /// The call failed or its answer is an error, so there is nothing to measure.
+    /// The call failed or returned an error, so there is nothing to measure.
     pub async fn run(&self) -> Outcome<(Duration, Vec<Val>)> {
         let template = match &self.target {
             Target::Host(call) => &call.arguments,
@@ -95,7 +96,8 @@ impl Callee {
         Ok((took, answer))
     }
 
-    /// Whether it is the engine alone, which never waits for anything: its calls run one after the other however many are asked for.
+    /// Returns whether this is bare wasmtime. It never yields, so its calls run sequentially at any
+    /// concurrency.
     #[must_use]
     pub fn is_bare(&self) -> bool {
         match self.target {
@@ -105,11 +107,11 @@ impl Callee {
     }
 }
 
-/// Everything that is compared in one process.
+/// All targets of the in-process comparisons.
 pub struct Callees {
-    /// `transaction-verification.init` with the whole order, by the engine alone.
+    /// `transaction-verification.init` with a full order, on bare wasmtime.
     pub bare_fresh: Callee,
-    /// The same on instances used again.
+    /// The same with reused instances.
     pub bare_reused: Callee,
     /// The same through the host.
     pub init: Callee,
@@ -123,17 +125,18 @@ pub struct Callees {
     pub two_services: Callee,
     /// The same, both pooled.
     pub two_services_pooled: Callee,
-    /// `orchestrator.checkout` with all that is behind it: four more services, thirteen calls.
+    /// `orchestrator.checkout` and its downstream work: four more services and thirteen calls.
     pub checkout: Callee,
     /// The same, all pooled.
     pub checkout_pooled: Callee,
 }
 
 impl Callees {
-    /// Prepares all of them and makes each call once, so that a wrong answer is an error and not a number.
+    /// Prepares all targets and calls each once, so that a wrong result is reported instead of
+    /// measured.
     ///
     /// # Errors
-    /// Something is not built, or a call does not answer what it should.
+    /// A component is not built, or a call returns an unexpected result.
     pub async fn prepare(host: &InProcess) -> Outcome<Self> {
         let order = [order::record()?, order::progress()];
         let init = |name: &str| host.call(name, VERIFICATION, "init", &order);
@@ -207,10 +210,10 @@ impl Callees {
     }
 }
 
-/// Makes a call, and fails unless its answer contains `part`.
+/// Makes a call and checks that its result contains `part`.
 ///
 /// # Errors
-/// It fails, or answers something else.
+/// The call fails or returns a different result.
 pub async fn expect(callee: &Callee, part: &str) -> Outcome {
     let answer = format!("{:?}", callee.run().await?.1);
     if answer.contains(part) {

@@ -1,4 +1,5 @@
-//! Calls per second in one process, saturated: every core runs its own runtime, as the host's serving threads do.
+//! Calls per second in one saturated process. Each core has a dedicated runtime, like the host's
+//! serving threads.
 
 use crate::callees::{Callee, Callees};
 use crate::in_process::InProcess;
@@ -11,13 +12,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// Calls under way on one thread at a time.
+/// Concurrent calls per thread.
 const IN_FLIGHT: [usize; 2] = [1, 16];
 
-/// Measures the engine alone, one service, and a whole checkout.
+/// Measures bare wasmtime, one service, and a whole checkout.
 ///
 /// # Errors
-/// Something is not built, or a call fails.
+/// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     let host = runtime.block_on(InProcess::start(&scale.program))?;
@@ -92,7 +93,7 @@ impl Round {
     }
 }
 
-/// Every thread keeps `in_flight` calls under way until `time` is over.
+/// Keeps `in_flight` calls running on every thread for `time`.
 fn run(callee: &Callee, threads: usize, in_flight: usize, time: Duration) -> Outcome<Round> {
     let is_over = Arc::new(AtomicBool::new(false));
     let started = Instant::now();

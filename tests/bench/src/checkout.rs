@@ -1,4 +1,5 @@
-//! S1: the whole shop over HTTP on one host, in turns with the same checkout as native processes.
+//! S1: the whole shop over HTTP on one host, alternating with the same checkout as native
+//! processes.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
@@ -12,13 +13,13 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// Longest wait for the first checkout.
+/// Timeout for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Measures the shop with fresh and with pooled instances, and the peers if they are built.
+/// Measures the shop with fresh and pooled instances, and the native baselines if they are built.
 ///
 /// # Errors
-/// A server does not come up, `wrk` is missing, or an order is not approved.
+/// A server does not start, `wrk` is missing, or an order is not approved.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     Cluster::prepare(&scale.program, &Draft::shop()?.one_host().write()?)?;
@@ -31,8 +32,8 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             let load = wrk::measure(servers, &url, Request::Checkout, clients, scale)?;
             loads.entry((clients, what)).or_default().push(load);
         }
-        // A rejection is a 200 as well, so the load generator would not have noticed.
-        // Twice: a native peer may still be busy with the calls that `wrk` broke off.
+        // A rejection also returns 200, so the load generator would miss it. Try twice, because a
+        // native baseline may still be busy with the calls that `wrk` aborted.
         client.checkout(http).or_else(|_| client.checkout(http))
     };
     for _ in 0..scale.rounds {

@@ -1,4 +1,4 @@
-//! Programs that a measurement starts: none outlives it, however it ends.
+//! Child processes of a benchmark. They never outlive it, however it ends.
 
 use crate::{Outcome, cluster};
 use bookshop_host::os::signal::StopSignals;
@@ -11,22 +11,24 @@ use std::process::{Child, Command};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How often the wait for a program that measures something looks again: it must not be disturbed.
+/// The polling interval while waiting for a measuring process. It is long, to avoid disturbing the
+/// measurement.
 const SELDOM: Duration = Duration::from_millis(20);
 
-/// Processes that are running now.
+/// The PIDs of the running children.
 static RUNNING: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
 
-/// A program that is killed when this is dropped, if it has not ended by then.
+/// A child process that is killed on drop if it is still running.
 pub struct Owned(Child);
 
 impl Owned {
-    /// Starts it.
+    /// Starts the process.
     ///
     /// # Errors
-    /// It cannot be started.
+    /// The process cannot be started.
     pub fn spawn(command: &mut Command) -> Outcome<Self> {
-        // Held over the start, so that no signal comes between it and the entry.
+        // Hold the lock while spawning, so that the signal handler cannot run before the PID is
+        // registered.
         let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
         let child = command.spawn().map_err(|error| {
             format!("cannot start {}: {error}", command.get_program().display())
@@ -35,22 +37,22 @@ impl Owned {
         Ok(Self(child))
     }
 
-    /// Its process number.
+    /// Returns the process ID.
     #[must_use]
     pub fn pid(&self) -> u32 {
         self.0.id()
     }
 
-    /// How it ended, if it has.
+    /// Returns the exit status, if the process has exited.
     pub fn ended(&mut self) -> Option<String> {
         let status = self.0.try_wait().ok().flatten()?;
         Some(status.to_string())
     }
 
-    /// Waits until somebody listens on an address that was given to it.
+    /// Waits until the process's `address` accepts connections.
     ///
     /// # Errors
-    /// It ended, or nobody listens within `patience`.
+    /// The process exited, or the address is not listening within `patience`.
     pub fn until_listening(&mut self, address: SocketAddr, patience: Duration) -> Outcome {
         let end = Instant::now() + patience;
         while TcpStream::connect(address).is_err() {
@@ -65,10 +67,11 @@ impl Owned {
         Ok(())
     }
 
-    /// Waits until it ends, and gives what it printed, which has to fit into a pipe: 64 KiB on Linux.
+    /// Waits for the process to exit and returns its output, which must fit in a pipe buffer (64
+    /// KiB on Linux).
     ///
     /// # Errors
-    /// It failed, or has not ended within `patience`; then it is killed.
+    /// The process failed, or did not exit within `patience` and was killed.
     pub fn output(mut self, patience: Duration) -> Outcome<String> {
         let end = Instant::now() + patience;
         let status = loop {
@@ -89,16 +92,16 @@ impl Owned {
         }
     }
 
-    /// Kills it, and waits until it is gone.
+    /// Kills the process and waits for it to exit.
     pub fn kill(&mut self) {
-        // Not an error if it has ended.
+        // The process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 
-    /// Asks it to stop.
+    /// Sends SIGTERM.
     pub fn terminate(&self) {
-        // It may have ended a moment ago; then there is nobody to tell.
+        // The process may have just exited.
         let _ = kill_process(Pid::from_child(&self.0), Signal::TERM);
     }
 }
@@ -114,20 +117,20 @@ impl Drop for Owned {
     }
 }
 
-/// Kills a process that is the child of one that was started here, as a failure would.
+/// Kills a grandchild process to simulate a crash.
 ///
 /// # Errors
-/// There is no such process.
+/// The process does not exist.
 pub fn kill(pid: u32) -> Outcome {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
     kill_process(pid.ok_or("this is no process")?, Signal::KILL)?;
     Ok(())
 }
 
-/// From now on Ctrl-C and SIGTERM stop what runs before they end this process.
+/// Makes Ctrl-C and SIGTERM stop all children before this process exits.
 ///
 /// # Errors
-/// The operating system refuses a thread or the signals.
+/// The thread or the signal handlers cannot be created.
 pub fn stop_with_this_process() -> Outcome {
     let runtime = task::runtime()?;
     let mut signals = runtime.block_on(async { StopSignals::install() })?;
@@ -139,7 +142,7 @@ pub fn stop_with_this_process() -> Outcome {
             .iter()
         {
             if let Some(pid) = Pid::from_raw(*pid) {
-                // A cluster drains and ends by itself; the others end at once.
+                // A cluster drains before it exits. Other processes exit immediately.
                 let _ = kill_process(pid, Signal::TERM);
             }
         }

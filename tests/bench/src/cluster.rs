@@ -1,4 +1,4 @@
-//! A `bookshop-host run` that a measurement starts, watches and surely stops.
+//! A `bookshop-host run` process that a benchmark starts, monitors and always stops.
 
 use crate::child::Owned;
 use crate::cluster_file::{Addresses, ClusterFile};
@@ -15,24 +15,24 @@ use std::time::{Duration, Instant};
 const FIRST_START_TIMEOUT: Duration = Duration::from_secs(300);
 /// Longer than the drain timeout of the shop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
-/// How often a wait looks again.
+/// The polling interval of waits.
 pub const POLL: Duration = Duration::from_millis(1);
 
 /// A running cluster, or one host of it.
 pub struct Cluster {
     child: Owned,
     log: PathBuf,
-    /// Its hosts.
+    /// The cluster's hosts.
     pub hosts: Vec<Addresses>,
     places: BTreeMap<String, usize>,
-    /// When its process was started.
+    /// The time at which the process was started.
     pub started: Instant,
 }
 
-/// Runs a command of the program at a host.
+/// Runs a CLI command against a host.
 ///
 /// # Errors
-/// What the program says when it fails.
+/// The command failed. The error holds its stderr.
 pub fn operate(program: &Path, admin: SocketAddr, arguments: &[&str]) -> Outcome {
     let mut command = Command::new(program);
     let admin = admin.to_string();
@@ -47,27 +47,28 @@ pub fn operate(program: &Path, admin: SocketAddr, arguments: &[&str]) -> Outcome
 }
 
 impl Cluster {
-    /// Starts all hosts of the file.
+    /// Starts all hosts in the file.
     ///
     /// # Errors
-    /// The program cannot be started.
+    /// The binary cannot be started.
     pub fn start(program: &Path, file: &ClusterFile) -> Outcome<Self> {
         Self::spawn(program, file, &[])
     }
 
-    /// Starts the first host of the file alone: its process is the host.
+    /// Starts only the first host in the file, directly as the child process.
     ///
     /// # Errors
-    /// The program cannot be started.
+    /// The binary cannot be started.
     pub fn start_one(program: &Path, file: &ClusterFile) -> Outcome<Self> {
         let host = file.hosts.first().ok_or("the file has no hosts")?;
         Self::spawn(program, file, &["--host", &host.name])
     }
 
-    /// Starts and stops it once, so that everything is built and its compiled code is kept.
+    /// Starts and stops the cluster once, so that all components are built and their compiled code
+    /// is cached.
     ///
     /// # Errors
-    /// It does not come up.
+    /// The cluster does not start.
     pub fn prepare(program: &Path, file: &ClusterFile) -> Outcome {
         let mut cluster = Self::start(program, file)?;
         cluster.until_running(FIRST_START_TIMEOUT)?;
@@ -80,7 +81,7 @@ impl Cluster {
         let output = File::create(&log)?;
         let mut command = Command::new(program);
         command.arg("run").arg(&file.path).args(more);
-        // A backtrace for every error of a guest would be measured, too.
+        // Capturing a backtrace for every guest error would distort the measurement.
         command
             .env_remove("RUST_BACKTRACE")
             .stdin(Stdio::null())
@@ -97,24 +98,24 @@ impl Cluster {
         })
     }
 
-    /// What it has said so far.
+    /// Returns the log output so far.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The log cannot be read.
     pub fn said(&self) -> Outcome<String> {
         Ok(std::fs::read_to_string(&self.log)?)
     }
 
-    /// The process that was started.
+    /// Returns the ID of the started process.
     #[must_use]
     pub fn pid(&self) -> u32 {
         self.child.pid()
     }
 
-    /// The processes of the hosts, in their order.
+    /// Returns the hosts' process IDs, in order.
     ///
     /// # Errors
-    /// A host does not answer.
+    /// A host does not respond.
     pub fn host_pids(&self) -> Outcome<Vec<u32>> {
         let client = ShopClient::new()?;
         let pid = |host: &Addresses| {
@@ -129,10 +130,10 @@ impl Cluster {
         self.hosts.iter().map(pid).collect()
     }
 
-    /// Waits until every service runs on every host that it should run on.
+    /// Waits until every service is running on all of its hosts.
     ///
     /// # Errors
-    /// They do not within `patience`, or the program ended.
+    /// They are not running within `patience`, or the process exited.
     pub fn until_running(&mut self, patience: Duration) -> Outcome {
         let client = ShopClient::new()?;
         let (hosts, places) = (self.hosts.clone(), self.places.clone());
@@ -141,7 +142,7 @@ impl Cluster {
                 let status = client.status(host.admin)?;
                 for service in status["services"].as_array().into_iter().flatten() {
                     let wanted = service["name"].as_str().and_then(|name| places.get(name));
-                    // What is part of the host stands in no file.
+                    // The host's built-in services are not in the file.
                     if wanted.is_some()
                         && service["hosts"].as_array().map(Vec::len) != wanted.copied()
                     {
@@ -157,10 +158,10 @@ impl Cluster {
         })
     }
 
-    /// Tries again and again until `attempt` succeeds.
+    /// Retries `attempt` until it succeeds.
     ///
     /// # Errors
-    /// The last error of `attempt` after `patience`; or the program ended.
+    /// The last error of `attempt` after `patience`, or the process exited.
     pub fn until<T>(
         &mut self,
         patience: Duration,
@@ -187,15 +188,16 @@ impl Cluster {
         }
     }
 
-    /// Kills it, as a failure would. Only for a host that runs alone: hosts of its own would be left.
+    /// Kills the process to simulate a crash. Use it only for a single host, because child hosts
+    /// would be left behind.
     pub fn kill(mut self) {
         self.child.kill();
     }
 
-    /// Asks it to drain and stop, and makes sure that nothing of it is left.
+    /// Drains and stops the cluster, and checks that no process remains.
     ///
     /// # Errors
-    /// It had to be killed, or left a host behind.
+    /// The cluster had to be killed, or left a host running.
     pub fn stop(mut self) -> Outcome {
         let hosts = self.host_pids().unwrap_or_default();
         if !self.end(STOP_TIMEOUT) {
@@ -212,7 +214,7 @@ impl Cluster {
         }
     }
 
-    /// Whether it ended by itself after having been asked to.
+    /// Sends SIGTERM and returns whether the process exited within `patience`.
     fn end(&mut self, patience: Duration) -> bool {
         if self.child.ended().is_some() {
             return true;
@@ -225,7 +227,7 @@ impl Cluster {
             }
             std::thread::sleep(POLL);
         }
-        // It is killed with its handle. Its hosts then see the end of the pipe from it, and end too.
+        // Dropping the handle kills the process. Its hosts then see their pipe close and exit too.
         false
     }
 

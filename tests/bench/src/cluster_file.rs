@@ -1,4 +1,4 @@
-//! Cluster files for measurements: the shop's own, changed where a measurement needs it, on ports that are free.
+//! Cluster files for benchmarks: the shop's files, adjusted as needed and given free ports.
 
 use crate::ports::free_ports;
 use crate::{Outcome, paths};
@@ -10,51 +10,52 @@ use toml::{Table, Value};
 
 /// The hosts of the shop's cluster files.
 pub const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
-/// Keys of a host that are addresses.
+/// The host keys that hold addresses.
 const ADDRESSES: [&str; 4] = ["http", "peer", "api", "admin"];
 
-/// Where one host is reached.
+/// One host's addresses.
 #[derive(Debug, Clone)]
 pub struct Addresses {
-    /// Its name.
+    /// The host's name.
     pub name: String,
-    /// Where it serves HTTP.
+    /// The HTTP address.
     pub http: SocketAddr,
-    /// Where it takes calls of programs outside the cluster.
+    /// The address for calls from external clients.
     pub api: SocketAddr,
-    /// Where its admin interface is.
+    /// The admin address.
     pub admin: SocketAddr,
 }
 
-/// A cluster file to be.
+/// A cluster file that has not been written yet.
 pub struct Draft(Table);
 
 /// A cluster file on disk, removed when this is dropped.
 pub struct ClusterFile {
-    /// The file.
+    /// The file's path.
     pub path: PathBuf,
-    /// The hosts in it.
+    /// The hosts in the file.
     pub hosts: Vec<Addresses>,
-    /// How many hosts run each service.
+    /// The number of hosts that run each service.
     pub places: BTreeMap<String, usize>,
 }
 
 impl Draft {
-    /// `config/local.toml`: every service on every host.
+    /// Loads `config/local.toml`, which runs every service on every host.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The file cannot be read.
     pub fn shop() -> Outcome<Self> {
         Self::read("config/local.toml")
     }
 
-    /// `config/cluster.toml`: the same services spread over the hosts.
+    /// Loads `config/cluster.toml`, which spreads the same services over the hosts.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The file cannot be read.
     pub fn spread() -> Outcome<Self> {
         let mut draft = Self::read("config/cluster.toml")?;
-        // Each run has ports and services of its own, which the state of the last one would go before.
+        // Each run has different ports and services, which the previous run's control state would
+        // override.
         if let Some(cluster) = draft.0.get_mut("cluster").and_then(Value::as_table_mut) {
             cluster.remove("control");
         }
@@ -67,15 +68,15 @@ impl Draft {
         Ok(Self(text.parse()?))
     }
 
-    /// What `text` says.
+    /// Parses `text`.
     ///
     /// # Errors
-    /// It is not TOML.
+    /// It is not valid TOML.
     pub fn of(text: &str) -> Outcome<Self> {
         Ok(Self(text.parse()?))
     }
 
-    /// One host that answers every request with `Hello, world!`.
+    /// Returns one host that responds to every request with `Hello, world!`.
     ///
     /// # Errors
     /// The fixture is not built.
@@ -87,13 +88,14 @@ impl Draft {
         Self::of(&text)
     }
 
-    /// Keeps the first host only, and has it run everything. Orders wait in the queue.
+    /// Keeps only the first host and runs all services on it. Orders stay in the queue.
     #[must_use]
     pub fn one_host(self) -> Self {
         self.only(0)
     }
 
-    /// The same with the host at `place`, in a cluster of its own: so two can run side by side.
+    /// Like `one_host` for the host at index `place`, in a separate cluster so that two can run
+    /// side by side.
     #[must_use]
     pub fn only(mut self, place: usize) -> Self {
         if place > 0
@@ -118,7 +120,7 @@ impl Draft {
         self
     }
 
-    /// Leaves orders in the queue: carrying them out is no part of a checkout.
+    /// Leaves orders in the queue, because executing them is not part of a checkout.
     #[must_use]
     pub fn orders_waiting(mut self) -> Self {
         for (name, service) in self.services().into_iter().flat_map(Table::iter_mut) {
@@ -136,10 +138,10 @@ impl Draft {
         self
     }
 
-    /// Has the cluster keep its own state, and not watch what is swapped in for `service`.
+    /// Enables the cluster's control state, and disables the health watch after swaps of `service`.
     ///
     /// # Errors
-    /// There is no such service.
+    /// The service does not exist.
     pub fn controlled(mut self, service: &str) -> Outcome<Self> {
         let cluster = self.0.get_mut("cluster").and_then(Value::as_table_mut);
         let cluster = cluster.ok_or("the file has no [cluster]")?;
@@ -147,7 +149,7 @@ impl Draft {
         let found = self.services().and_then(|it| it.get_mut(service));
         let found = found.and_then(Value::as_table_mut);
         let found = found.ok_or_else(|| format!("the file has no service {service}"))?;
-        // What the machine does meanwhile must not take a swap back.
+        // Noise on the machine must not roll back a swap.
         let never = [
             ("watch", Value::from("1ms")),
             ("errors-max-permille", Value::from(1_000)),
@@ -158,10 +160,10 @@ impl Draft {
         Ok(self)
     }
 
-    /// Gives a service a value of its configuration.
+    /// Sets a configuration value of a service.
     ///
     /// # Errors
-    /// There is no such service, or it has no `config`.
+    /// The service does not exist or has no `config`.
     pub fn configured(mut self, service: &str, key: &str, value: &str) -> Outcome<Self> {
         let found = self.services().and_then(|it| it.get_mut(service));
         let config = found.and_then(|it| it.get_mut("config"));
@@ -171,7 +173,7 @@ impl Draft {
         Ok(self)
     }
 
-    /// Records no traces.
+    /// Disables tracing.
     #[must_use]
     pub fn untraced(mut self) -> Self {
         let none = Table::from_iter([("traces-per-second".to_owned(), Value::from(0))]);
@@ -179,7 +181,7 @@ impl Draft {
         self
     }
 
-    /// Lets all services use their instances again.
+    /// Enables instance pooling for all services.
     #[must_use]
     pub fn pooled(mut self) -> Self {
         for service in self
@@ -193,7 +195,7 @@ impl Draft {
         self
     }
 
-    /// Gives every service that keeps state a replica on every host.
+    /// Gives every stateful service a replica on every host.
     #[must_use]
     pub fn replicated(mut self) -> Self {
         let hosts = self.0.get("host").and_then(Value::as_array);
@@ -213,16 +215,16 @@ impl Draft {
         self
     }
 
-    /// Adds services that nobody calls: each a component of its own, so that none shares compiled code with another.
+    /// Adds idle services. Each has a distinct component, so they share no compiled code.
     ///
     /// # Errors
-    /// The component they are made from is not built.
+    /// The component that they are derived from is not built.
     pub fn with_idle_services(mut self, count: usize) -> Outcome<Self> {
         let folder = paths::data()?.join("idle");
         std::fs::create_dir_all(&folder)?;
         let original = std::fs::read(paths::guest("suggestions")?)?;
         let services = self.services().ok_or("the file has no services")?;
-        // Without this there would be many to suggest books.
+        // Without an explicit link, several services would provide the suggestions interface.
         let orchestrator = services
             .get_mut("orchestrator")
             .and_then(Value::as_table_mut)
@@ -249,10 +251,10 @@ impl Draft {
         Ok(self)
     }
 
-    /// Writes it, with the data root of measurements and with ports that were free a moment ago.
+    /// Writes the file, using the benchmark data directory and ports that were just found free.
     ///
     /// # Errors
-    /// No free ports, or the file cannot be written.
+    /// No ports are free, or the file cannot be written.
     pub fn write(mut self) -> Outcome<ClusterFile> {
         static NEXT: AtomicU32 = AtomicU32::new(0);
         let cluster = self
@@ -298,7 +300,8 @@ impl Draft {
             });
         }
         let places = self.places(addresses.len());
-        // The cluster file of a workspace is one folder below it: only there are services with `build` found.
+        // Services with `build` are found only if the cluster file is one directory below the
+        // workspace root.
         let folder = paths::repository().join("target");
         std::fs::create_dir_all(&folder)?;
         let path = folder.join(format!(
@@ -314,7 +317,7 @@ impl Draft {
         })
     }
 
-    /// On how many of so many hosts each service runs: on those that it names, or on all.
+    /// Returns the number of hosts per service: those that it lists, or else all `hosts`.
     fn places(&mut self, hosts: usize) -> BTreeMap<String, usize> {
         let place = |(name, service): (String, &mut Value)| {
             let named = service.get("hosts").and_then(Value::as_array);
@@ -333,12 +336,12 @@ impl Draft {
 
 impl Drop for ClusterFile {
     fn drop(&mut self) {
-        // Whoever removed it first did no harm.
+        // The file may already be gone.
         let _ = std::fs::remove_file(&self.path);
     }
 }
 
-/// Addresses that are free, and that no test and no other measurement gets.
+/// Reserves free addresses that no test or other benchmark will get.
 ///
 /// # Errors
 /// See [`paths::target`].
@@ -350,7 +353,7 @@ pub fn free_addresses(count: usize) -> Outcome<Vec<SocketAddr>> {
     Ok(ports.into_iter().map(address).collect())
 }
 
-/// The same component with another digest: a custom section at its end says `name`.
+/// Returns the component with a different digest, by appending a custom section called `name`.
 ///
 /// # Errors
 /// The name is too long.

@@ -1,6 +1,7 @@
-//! How many approved orders the shop carries out, and what that costs those who are buying meanwhile.
+//! The rate at which the shop executes approved orders, and its effect on concurrent checkouts.
 //!
-//! The simulated work of an order takes no time here, and there are copies for everybody: what is left is the queue, payment, stock and parcel of each order.
+//! Simulated processing takes no time here, and stock never runs out. That leaves each order's
+//! queueing, payment, stock update and shipping.
 
 use crate::cluster::{Cluster, operate};
 use crate::cluster_file::{Draft, HOSTS};
@@ -18,19 +19,20 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 
-/// Who carries orders out.
+/// The service that executes orders.
 const EXECUTOR: &str = "order-executor";
-/// How many customers there are.
+/// The number of concurrent customers.
 const CLIENTS: usize = 16;
 /// More copies than any run sells.
 const COPIES: u64 = 1 << 40;
-/// Longest wait for the shop, and for each order that is left when nobody buys any more.
+/// Timeout for the shop to start, and for each order that remains after the load stops.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Measures checkouts while nobody carries orders out, then while somebody does, and how fast what is left is done.
+/// Measures checkouts with the executor stopped and then running, and the rate at which the backlog
+/// drains.
 ///
 /// # Errors
-/// A host does not come up, `wrk` is missing, or orders are not carried out.
+/// A host does not start, `wrk` is missing, or orders are not executed.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     paths::forget(&HOSTS)?;
@@ -81,7 +83,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     Ok(())
 }
 
-/// A program that works with the shop's services.
+/// An API client for the shop's services.
 struct Shop {
     runtime: Runtime,
     client: Client,
@@ -102,7 +104,7 @@ impl Shop {
         Ok(self.runtime.block_on(called)?)
     }
 
-    /// Gives the book that is ordered enough copies.
+    /// Stocks enough copies of the ordered book.
     fn fill(&self) -> Outcome {
         let copies = COPIES.to_le_bytes();
         let set = self.call("database", "set", &json!(["stock/learning-python", copies]))?;
@@ -112,7 +114,7 @@ impl Shop {
         }
     }
 
-    /// How many orders are not carried out yet.
+    /// Returns the number of orders not yet executed.
     fn waiting(&self) -> Outcome<u64> {
         let depths = self.call("order-queue", "depth", &json!([]))?;
         let total = depths["ok"]["total"].as_u64();

@@ -1,4 +1,4 @@
-//! S3: the smallest `wasi:http` service, in turns with `wasmtime serve` running the very same component.
+//! S3: a minimal `wasi:http` service, alternating with `wasmtime serve` running the same component.
 
 use crate::child::Owned;
 use crate::cluster::Cluster;
@@ -12,9 +12,9 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// Longest wait for a server to listen.
+/// Timeout for a server to start listening.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// The pool of `wasmtime serve` as our host configures its own.
+/// Configures the pool of `wasmtime serve` like the host's.
 const KEEP_RESIDENT: [&str; 10] = [
     "-O",
     "pooling-memory-keep-resident=1048576",
@@ -27,13 +27,13 @@ const KEEP_RESIDENT: [&str; 10] = [
     "-O",
     "pooling-pagemap-scan=y",
 ];
-/// Calls of one instance, as of a pooled service of ours by default.
+/// Calls per instance, equal to the host's default for a pooled service.
 const REUSE: [&str; 2] = ["--max-instance-reuse-count", "1000"];
 
-/// Measures our host, and the peer if the environment variable `WASMTIME` names its program.
+/// Measures the host, and `wasmtime serve` if the `WASMTIME` environment variable names its binary.
 ///
 /// # Errors
-/// A server does not come up, or `wrk` is missing.
+/// A server does not start, or `wrk` is missing.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     let peer = peer_program();
@@ -104,7 +104,7 @@ fn peer_program() -> Result<String, String> {
     Ok(program)
 }
 
-/// Starts a `wasmtime serve`, which keeps nothing and so is simply killed in the end.
+/// Starts `wasmtime serve`. It has no state, so it is simply killed at the end.
 fn start_peer(program: &str, flags: &[&str]) -> Outcome<(Owned, SocketAddr)> {
     let address = free_addresses(1)?[0];
     let mut command = Command::new(program);

@@ -1,4 +1,4 @@
-//! S2: what one call adds within one process.
+//! S2: the overhead of one in-process call.
 
 use crate::Outcome;
 use crate::callees::Callees;
@@ -7,10 +7,10 @@ use crate::pair::Pair;
 use crate::report::Report;
 use crate::scale::Scale;
 
-/// Compares the host with the engine alone, and two services with one.
+/// Compares the host with bare wasmtime, and two services with one.
 ///
 /// # Errors
-/// Something is not built, or a call fails.
+/// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     runtime.block_on(async {

@@ -1,4 +1,4 @@
-//! A real host in this process, and calls that go through its router.
+//! A real host in this process, called through its router.
 
 use crate::{Outcome, paths, scratch};
 use bookshop_host::admin::parent::Parent;
@@ -19,22 +19,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// The host.
+/// The host's name.
 const NAME: &str = "in-process";
-/// How long a call may take before its numbers mean nothing anyway.
+/// The deadline per call. A slower call would be meaningless to measure.
 const DEADLINE: Duration = Duration::from_secs(5);
 
-/// A host with the shop's services and two fixtures, each twice: as `NAME`, a fresh instance a call, and as `NAME-pooled`.
+/// A host with the shop's services and two fixtures. Each runs twice: as `NAME` with a fresh
+/// instance per call, and as `NAME-pooled`.
 pub struct InProcess {
     host: Host,
     os: Os,
 }
 
 impl InProcess {
-    /// Starts it on free ports. Needs a tokio runtime, which has to live as long.
+    /// Starts the host on free ports. Requires a tokio runtime that outlives it.
     ///
     /// # Errors
-    /// Something is not built, or the host does not start.
+    /// A component is not built, or the host does not start.
     pub async fn start(program: &Path) -> Outcome<Self> {
         paths::forget(&[NAME])?;
         let text = cluster_file()?;
@@ -55,10 +56,10 @@ impl InProcess {
         })
     }
 
-    /// A function of a running service with arguments in JSON.
+    /// Prepares a call to a function of a running service, with JSON arguments.
     ///
     /// # Errors
-    /// The service does not run, or has no such function with such parameters.
+    /// The service is not running, or has no function with this name and these parameters.
     pub fn call(
         &self,
         service: &str,
@@ -112,23 +113,24 @@ impl InProcess {
     }
 }
 
-/// One call, to be made again and again.
+/// A prepared call that can be repeated.
 #[derive(Clone)]
 pub struct Call {
     dispatch: Arc<dyn Dispatch>,
     os: Os,
     service: Arc<Service>,
     function: Arc<FunctionName>,
-    /// What it is called with, but for the identity of an order.
+    /// The arguments. Only the order ID changes between calls.
     pub arguments: Vec<Val>,
     envelope: Envelope,
 }
 
 impl Call {
-    /// Makes the call through the router, as an import of another service would: the envelope is derived and the arguments are copied.
+    /// Makes the call through the router as another service's import would, deriving the envelope
+    /// and copying the arguments.
     ///
     /// # Errors
-    /// As the host says.
+    /// The host returned an error.
     pub async fn run(&self, arguments: &[Val]) -> Outcome<Vec<Val>> {
         let envelope = Envelope {
             deadline: self.os.clock.monotonic() + DEADLINE,
@@ -148,10 +150,10 @@ impl Call {
         }
     }
 
-    /// Removes an order that a call left.
+    /// Removes an order that a call stored.
     ///
     /// # Errors
-    /// No call left it.
+    /// The order does not exist.
     pub fn forget(&self, order_id: &str) -> Outcome {
         scratch::forget(&self.service.scratch, &self.os, order_id)
     }

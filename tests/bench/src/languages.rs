@@ -1,4 +1,5 @@
-//! L1: one pooled call in each language of `config/marshalling.toml`, and the first call after a swap.
+//! L1: one pooled call in each language of `config/marshalling.toml`, and the first call after a
+//! swap.
 
 use crate::cluster::{Cluster, operate};
 use crate::cluster_file::{Draft, HOSTS, renamed};
@@ -14,14 +15,14 @@ use std::time::{Duration, Instant};
 use wasmtime::component::Val;
 
 const SERVICE: &str = "trials";
-/// An interpreter is compiled first.
+/// Long, because an interpreter has to be compiled first.
 const PATIENCE: Duration = Duration::from_secs(300);
 const SWAPS: u32 = 5;
 
-/// Measures Rust, and the other languages as far as they are built.
+/// Measures Rust, and each other language that is built.
 ///
 /// # Errors
-/// The host does not come up, or a call or a swap fails.
+/// The host does not start, or a call or swap fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     report.begin(
         "languages",
@@ -67,7 +68,8 @@ fn language(name: &str, wasm: &Path, scale: &Scale) -> Outcome<Row> {
             for _ in 0..scale.calls_per_round {
                 steady.add(call().await?);
             }
-            // Any command leaves the caches cold: this shows how much of a first call is not the swap's.
+            // Any command leaves the caches cold. This shows how much of a first call's latency is
+            // not due to the swap.
             operate(&scale.program, host.admin, &["status"])?;
             paused.add(call().await?);
             operate(

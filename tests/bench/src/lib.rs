@@ -1,7 +1,9 @@
-//! Measurements of the host: what one call adds, here and to another host, cold start, memory, the shop over HTTP.
+//! Benchmarks of the host: local and remote call overhead, cold start, memory, and the shop over
+//! HTTP.
 //!
-//! README.md says what each measures and how. The program `bench` runs them by name; `benches/hop.rs` runs a part of them
-//! under criterion, which compares with its own last run. Nothing here is part of the host.
+//! README.md describes what each one measures and how. The `bench` binary runs them by name.
+//! `benches/hop.rs` runs some of them under criterion, which compares against its previous run.
+//! Nothing here is part of the host.
 
 pub mod bare;
 pub mod callees;
@@ -54,5 +56,5 @@ pub mod two_hosts;
 pub mod upgrade;
 pub mod wrk;
 
-/// What a measurement ends with: its rows are already in the report.
+/// A benchmark's result. Its rows go directly into the report.
 pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;

@@ -1,4 +1,4 @@
-//! R, the floor of a remote hop: a round trip over a TCP connection within this machine, with nothing behind it.
+//! R, the lower bound for a remote hop: a bare TCP round trip over loopback.
 
 use crate::pair::microseconds;
 use crate::two_hosts::Bytes;
@@ -9,24 +9,25 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Round trips before the first that counts.
+/// Unmeasured round trips at the start.
 const WARM_UP: usize = 50;
-/// Longest for all round trips of one measurement.
+/// Timeout for all round trips of one measurement.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// On which cores the two ends run. A wake-up across cores can take ten times as long as one on the same core.
+/// The core placement of the two ends. A cross-core wake-up can take ten times as long as one on
+/// the same core.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ends {
-    /// Where the scheduler puts them, as it does with hosts.
+    /// Placed by the scheduler, like hosts.
     Scheduled,
     /// Both on one core.
     OneCore,
-    /// Each on a core of its own.
+    /// Each on a separate core.
     TwoCores,
 }
 
 impl Ends {
-    /// Those that this machine can have, and what they are called in the tables.
+    /// Returns the placements that this machine supports, with their table labels.
     #[must_use]
     pub fn all() -> &'static [(Self, &'static str)] {
         const ALL: [(Ends, &str); 3] = [
@@ -42,11 +43,11 @@ impl Ends {
     }
 }
 
-/// How long `count` round trips took, each in microseconds. Either end is a thread with a runtime of its own, as a serving thread of a
-/// host is.
+/// Returns the durations of `count` round trips in microseconds. Each end is a thread with a
+/// dedicated runtime, like a host's serving thread.
 ///
 /// # Errors
-/// The operating system refuses a socket, a thread or a core.
+/// A socket or thread cannot be created, or a thread cannot be pinned.
 pub fn round_trips(bytes: Bytes, count: usize, ends: Ends) -> Outcome<Vec<f64>> {
     let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     listener.set_nonblocking(true)?;
@@ -80,7 +81,7 @@ fn end<T>(ends: Ends, place: usize, work: impl Future<Output = Outcome<T>>) -> O
     runtime.block_on(async { tokio::time::timeout(PATIENCE, work).await? })
 }
 
-/// Keeps this thread on one of the cores that it may use.
+/// Pins this thread to one of its allowed cores.
 fn pin(place: usize) -> Outcome {
     let cores = core_affinity::get_core_ids().unwrap_or_default();
     let core = *cores.get(place).ok_or("there are not enough cores")?;
@@ -106,7 +107,7 @@ async fn ask(mut stream: TcpStream, bytes: Bytes, count: usize) -> Outcome<Vec<f
     Ok(samples)
 }
 
-/// Answers until the other end closes the connection.
+/// Responds until the other end closes the connection.
 async fn answer(mut stream: TcpStream, bytes: Bytes) -> Outcome {
     stream.set_nodelay(true)?;
     let (mut request, answer) = (vec![0; bytes.request], vec![b'a'; bytes.answer]);

@@ -1,4 +1,4 @@
-//! `bench NAME…`: runs measurements and prints their tables. See README.md.
+//! `bench NAME…`: runs benchmarks and prints their tables. See README.md.
 
 use bench::report::Report;
 use bench::scale::Scale;
@@ -14,87 +14,88 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// The host's own: most of what a call adds is allocating.
+/// Uses the host's allocator, because most call overhead is allocation.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-/// Measures the host. Builds nothing: `cargo build --release -p bookshop-host` and `cargo xtask build-guests` come first.
+/// Benchmark the host. This builds nothing: run `cargo build --release -p bookshop-host` and
+/// `cargo xtask build-guests` first.
 #[derive(Parser)]
 struct Arguments {
-    /// What to measure.
+    /// Benchmarks to run.
     #[arg(required = true)]
     names: Vec<Name>,
-    /// JSON lines on standard output, tables on standard error.
+    /// Print JSON lines to standard output and tables to standard error.
     #[arg(long)]
     json: bool,
-    /// Everything short and seldom: shows that it works, not how fast.
+    /// Use short runs and few repetitions, to check that the benchmarks work.
     #[arg(long)]
     quick: bool,
-    /// Even shorter, as in the tests.
+    /// Use even shorter runs, as the tests do.
     #[arg(long, conflicts_with = "quick")]
     glance: bool,
-    /// How many leaders `failover` kills, and cuts off.
+    /// Number of leaders that `failover` kills, and that it partitions.
     #[arg(long)]
     kills: Option<usize>,
-    /// How long the link of `elections` flaps.
+    /// Minutes for which the link flaps in `elections`.
     #[arg(long)]
     minutes: Option<u64>,
-    /// How often runs under load are repeated.
+    /// Number of repetitions of each run under load.
     #[arg(long)]
     rounds: Option<usize>,
-    /// Connections of `checkout`, `spread` and `hello` [default: 1,16,64].
+    /// Connection counts for `checkout`, `spread` and `hello` [default: 1,16,64].
     #[arg(long, value_delimiter = ',')]
     connections: Option<Vec<usize>>,
-    /// The host to measure [default: target/release/bookshop-host].
+    /// The host binary to measure [default: target/release/bookshop-host].
     #[arg(long)]
     program: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Name {
-    /// Everything below.
+    /// All benchmarks below.
     All,
-    /// What one in-process hop adds, against the engine alone (S2).
+    /// Overhead of one in-process hop, compared with bare wasmtime (S2).
     Hop,
     /// Calls per second in one process, fresh and pooled.
     Calls,
     /// Cold start to the first approved checkout (S5).
     Start,
-    /// Memory idle and after work, and of one more service (S6).
+    /// Memory when idle, after load, and per additional service (S6).
     Memory,
-    /// The shop over HTTP, fresh and pooled, beside native processes (S1).
+    /// The shop over HTTP, fresh and pooled, compared with native processes (S1).
     Checkout,
-    /// The same for minutes, until its storage is full and beyond.
+    /// The same load for minutes, until storage is full and beyond.
     Sustained,
-    /// What one hop to another host adds, beside a loopback round trip and tonic (S4).
+    /// Overhead of one hop to another host, compared with a loopback round trip and tonic (S4).
     Remote,
-    /// Replicated services: commands, queries, checkpoints, start, memory.
+    /// Replicated services: commands, queries, checkpoints, startup, memory.
     State,
-    /// Services with three replicas, beside etcd and JetStream (R1 to R4).
+    /// Services with three replicas, compared with etcd and JetStream (R1 to R4).
     Replicas,
-    /// What partitions cost, and doubling them while a large state is written to (P1, P2).
+    /// Cost of partitions, and of doubling them while a large state takes writes (P1, P2).
     Partitions,
-    /// How long writes wait when the leader is killed, or cut off (R5).
+    /// Write stall when the leader is killed or partitioned (R5).
     Failover,
-    /// Elections that nobody needs (R6).
+    /// Unnecessary elections (R6).
     Elections,
-    /// The shop over HTTP on three hosts, spread over them and all on each.
+    /// The shop over HTTP on three hosts, with services spread out or on every host.
     Spread,
-    /// Approved orders that are carried out a second, and what that costs the checkout.
+    /// Approved orders executed per second, and the effect on checkouts.
     Orders,
-    /// What customers feel of a swap of a component, and of a restart in place (C1).
+    /// Impact of a hot swap and of a restart in place on customers (C1).
     Swap,
-    /// What writers feel of an upgrade of a service with three replicas (C2).
+    /// Impact of upgrading a service with three replicas on writers (C2).
     Upgrade,
-    /// Hello world over HTTP, beside `wasmtime serve` (S3).
+    /// Hello world over HTTP, compared with `wasmtime serve` (S3).
     Hello,
-    /// Lines over TCP, beside a native server with a thread for each connection.
+    /// Lines over TCP, compared with a native thread-per-connection server.
     Sockets,
-    /// A pooled call in each language, and the first one after a swap (L1).
+    /// A pooled call in each language, and the first call after a swap (L1).
     Languages,
-    /// What traces cost a checkout (T1).
+    /// Tracing overhead per checkout (T1).
     Traces,
-    /// The machine alone.
+    /// Machine noise only.
     Noise,
 }
 
@@ -146,7 +147,7 @@ fn run(arguments: &Arguments, report: &mut Report) -> Outcome {
     let mut failed = Vec::new();
     for name in names {
         if let Err(error) = one(*name, &scale, report) {
-            // The others may well work, and some take minutes.
+            // Continue: the other benchmarks may work, and some take minutes.
             let name = name.to_possible_value();
             let name = name.as_ref().map_or("", |name| name.get_name());
             eprintln!("error: {name}: {}", chain(error.as_ref()));
@@ -183,7 +184,7 @@ fn one(name: Name, scale: &Scale, report: &mut Report) -> Outcome {
         Name::Sockets => sockets::measure(scale, report),
         Name::Languages => languages::measure(scale, report),
         Name::Traces => traces::measure(scale, report),
-        // Taken before and after everything else anyway.
+        // Noise is always measured before and after the other benchmarks.
         Name::Noise | Name::All => Ok(()),
     }
 }

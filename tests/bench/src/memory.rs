@@ -1,4 +1,5 @@
-//! S6: memory of a host that runs the shop, idle and after work, and what one more idle service costs.
+//! S6: the memory of a host running the shop, idle and after load, and the cost of one more idle
+//! service.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{ClusterFile, Draft, HOSTS};
@@ -10,19 +11,20 @@ use crate::statistics::Samples;
 use crate::{Outcome, paths};
 use std::time::Duration;
 
-/// Longest wait for all services to run.
+/// Timeout for all services to start.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Pause before memory is read, so that what starts and ends in the background is over.
+/// The pause before reading memory, so that background activity can finish.
 const SETTLE: Duration = Duration::from_secs(2);
-/// Checkouts under way at once: the second time more, since every call at once keeps a slot of memory.
+/// Concurrent checkouts per phase. The second phase uses more, because each concurrent call holds a
+/// memory slot.
 const CLIENTS: [usize; 2] = [16, 64];
 
-/// Reads the memory of three hosts.
+/// Measures the memory of three hosts.
 ///
 /// # Errors
-/// They do not come up, or a checkout fails.
+/// The hosts do not start, or a checkout fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
-    // Orders that another measurement left would be carried out meanwhile.
+    // Orders left by another benchmark would be executed during the measurement.
     paths::forget(&HOSTS)?;
     let shop = Draft::shop()?.write()?;
     Cluster::prepare(&scale.program, &shop)?;
@@ -46,7 +48,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     }
     cluster.stop()?;
 
-    // As empty as the hosts that it is compared with.
+    // Start from empty state, like the hosts in the comparison.
     paths::forget(&HOSTS)?;
     let more = Draft::shop()?
         .with_idle_services(scale.idle_services)?

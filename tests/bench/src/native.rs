@@ -1,4 +1,4 @@
-//! S1's peers: the same checkout as native programs, from `peers/checkout`.
+//! The baselines for S1: the same checkout as native programs, from `peers/checkout`.
 
 use crate::child::Owned;
 use crate::cluster_file::free_addresses;
@@ -7,26 +7,26 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// Longest wait for a program to listen.
+/// Timeout for a process to start listening.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What a variant is called in the tables, and how it is started.
+/// A variant's table label and start function.
 pub type Variant = (&'static str, fn() -> Outcome<Native>);
 
-/// All that is measured.
+/// The measured variants.
 pub const VARIANTS: [Variant; 2] = [
     ("native, five processes, events", start_events),
     ("native, one process", start_monolith),
 ];
 
-/// A running shop of native processes, killed when this is dropped: it keeps nothing.
+/// A running shop of native processes. It has no state to preserve, so it is killed on drop.
 pub struct Native {
     processes: Vec<Owned>,
-    /// Where it serves HTTP.
+    /// The HTTP address.
     pub http: SocketAddr,
 }
 
-/// Whether the programs are built.
+/// Checks that the binaries are built.
 ///
 /// # Errors
 /// See [`paths::peer`].
@@ -37,14 +37,15 @@ pub fn check() -> Outcome {
         .try_for_each(|name| paths::peer(name).map(drop))
 }
 
-/// Five processes that talk gRPC: thirteen calls a checkout, with the events and vector clocks of the shop, and a decision that is synced.
+/// Starts five gRPC processes. A checkout makes thirteen calls, with the shop's events and vector
+/// clocks, and syncs its decision.
 fn start_events() -> Outcome<Native> {
     let addresses: [SocketAddr; 5] = free_addresses(5)?
         .try_into()
         .map_err(|_| "there are not five addresses")?;
     let [verification, fraud, suggestions, orchestrator, http] = addresses;
     let mut processes = Vec::new();
-    // The orchestrator's place in the vector clock is 0.
+    // The orchestrator's index in the vector clock is 0.
     for (place, address) in (1..).zip([verification, fraud, suggestions]) {
         processes.push(start("participant", place, &[address])?);
     }
@@ -54,7 +55,7 @@ fn start_events() -> Outcome<Native> {
     Ok(Native { processes, http })
 }
 
-/// The same rules as function calls of one process, with no events and no clocks.
+/// Starts one process that applies the same rules as function calls, without events or clocks.
 fn start_monolith() -> Outcome<Native> {
     let addresses = free_addresses(1)?;
     Ok(Native {
@@ -63,11 +64,11 @@ fn start_monolith() -> Outcome<Native> {
     })
 }
 
-/// Starts a program with its own address and those it calls, and waits until it listens.
+/// Starts a binary with its own address and those that it calls, and waits until it listens.
 fn start(name: &str, place: u32, addresses: &[SocketAddr]) -> Outcome<Owned> {
     let mut command = Command::new(paths::peer(name)?);
     command.args(addresses.iter().map(SocketAddr::to_string));
-    // One thread a process is the faster of the two ways in which these programs run.
+    // These binaries are faster with one thread per process than with the multi-threaded runtime.
     command
         .env("THREADS", "1")
         .env("PLACE", place.to_string())
@@ -82,7 +83,7 @@ fn start(name: &str, place: u32, addresses: &[SocketAddr]) -> Outcome<Owned> {
 }
 
 impl Native {
-    /// All its processes.
+    /// Returns the IDs of all its processes.
     #[must_use]
     pub fn pids(&self) -> Vec<u32> {
         self.processes.iter().map(Owned::pid).collect()

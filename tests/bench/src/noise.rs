@@ -1,4 +1,5 @@
-//! The floor of the machine: how evenly it runs a fixed piece of work, and what else it does meanwhile.
+//! The machine's noise floor: how consistently it runs a fixed workload, and how much background
+//! load it has.
 
 use crate::Outcome;
 use crate::process::{self, Machine};
@@ -7,17 +8,17 @@ use crate::statistics::Samples;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
-/// How long the machine is watched doing nothing of ours.
+/// How long the idle machine is observed.
 const IDLE: Duration = Duration::from_millis(500);
-/// How long every core works.
+/// How long every core runs the workload.
 const BUSY: Duration = Duration::from_secs(1);
-/// Steps of one piece of work: about a millisecond.
+/// Steps per unit of work: about a millisecond.
 const STEPS: u64 = 500_000;
 
-/// Adds a row. Two of them around a measurement show whether the machine was the same before and after.
+/// Adds a row. Rows before and after a benchmark show whether the machine's state changed.
 ///
 /// # Errors
-/// `/proc` is not there.
+/// `/proc` is not available.
 pub fn measure(when: &str, report: &mut Report) -> Outcome {
     let (before, cores) = (Machine::now()?, process::cores());
     std::thread::sleep(IDLE);
@@ -59,7 +60,8 @@ fn work() -> Vec<f64> {
         let started = Instant::now();
         let mut value = black_box(1_u64);
         for _ in 0..STEPS {
-            // Xorshift (Marsaglia, 2003): each step needs the one before, and no compiler folds several into one.
+            // Xorshift (Marsaglia, 2003): each step depends on the previous one, and compilers
+            // cannot fold steps together.
             value ^= value << 13;
             value ^= value >> 7;
             value ^= value << 17;
@@ -70,7 +72,7 @@ fn work() -> Vec<f64> {
     pieces
 }
 
-/// Names the machine, for the line above published tables.
+/// Describes the machine, for the line above published tables.
 #[must_use]
 pub fn machine() -> String {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();

@@ -1,11 +1,11 @@
-//! The order that every measurement sends: complete, valid, and approved.
+//! The order that every benchmark sends. It is complete, valid and gets approved.
 
 use crate::{Outcome, paths};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicU64, Ordering};
 use wasmtime::component::Val;
 
-/// As JSON for `POST /checkout`.
+/// Returns the order as JSON for `POST /checkout`.
 ///
 /// # Errors
 /// The file in `load/` cannot be read.
@@ -13,7 +13,7 @@ pub fn checkout() -> Outcome<Value> {
     read("checkout.json")
 }
 
-/// As the shop's record `order`, in JSON with the names of the WIT.
+/// Returns the order as the shop's `order` record, in JSON with the WIT field names.
 ///
 /// # Errors
 /// The file in `load/` cannot be read.
@@ -21,7 +21,8 @@ pub fn record() -> Outcome<Value> {
     read("order.json")
 }
 
-/// What a service is told with the first message of a checkout, as the shop's record `progress`: only the orchestrator has done anything.
+/// Returns the shop's `progress` record for the first message of a checkout, when only the
+/// orchestrator has acted.
 #[must_use]
 pub fn progress() -> Value {
     let clock = json!({
@@ -30,10 +31,11 @@ pub fn progress() -> Value {
     json!({ "clock": clock, "done": [] })
 }
 
-/// Arguments of which the first is an order: the same with an identity that no order of this process had, and that identity.
+/// Copies the arguments and gives the order in the first one a process-unique ID. Returns the copy
+/// and the ID.
 ///
 /// # Errors
-/// The first argument is no order.
+/// The first argument is not an order.
 pub fn renewed(arguments: &[Val]) -> Outcome<(Vec<Val>, String)> {
     let (mut arguments, id) = (arguments.to_vec(), unused_id());
     let Some(Val::Record(fields)) = arguments.first_mut() else {
@@ -44,7 +46,8 @@ pub fn renewed(arguments: &[Val]) -> Outcome<(Vec<Val>, String)> {
     Ok((arguments, id))
 }
 
-/// As scattered as random ones, and different for certain: an odd factor maps no two numbers to one.
+/// Returns an ID that looks random but is unique, because multiplying by an odd factor is a
+/// bijection.
 fn unused_id() -> String {
     static NEXT: AtomicU64 = AtomicU64::new(1);
     let number = NEXT

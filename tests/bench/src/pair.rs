@@ -1,4 +1,4 @@
-//! Two callees, measured in rounds that take turns, so that the machine's moods meet both sides.
+//! Compares two callees in alternating rounds, so that machine noise affects both equally.
 
 use crate::Outcome;
 use crate::callees::Callee;
@@ -6,10 +6,10 @@ use crate::report::Row;
 use crate::statistics::Samples;
 use std::time::Duration;
 
-/// Calls before the first that counts.
+/// Unmeasured calls at the start.
 const WARM_UP_CALLS: usize = 500;
 
-/// What a callee adds to another, over all rounds until now.
+/// The overhead of one callee over another, accumulated across rounds.
 pub struct Pair<'a> {
     what: &'a str,
     base: &'a Callee,
@@ -21,7 +21,7 @@ pub struct Pair<'a> {
 }
 
 impl<'a> Pair<'a> {
-    /// Warms up both sides. `with` does what `base` does, and what is to be known the price of.
+    /// Warms up both sides. `with` does the work of `base` plus the work to be measured.
     ///
     /// # Errors
     /// A call fails.
@@ -40,12 +40,12 @@ impl<'a> Pair<'a> {
         })
     }
 
-    /// So many calls of either side.
+    /// Runs one round of `calls` calls on each side.
     ///
     /// # Errors
     /// A call fails.
     pub async fn round(&mut self, calls: usize) -> Outcome {
-        // Who goes first alternates, since the second finds warmer caches.
+        // Alternate the order, because the second side finds warmer caches.
         let (of_base, of_with) = if self.rounds.is_multiple_of(2) {
             let of_base = sample(self.base, calls).await?;
             (of_base, sample(self.with, calls).await?)
@@ -60,7 +60,7 @@ impl<'a> Pair<'a> {
         Ok(())
     }
 
-    /// The row of a table, and what is added at the median, in microseconds.
+    /// Returns the table row and the median overhead in microseconds.
     #[must_use]
     pub fn row(self) -> (Row, f64) {
         let calls = self.all_base.count();
@@ -101,7 +101,7 @@ fn median(samples: &[f64]) -> f64 {
     samples.sorted().median()
 }
 
-/// A duration as the tables show it.
+/// Converts a duration to microseconds for the tables.
 #[must_use]
 pub fn microseconds(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1e6

@@ -1,4 +1,5 @@
-//! P1: what dividing a service costs, by thread. P2: what callers feel when a service with a large state gets twice the partitions.
+//! P1: the per-thread cost of partitioning a service. P2: the impact on callers when a service with
+//! a large state doubles its partitions.
 
 use crate::cluster::{Cluster, operate};
 use crate::cluster_file::{ClusterFile, Draft};
@@ -11,19 +12,19 @@ use std::time::Duration;
 
 const VARIANTS: [(&str, Option<u32>); 3] =
     [("undivided", None), ("one", Some(1)), ("six", Some(6))];
-/// Threads by the beginning of their names, with their columns.
+/// Thread name prefixes and their columns.
 const THREADS: [(&str, &str); 3] = [
     ("state", "state µs"),
     ("serve", "serve µs"),
     ("log", "log µs"),
 ];
-/// Of a thousand keys and a megabyte each.
+/// Each batch has 1,000 keys and totals one megabyte.
 const BATCHES: u32 = 1_000;
 
-/// Measures both.
+/// Runs P1 and P2.
 ///
 /// # Errors
-/// The hosts do not come up, or the file is refused.
+/// The hosts do not start, or the cluster file is rejected.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let (cluster, file) = start(scale, &VARIANTS)?;
     let mut rounds = VARIANTS.map(|_| Vec::new());
@@ -74,7 +75,7 @@ fn start(scale: &Scale, services: &[(&str, Option<u32>)]) -> Outcome<(Cluster, C
     Ok((cluster, file))
 }
 
-/// The rate, and the row.
+/// Returns the rate and the table row.
 fn cost(
     cluster: &Cluster,
     file: &ClusterFile,
@@ -118,7 +119,7 @@ fn cost(
 
 fn double(scale: &Scale) -> Outcome<Row> {
     let (cluster, file) = start(scale, &[("ledger", Some(2))])?;
-    // Divided twice: even a twentieth is much for a glance.
+    // Scaled down twice, because even a twentieth is too much for `--glance`.
     let batches = scale.amount(scale.amount(BATCHES));
     fill(&file.hosts[0], "ledger", batches)?;
     let text = std::fs::read_to_string(&file.path)?;

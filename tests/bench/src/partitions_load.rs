@@ -1,4 +1,4 @@
-//! Clients of the fixture `ledger`.
+//! Clients of the `ledger` fixture.
 
 use crate::Outcome;
 use crate::cluster_file::Addresses;
@@ -13,34 +13,34 @@ use std::time::{Duration, Instant};
 
 const ACCOUNTS: usize = 10_000;
 
-/// Clients that book, each with one call under way, spread over the hosts.
+/// Clients that call `book`, spread over the hosts, each with one call in flight.
 pub struct Load<'a> {
-    /// The hosts.
+    /// The hosts to call.
     pub hosts: &'a [Addresses],
-    /// The service.
+    /// The service name.
     pub service: &'a str,
-    /// How many.
+    /// The number of clients.
     pub clients: usize,
     /// Whether calls have idempotency keys.
     pub has_keys: bool,
 }
 
-/// What they met.
+/// The results that the clients observed.
 #[derive(Default)]
 pub struct Felt {
-    /// Of the calls that were answered.
+    /// Latencies of the successful calls.
     pub latencies_ms: Samples,
-    /// Calls that a host answered with an error.
+    /// Number of calls that returned an error.
     pub failed: usize,
-    /// From the first call to the last answer.
+    /// The time from the first call to the last response.
     pub took: Duration,
 }
 
 impl Load<'_> {
-    /// Books until `act` has returned.
+    /// Runs the load until `act` returns.
     ///
     /// # Errors
-    /// A host takes no connection, or no call is answered.
+    /// A host refuses the connection, or no call succeeds.
     pub fn during<T: Send>(&self, act: impl FnOnce() -> T + Send) -> Outcome<(Felt, T)> {
         let (is_over, begin) = (Arc::new(AtomicBool::new(false)), Instant::now());
         let runtime = task::runtime()?;
@@ -80,7 +80,8 @@ impl Load<'_> {
     }
 }
 
-/// The milliseconds that each call took; none where it failed. One that waited for its own host to restart counts only if it failed.
+/// Returns each call's latency in milliseconds, or `None` for a failure. A call that waited for its
+/// own host to restart is included only if it failed.
 async fn book(
     api: SocketAddr,
     service: String,
@@ -102,7 +103,7 @@ async fn book(
                 .call_json(&service, "book", &arguments, &options)
                 .await
             {
-                // A host that restarts closes its connections, and keeps its socket.
+                // A restarting host closes its connections but keeps its listener.
                 Err(ClientError::Lost { .. }) => {
                     (client, is_cut) = (Client::connect(api, &os).await?, true)
                 }
@@ -116,7 +117,7 @@ async fn book(
     Ok(calls)
 }
 
-/// Writes so many times a thousand keys of a thousand bytes.
+/// Writes `batches` batches of 1,000 keys with 1,000 bytes each.
 ///
 /// # Errors
 /// A call fails.

@@ -1,9 +1,9 @@
-//! Where the build leaves what is measured, and where measurements may write.
+//! Paths of the build artifacts to measure, and of the benchmarks' data.
 
 use crate::Outcome;
 use std::path::PathBuf;
 
-/// The repository.
+/// Returns the repository root.
 #[must_use]
 pub fn repository() -> PathBuf {
     let crate_folder = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
@@ -14,10 +14,10 @@ pub fn repository() -> PathBuf {
         .to_path_buf()
 }
 
-/// The target folder: this program runs from its `release`, or from `release/deps`.
+/// Returns the target directory. This binary runs from its `release` or `release/deps`.
 ///
 /// # Errors
-/// This program was built in another profile, so its numbers would say nothing.
+/// This binary was built with another profile, so its numbers would be meaningless.
 pub fn target() -> Outcome<PathBuf> {
     let program = std::env::current_exe()?;
     let release = program
@@ -27,7 +27,7 @@ pub fn target() -> Outcome<PathBuf> {
     Ok(target.ok_or("measurements need the release profile: cargo run --release -p bench")?)
 }
 
-/// The host, unless `--program` names another.
+/// Returns the default host binary, which `--program` overrides.
 ///
 /// # Errors
 /// It is not built.
@@ -38,7 +38,7 @@ pub fn program() -> Outcome<PathBuf> {
     )
 }
 
-/// A component by the name of its crate.
+/// Returns a component's path by crate name.
 ///
 /// # Errors
 /// It is not built.
@@ -50,7 +50,7 @@ pub fn guest(name: &str) -> Outcome<PathBuf> {
     )
 }
 
-/// A program of `tests/bench/peers`.
+/// Returns the path of a binary from `tests/bench/peers`.
 ///
 /// # Errors
 /// It is not built.
@@ -62,16 +62,17 @@ pub fn peer(name: &str) -> Outcome<PathBuf> {
     )
 }
 
-/// What is sent.
+/// Returns the path of a file in `load/`.
 #[must_use]
 pub fn load(file: &str) -> PathBuf {
     repository().join("tests/bench/load").join(file)
 }
 
-/// The environment variable that names another data root, for measurements beside others.
+/// The environment variable that overrides the data directory, for concurrent benchmarks.
 pub const DATA: &str = "BENCH_DATA";
 
-/// The data root of measured hosts. It is kept, so that compiled code is there the next time.
+/// Returns the data directory of the measured hosts. It persists, so that compiled code is cached
+/// between runs.
 ///
 /// # Errors
 /// See [`target`].
@@ -82,10 +83,10 @@ pub fn data() -> Outcome<PathBuf> {
     }
 }
 
-/// Forgets what these hosts keep, so that the next ones begin as empty. They must not run.
+/// Deletes the data of these hosts, so that they next start empty. They must not be running.
 ///
 /// # Errors
-/// Files cannot be removed.
+/// The files cannot be removed.
 pub fn forget(hosts: &[&str]) -> Outcome {
     for host in hosts {
         let folder = data()?.join(host);
@@ -96,7 +97,8 @@ pub fn forget(hosts: &[&str]) -> Outcome {
     Ok(())
 }
 
-/// The certificates of measured hosts. They name their cluster, so each has its own.
+/// Returns a cluster's certificate directory. Certificates name their cluster, so each cluster
+/// needs a separate one.
 ///
 /// # Errors
 /// See [`target`].

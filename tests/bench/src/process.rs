@@ -1,26 +1,27 @@
-//! What the kernel knows about processes and the machine, from `/proc`.
+//! Process and machine statistics from `/proc`.
 
 use crate::Outcome;
 use std::time::Duration;
 
-/// Ticks a second in which Linux tells CPU time to programs, on every architecture that the host runs on.
+/// The tick rate at which Linux reports CPU time, on every architecture that the host supports.
 const TICKS_PER_SECOND: f64 = 100.0;
-/// Places of `utime` and `cutime` after the name in `/proc/PID/stat` (proc_pid_stat(5)); `stime` and `cstime` follow them.
+/// Indexes of `utime` and `cutime` after the name in `/proc/PID/stat` (proc_pid_stat(5)). `stime`
+/// and `cstime` follow them.
 const OWN_TIME: usize = 11;
 const CHILDREN_TIME: usize = 13;
 
-/// CPU time that a process has used.
+/// Returns a process's CPU time.
 ///
 /// # Errors
-/// There is no such process.
+/// The process does not exist.
 pub fn cpu(pid: u32) -> Outcome<Duration> {
     time(&pid.to_string(), OWN_TIME)
 }
 
-/// CPU time of those threads of a process whose names begin with `name`.
+/// Returns the CPU time of a process's threads whose names start with `name`.
 ///
 /// # Errors
-/// There is no such process.
+/// The process does not exist.
 pub fn threads_cpu(pid: u32, name: &str) -> Outcome<Duration> {
     let mut sum = Duration::ZERO;
     for thread in std::fs::read_dir(format!("/proc/{pid}/task"))? {
@@ -34,10 +35,10 @@ pub fn threads_cpu(pid: u32, name: &str) -> Outcome<Duration> {
     Ok(sum)
 }
 
-/// CPU time that the children of this process have used which it has waited for.
+/// Returns the CPU time of this process's reaped children.
 ///
 /// # Errors
-/// `/proc` is not there.
+/// `/proc` is not available.
 pub fn children_cpu() -> Outcome<Duration> {
     time("self", CHILDREN_TIME)
 }
@@ -62,22 +63,22 @@ fn time(process: &str, place: usize) -> Outcome<Duration> {
     ))
 }
 
-/// Memory of a process.
+/// A process's memory usage.
 #[derive(Debug, Clone, Copy)]
 pub struct Memory {
-    /// Mebibytes in memory.
+    /// Resident set size in MiB.
     pub rss_mib: f64,
-    /// The same, but a page that several processes share counts in equal parts.
+    /// Proportional set size in MiB: shared pages are split evenly among their processes.
     pub pss_mib: f64,
-    /// Mebibytes that belong to no file: what this process alone costs.
+    /// Anonymous memory in MiB, which this process alone costs.
     pub anonymous_mib: f64,
 }
 
 impl Memory {
-    /// Of a process now.
+    /// Reads a process's current memory usage.
     ///
     /// # Errors
-    /// There is no such process.
+    /// The process does not exist.
     pub fn of(pid: u32) -> Outcome<Self> {
         let rollup = std::fs::read_to_string(format!("/proc/{pid}/smaps_rollup"))?;
         let mib = |key: &str| {
@@ -98,33 +99,34 @@ fn kib(text: &str, key: &str) -> Option<f64> {
     line.trim().trim_end_matches("kB").trim().parse().ok()
 }
 
-/// How often all disks of the machine made durable what they had been given: once for each `fdatasync` of a file that is written over. Field 16 of
-/// `/proc/diskstats` (Documentation/admin-guide/iostats.rst of Linux), which counts from behind the three names of a disk.
+/// Returns the total flush count of all disks. Each `fdatasync` of an overwritten file causes one
+/// flush. This is field 16 of `/proc/diskstats`, counted after a disk's three identifiers
+/// (Documentation/admin-guide/iostats.rst in Linux).
 ///
 /// # Errors
-/// `/proc` is not there.
+/// `/proc` is not available.
 pub fn flushes() -> Outcome<f64> {
-    /// The columns before it.
+    /// The field's zero-based column.
     const PLACE: usize = 18;
     let stats = std::fs::read_to_string("/proc/diskstats")?;
     let flushes = |line: &str| line.split_whitespace().nth(PLACE)?.parse::<f64>().ok();
     Ok(stats.lines().filter_map(flushes).sum())
 }
 
-/// Seconds of all cores together since boot.
+/// CPU seconds since boot, summed over all cores.
 #[derive(Debug, Clone, Copy)]
 pub struct Machine {
-    /// In which something ran here, the kernel included.
+    /// Busy time, including the kernel.
     pub busy: f64,
-    /// In which the hypervisor ran something else although something here could have run.
+    /// Steal time: the hypervisor ran something else while this machine had runnable work.
     pub stolen: f64,
 }
 
 impl Machine {
-    /// Now.
+    /// Reads the current totals.
     ///
     /// # Errors
-    /// `/proc` is not there.
+    /// `/proc` is not available.
     pub fn now() -> Outcome<Self> {
         let stat = std::fs::read_to_string("/proc/stat")?;
         let line = stat.lines().next().unwrap_or_default();
@@ -142,7 +144,7 @@ impl Machine {
         })
     }
 
-    /// What happened since `earlier`.
+    /// Returns the difference from `earlier`.
     #[must_use]
     pub fn since(self, earlier: Self) -> Self {
         Self {
@@ -152,10 +154,10 @@ impl Machine {
     }
 }
 
-/// Whether a process is there.
+/// Returns whether a process is running.
 #[must_use]
 pub fn is_alive(pid: u32) -> bool {
-    // One that ended but was not waited for is still listed, as a zombie.
+    // A process that exited but was not reaped is still listed as a zombie.
     std::fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| {
         !stat
             .rsplit(')')
@@ -166,7 +168,7 @@ pub fn is_alive(pid: u32) -> bool {
     })
 }
 
-/// Cores that this program may use.
+/// Returns the number of cores available to this process.
 #[must_use]
 pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)

@@ -1,4 +1,5 @@
-//! S4: what a call to another host adds, in turns with the round trip below it and with the same call by tonic.
+//! S4: the overhead of a call to another host, alternating with a raw round trip and with the same
+//! call through tonic.
 
 use crate::cluster::Cluster;
 use crate::loopback::{Ends, round_trips};
@@ -11,15 +12,15 @@ use crate::two_hosts::{self, Bytes, TwoHosts};
 use crate::{Outcome, remote_load};
 use std::time::Duration;
 
-/// Longest wait until both hosts run and know each other.
+/// Timeout for both hosts to start and find each other.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Rounds of ours to one turn of tonic, which starts anew each time and then makes as many calls.
+/// Host rounds per tonic turn. Each turn restarts tonic and makes the same total number of calls.
 const ROUNDS_PER_TURN: usize = 10;
 
-/// Measures two hosts on this machine, and tonic if the peers are built.
+/// Measures two hosts on this machine, and tonic if the baselines are built.
 ///
 /// # Errors
-/// Something is not built, or a call fails.
+/// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let order_arguments = two_hosts::order_arguments()?;
     let file = two_hosts::draft()?.write()?;
@@ -124,7 +125,7 @@ fn one_at_a_time(
     Ok(())
 }
 
-/// What calls of one size are compared with.
+/// The baselines for calls of one size.
 struct Floor {
     bytes: Bytes,
     round_trips: Vec<Samples>,
@@ -157,7 +158,7 @@ impl Floor {
         Ok(())
     }
 
-    /// R where the scheduler puts its ends, and a row for everything.
+    /// Returns R with scheduler-placed ends, and one row per baseline.
     fn rows(self) -> (f64, Vec<Row>) {
         let row = |what: &str, calls, p50, p99| {
             Row::new(what)

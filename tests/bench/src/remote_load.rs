@@ -1,4 +1,5 @@
-//! S4 under load: calls a second with many under way, on the host that is asked, on the other, and by tonic, in turns.
+//! S4 under load: calls per second at high concurrency, alternating between the entry host, the
+//! other host and tonic.
 
 use crate::callees::Callee;
 use crate::pair::microseconds;
@@ -12,12 +13,12 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 
-/// Calls under way.
+/// Concurrent calls.
 const IN_FLIGHT: usize = 64;
-/// Connections that carry them, so that more than one thread of the host that is asked takes part.
+/// The number of connections. Using several involves more than one thread of the entry host.
 const CONNECTIONS: usize = 4;
 
-/// What is measured: its name, whether the service is on the host that is asked, and whether it is pooled.
+/// Each variant's label, whether the service runs on the entry host, and whether it is pooled.
 const VARIANTS: [(&str, bool, bool); 4] = [
     ("a number, same host, fresh", true, false),
     ("a number, same host, pooled", true, true),
@@ -25,7 +26,8 @@ const VARIANTS: [(&str, bool, bool); 4] = [
     ("a number, other host, pooled", false, true),
 ];
 
-/// Adds a row for each variant. `hosts` are the processes of both hosts, `bytes` what a call and its answer take.
+/// Adds a row for each variant. `hosts` holds both hosts' process IDs, and `bytes` the request and
+/// response sizes.
 ///
 /// # Errors
 /// A call fails.
@@ -59,7 +61,7 @@ pub fn measure(
                 p50_us: load.p50_us,
                 p99_us: load.p99_us,
                 server_cpu_ms: load.cpu_ms / load.done,
-                // The caller is one of its two processes.
+                // The client is one of tonic's two measured processes.
                 client_cores: f64::NAN,
             });
         }
@@ -88,7 +90,7 @@ struct Load {
     client_cores: f64,
 }
 
-/// The run with the median rate, and the spread of all of them.
+/// Returns a row for the run with the median rate, with the range of all runs.
 fn median_row(what: &str, mut loads: Vec<Load>) -> Row {
     loads.sort_by(|one, other| one.rate.total_cmp(&other.rate));
     let (low, high) = (loads[0].rate, loads[loads.len() - 1].rate);
@@ -122,7 +124,7 @@ async fn measured(callees: &[Callee], hosts: &[u32], time: Duration) -> Outcome<
     })
 }
 
-/// Keeps [`IN_FLIGHT`] calls under way, as many by each callee, until `time` is over.
+/// Keeps [`IN_FLIGHT`] calls running for `time`, spread evenly over the callees.
 async fn run(callees: &[Callee], time: Duration) -> Outcome<Samples> {
     let end = Instant::now() + time;
     let lanes: Vec<_> = callees

@@ -1,4 +1,5 @@
-//! R1 to R4: commands and queries of services with three replicas on three hosts, beside etcd and NATS JetStream in the same run.
+//! R1 to R4: commands and queries of services with three replicas on three hosts, compared with
+//! etcd and NATS JetStream in the same run.
 
 use crate::cluster::Cluster;
 use crate::loopback::{Ends, round_trips};
@@ -15,17 +16,17 @@ use crate::{Outcome, paths};
 use std::collections::BTreeMap;
 use tokio::runtime::Runtime;
 
-/// How many clients write and read.
+/// Client counts for writes and reads.
 const CLIENTS: [usize; 4] = [1, 16, 64, 256];
-/// How many carry orders through the queue.
+/// Client counts for the queue cycle.
 const QUEUE_CLIENTS: [usize; 2] = [64, 256];
-/// Threads that sync beside the one that is measured: those of the other two replicas.
+/// Threads that sync concurrently with the measured one, standing in for the other two replicas.
 const OTHER_WRITERS: usize = 2;
 
-/// Measures three hosts and their peers in turns.
+/// Measures three hosts, alternating with the baselines.
 ///
 /// # Errors
-/// Something is not built, or a call fails.
+/// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     Cluster::prepare(&scale.program, &replicas_host::file()?)?;
@@ -49,7 +50,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     Ok(())
 }
 
-/// The place of a variant, and who: this host, or a peer by its number from 1.
+/// A variant's index, and the system: 0 for the host, or a baseline's number from 1.
 type Place = (usize, usize);
 
 fn variants() -> Vec<Variant> {
@@ -70,7 +71,7 @@ fn variants() -> Vec<Variant> {
     variants
 }
 
-/// One run at the host that leads, which is every peer's best case too.
+/// Runs one load against the leader, which is also each baseline's best case.
 fn ours(runtime: &Runtime, hosts: &Hosts, variant: Variant, scale: &Scale) -> Outcome<Load> {
     let service = match variant.work {
         Work::Cycle => "order-queue",
@@ -90,14 +91,14 @@ fn ours(runtime: &Runtime, hosts: &Hosts, variant: Variant, scale: &Scale) -> Ou
     })
 }
 
-/// What is measured beside ours.
+/// The baseline systems.
 struct Peers {
     etcd: Option<Etcd>,
     streams: Vec<JetStream>,
 }
 
 impl Peers {
-    /// Those that are installed; says which are not.
+    /// Finds the installed baselines and reports the missing ones.
     fn find(report: &Report) -> Self {
         let etcd = Etcd::find();
         let etcd = etcd.map_err(|reason| report.note(&format!("Without etcd: {reason}.")));
@@ -114,7 +115,7 @@ impl Peers {
         }
     }
 
-    /// What each is called, in the order of their numbers.
+    /// Returns the baselines' names, in the order of their numbers.
     fn names(&self) -> Vec<&str> {
         let etcd = self.etcd.as_ref().map_or("etcd", |etcd| etcd.name.as_str());
         std::iter::once(etcd)
@@ -132,7 +133,7 @@ impl Peers {
         let mut run = |number, place, peer: &dyn Peer, what, clients| -> Outcome {
             match peers::load(peer, what, clients, scale.in_process_run) {
                 Ok(load) => loads.entry((place, number)).or_default().push(load),
-                // What is measured is ours; a peer that fails must not end it.
+                // A failing baseline must not abort the host's measurement.
                 Err(error) => eprintln!("warning: a peer's {what} with {clients} clients: {error}"),
             }
             Ok(())
@@ -197,7 +198,7 @@ fn rows(
     }
 }
 
-/// What the machine allows.
+/// The machine's lower bounds.
 #[derive(Default)]
 struct Floor {
     alone: Samples,
@@ -221,7 +222,7 @@ impl Floor {
         Ok(())
     }
 
-    /// Adds its table, and gives F + 2R.
+    /// Adds the table and returns F + 2R.
     fn rows(self, report: &mut Report) -> f64 {
         report.begin("replicas-floor", "Below a replicated command: F and R");
         let mut medians = Vec::new();
@@ -242,7 +243,7 @@ impl Floor {
     }
 }
 
-/// Where peers keep their data: on the disk that hosts use.
+/// Returns the baselines' data directory, on the same disk as the hosts'.
 ///
 /// # Errors
 /// See [`paths::target`].

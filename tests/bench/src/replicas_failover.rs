@@ -1,4 +1,5 @@
-//! R5 and R6: how long nobody's write is acknowledged when the leader goes, whether one that was acknowledged is lost, and elections that nobody needs.
+//! R5 and R6: the write stall when the leader fails, the loss of acknowledged writes, and
+//! unnecessary elections.
 
 use crate::cluster::Cluster;
 use crate::replicas_host::{self, Hosts};
@@ -12,32 +13,34 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 
-/// Writes before the failure, and after it.
+/// How long clients write before and after the failure.
 const BEFORE: Duration = Duration::from_secs(2);
 const AFTER: Duration = Duration::from_secs(3);
-/// A run of etcd's client, and when its leader is killed: an election can take more than four seconds.
+/// The duration of an etcd run, and the time at which its leader is killed. An election can take
+/// more than four seconds.
 const ETCD_RUN: Duration = Duration::from_secs(10);
 const ETCD_BEFORE: Duration = Duration::from_secs(3);
-/// Its leader is killed no more often than this: a trial takes twice as long as one of ours, and its elections differ little from each other.
+/// Maximum etcd leader kills. An etcd trial takes twice as long as a host trial, and its elections
+/// vary little.
 const ETCD_KILLS_MAX: usize = 20;
-/// Between two trials.
+/// The pause between trials.
 const SETTLE: Duration = Duration::from_secs(2);
-/// How long the flapping link is down, and up.
+/// How long the flapping link stays down, and up.
 const FLAP: Duration = Duration::from_millis(500);
 
-/// What happens to a leader.
+/// The failure injected into a leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Failure {
     /// Its process is killed.
     Killed,
-    /// Nothing that it says gets through, nor anything to it, and no connection ends.
+    /// All its messages are dropped in both directions, but its connections stay open.
     CutOff,
 }
 
-/// R5.
+/// Runs R5.
 ///
 /// # Errors
-/// The hosts do not come back, or an acknowledged write is lost.
+/// The hosts do not recover, or an acknowledged write is lost.
 pub fn failover(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     let file = replicas_host::file()?;
@@ -137,10 +140,10 @@ fn etcd_killed(etcd: &Etcd, kills: usize) -> Outcome<Samples> {
     Ok(gaps)
 }
 
-/// R6.
+/// Runs R6.
 ///
 /// # Errors
-/// The hosts do not come up.
+/// The hosts do not start.
 pub fn elections(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     let file = replicas_host::file()?;
@@ -151,7 +154,7 @@ pub fn elections(scale: &Scale, report: &mut Report) -> Outcome {
     let writers = Writers::new(hosts.addresses(), leader);
     let is_over = AtomicBool::new(false);
     let (times, flaps) = std::thread::scope(|scope| {
-        // Load alone leaves the machine idle while it waits for the disk.
+        // Spin on all cores, because the load alone leaves them idle during disk waits.
         for _ in 0..process::cores() {
             scope.spawn(|| {
                 while !is_over.load(Ordering::Relaxed) {

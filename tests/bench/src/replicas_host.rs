@@ -1,4 +1,4 @@
-//! Three hosts with replicated services, which of them leads, and what breaks them.
+//! Three hosts with replicated services, with leader lookup and fault injection.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Addresses, ClusterFile, Draft};
@@ -8,19 +8,21 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// The hosts. Their folders are emptied before each start, so they have names that no other measurement uses.
+/// The host names. Their directories are wiped before each start, so no other benchmark uses these
+/// names.
 pub const HOSTS: [&str; 3] = ["first", "second", "third"];
-/// Longest wait for a leader, or for a host that was killed.
+/// Timeout for a leader to be elected, or for a killed host to return.
 pub const PATIENCE: Duration = Duration::from_secs(60);
-/// How often a wait looks again.
+/// The polling interval of waits.
 const POLL: Duration = Duration::from_millis(20);
-/// The services, with the functions of each that only read.
+/// The services and their query functions.
 const SERVICES: [(&str, &str); 2] = [
     ("database", "bookshop:shop/database.get"),
     ("order-queue", "bookshop:shop/order-queue.depth"),
 ];
 
-/// The cluster file: database and order queue on all hosts, each with fresh and with pooled instances, as for one host.
+/// Writes the cluster file: the database and the order queue on all hosts, each fresh and pooled,
+/// as in the single-host benchmark.
 ///
 /// # Errors
 /// A component is not built.
@@ -28,7 +30,7 @@ pub fn file() -> Outcome<ClusterFile> {
     draft()?.write()
 }
 
-/// The same, where components can be swapped.
+/// Writes the same file with hot swaps enabled.
 ///
 /// # Errors
 /// A component is not built.
@@ -53,7 +55,7 @@ fn draft() -> Outcome<Draft> {
     Draft::of(&text)
 }
 
-/// Where one of the hosts keeps its log: the disk that floors are taken on.
+/// Returns one host's data directory, whose disk is used to measure the lower bounds.
 ///
 /// # Errors
 /// See [`paths::target`].
@@ -67,20 +69,20 @@ pub struct Hosts {
     client: ShopClient,
 }
 
-/// A group as its hosts see it.
+/// A group's state as its hosts report it.
 #[derive(Debug, Clone)]
 pub struct Seen {
-    /// The place of the host that leads.
+    /// The leader's host index.
     pub leader: usize,
-    /// The newest term: how many elections there were, at least.
+    /// The newest term, a lower bound on the number of elections.
     pub term: u64,
 }
 
 impl Hosts {
-    /// Starts them with nothing in them, and waits until every group has a leader and all its replicas.
+    /// Starts the hosts empty and waits until every group has a leader and all its replicas.
     ///
     /// # Errors
-    /// They do not come up.
+    /// The hosts do not start.
     pub fn start(program: &Path, file: &ClusterFile) -> Outcome<Self> {
         paths::forget(&HOSTS)?;
         let mut cluster = Cluster::start(program, file)?;
@@ -95,29 +97,29 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// The hosts, in their order.
+    /// Returns the hosts' addresses, in order.
     #[must_use]
     pub fn addresses(&self) -> &[Addresses] {
         &self.cluster.hosts
     }
 
-    /// Their processes, in their order.
+    /// Returns the hosts' process IDs, in order.
     ///
     /// # Errors
-    /// One does not answer.
+    /// A host does not respond.
     pub fn pids(&self) -> Outcome<Vec<u32>> {
         self.cluster.host_pids()
     }
 
-    /// Tries again and again until `attempt` succeeds.
+    /// Retries `attempt` until it succeeds.
     ///
     /// # Errors
-    /// As of [`Cluster::until`], after [`PATIENCE`].
+    /// Same as [`Cluster::until`], after [`PATIENCE`].
     pub fn until(&mut self, attempt: impl FnMut() -> Outcome) -> Outcome {
         self.cluster.until(PATIENCE, attempt)
     }
 
-    /// Waits until all replicas of a service are there and agree who leads.
+    /// Waits until all replicas of a service are up and agree on the leader.
     ///
     /// # Errors
     /// They do not within [`PATIENCE`].
@@ -135,10 +137,10 @@ impl Hosts {
         }
     }
 
-    /// How a service's group is now.
+    /// Returns the current state of a service's group.
     ///
     /// # Errors
-    /// A replica is missing, or nobody leads.
+    /// A replica is missing, or there is no leader.
     pub fn seen(&self, service: &str) -> Outcome<Seen> {
         let mut seen = None;
         for host in self.addresses() {
@@ -171,19 +173,19 @@ impl Hosts {
         })
     }
 
-    /// Kills a host, as a failure would. It is started again by itself.
+    /// Kills a host to simulate a crash. It is restarted automatically.
     ///
     /// # Errors
-    /// It cannot be killed.
+    /// The host cannot be killed.
     pub fn kill(&self, place: usize) -> Outcome {
         let pid = *self.pids()?.get(place).ok_or("there is no such host")?;
         crate::child::kill(pid)
     }
 
-    /// Lets everything vanish that these pairs of hosts say to each other, and sends no word of it.
+    /// Silently drops all messages between these pairs of hosts.
     ///
     /// # Errors
-    /// A host refuses.
+    /// A host refuses the request.
     pub fn cut(&self, pairs: &[(usize, usize)]) -> Outcome {
         let links: Vec<Value> = pairs
             .iter()
@@ -195,19 +197,19 @@ impl Hosts {
             .admin(self.addresses()[0].admin, "/v1/chaos", &injection)
     }
 
-    /// Ends all faults.
+    /// Heals all faults.
     ///
     /// # Errors
-    /// A host refuses.
+    /// A host refuses the request.
     pub fn heal(&self) -> Outcome {
         self.client
             .admin(self.addresses()[0].admin, "/v1/chaos/heal", &json!({}))
     }
 
-    /// Stops them, and forgets what they kept.
+    /// Stops the hosts and deletes their data.
     ///
     /// # Errors
-    /// They do not stop.
+    /// The hosts do not stop.
     pub fn stop(self) -> Outcome {
         self.cluster.stop()?;
         paths::forget(&HOSTS)

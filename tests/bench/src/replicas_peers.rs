@@ -1,4 +1,4 @@
-//! etcd and NATS JetStream as three processes each, and the load clients that are theirs. All of it is optional.
+//! Optional baselines: three-process etcd and NATS JetStream clusters, and their load clients.
 
 use crate::child::Owned;
 use crate::cluster_file::free_addresses;
@@ -11,32 +11,32 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Names of the servers. The client of JetStream knows them.
+/// The server names, which the JetStream client relies on.
 const NAMES: [&str; 3] = ["n0", "n1", "n2"];
-/// Longest until servers listen and have a leader.
+/// Timeout for the servers to listen and elect a leader.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Until the servers of JetStream have elected the leader of their metadata, which they do not say.
+/// The wait for JetStream's metadata leader election, which the servers do not report.
 const SETTLE: Duration = Duration::from_secs(5);
-/// What a load client may take beyond its run.
+/// The time that a load client may take beyond its run.
 const MARGIN: Duration = Duration::from_secs(60);
 
-/// Running servers that a load client can be pointed at.
+/// Running servers that a load client can target.
 pub trait Peer {
-    /// The load client.
+    /// Returns the load client's binary.
     fn client(&self) -> &Path;
-    /// What it is told about the servers: the leader first.
+    /// Returns the load client's server argument, with the leader first.
     ///
     /// # Errors
     /// There is no leader.
     fn target(&self) -> Outcome<String>;
-    /// Their processes.
+    /// Returns the servers' process IDs.
     fn pids(&self) -> Vec<u32>;
 }
 
-/// Runs a load client for `time`, after two seconds of its own.
+/// Runs a load client for `time`, after its two-second warm-up.
 ///
 /// # Errors
-/// It fails.
+/// The client fails.
 pub fn load(peer: &dyn Peer, what: &str, clients: usize, time: Duration) -> Outcome<Load> {
     let cpu = || -> Outcome<Duration> { peer.pids().into_iter().map(process::cpu).sum() };
     let (before, flushes, own) = (cpu()?, process::flushes()?, process::children_cpu()?);
@@ -58,10 +58,10 @@ pub fn load(peer: &dyn Peer, what: &str, clients: usize, time: Duration) -> Outc
     ))
 }
 
-/// Runs a load client; what it printed.
+/// Runs a load client and returns its output.
 ///
 /// # Errors
-/// It fails.
+/// The client fails.
 pub fn run(
     client: &Path,
     what: &str,
@@ -75,7 +75,7 @@ pub fn run(
             what,
             target,
             &clients.to_string(),
-            // It takes whole seconds, and not none.
+            // The client takes a non-zero number of whole seconds.
             &time.as_secs().max(1).to_string(),
         ])
         .stdin(Stdio::null())
@@ -84,7 +84,8 @@ pub fn run(
     Ok(serde_json::from_str(&printed)?)
 }
 
-/// A program that the environment names, or that is on the path, and the version that it says.
+/// Finds a binary through an environment variable or the `PATH`, and returns it with its reported
+/// version.
 fn program(variable: &str, name: &str) -> Outcome<(PathBuf, String)> {
     let program = PathBuf::from(std::env::var_os(variable).unwrap_or_else(|| name.into()));
     let output = Command::new(&program).arg("--version").output();
@@ -95,7 +96,7 @@ fn program(variable: &str, name: &str) -> Outcome<(PathBuf, String)> {
     Ok((program, version.trim_start_matches('v').to_owned()))
 }
 
-/// Processes that are killed, and whose data goes, when this is dropped.
+/// Server processes that are killed, and whose data is deleted, on drop.
 struct Servers {
     folder: PathBuf,
     running: Vec<Option<Owned>>,
@@ -139,20 +140,20 @@ impl Servers {
 impl Drop for Servers {
     fn drop(&mut self) {
         self.running.clear();
-        // What is left is removed at the next start.
+        // Leftovers are removed at the next start.
         let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
 
-/// etcd, which is installed.
+/// An etcd installation.
 pub struct Etcd {
-    /// With its version.
+    /// The display name, including the version.
     pub name: String,
     program: PathBuf,
     client: PathBuf,
 }
 
-/// Three members of etcd.
+/// A three-member etcd cluster.
 pub struct Members {
     servers: Servers,
     etcd: Etcd,
@@ -161,7 +162,7 @@ pub struct Members {
 }
 
 impl Etcd {
-    /// The one that `ETCD` names, or that is on the path.
+    /// Finds etcd through `ETCD` or the `PATH`.
     ///
     /// # Errors
     /// It is not installed, or its load client is not built.
@@ -175,7 +176,7 @@ impl Etcd {
         })
     }
 
-    /// Starts three members, with the settings that etcd has by default.
+    /// Starts three members with etcd's default settings.
     ///
     /// # Errors
     /// They do not start.
@@ -224,10 +225,10 @@ impl Members {
         Servers::spawn(&mut command)
     }
 
-    /// The place of the member that leads.
+    /// Returns the leader's index.
     ///
     /// # Errors
-    /// None does.
+    /// There is no leader.
     pub fn leader(&self) -> Outcome<usize> {
         let end = Instant::now() + PATIENCE;
         while Instant::now() < end {
@@ -241,17 +242,17 @@ impl Members {
         Err("etcd has no leader".into())
     }
 
-    /// Kills the member that leads; which it was.
+    /// Kills the leader and returns its index.
     ///
     /// # Errors
-    /// There is none.
+    /// There is no leader.
     pub fn kill_leader(&mut self) -> Outcome<usize> {
         let leader = self.leader()?;
         self.servers.running[leader] = None;
         Ok(leader)
     }
 
-    /// Starts a member again that was killed.
+    /// Restarts a killed member.
     ///
     /// # Errors
     /// It does not start.
@@ -261,7 +262,7 @@ impl Members {
         self.servers.until_listening(&addresses)
     }
 
-    /// All members, the leader first, as the load client wants them.
+    /// Returns all members' URLs in the load client's format, with the leader first.
     ///
     /// # Errors
     /// There is no leader.
@@ -294,7 +295,7 @@ fn url(address: SocketAddr) -> String {
     format!("http://{address}")
 }
 
-/// Whether a member of etcd says that it leads.
+/// Returns whether an etcd member reports itself as leader.
 fn leads(client: SocketAddr) -> bool {
     let mut command = Command::new("etcdctl");
     command.env("ETCDCTL_API", "3").args([
@@ -313,16 +314,16 @@ fn leads(client: SocketAddr) -> bool {
     status["leader"].is_u64() && status["leader"] == status["header"]["member_id"]
 }
 
-/// NATS JetStream, which is installed.
+/// A NATS JetStream installation.
 pub struct JetStream {
-    /// With its version and how it syncs.
+    /// The display name, including the version and sync mode.
     pub name: String,
     program: PathBuf,
     client: PathBuf,
     is_synced: bool,
 }
 
-/// Three servers of NATS.
+/// A three-server NATS cluster.
 pub struct StreamServers {
     servers: Servers,
     client: PathBuf,
@@ -330,7 +331,7 @@ pub struct StreamServers {
 }
 
 impl JetStream {
-    /// The one that `NATS_SERVER` names, or that is on the path.
+    /// Finds the server through `NATS_SERVER` or the `PATH`.
     ///
     /// # Errors
     /// It is not installed, its load client is not built, or it cannot sync.

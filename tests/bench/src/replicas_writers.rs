@@ -1,4 +1,5 @@
-//! Clients that write to a service with three replicas without pause, and see when writes were acknowledged, and which are lost.
+//! Clients that write continuously to a service with three replicas, recording acknowledgement
+//! times and detecting lost writes.
 
 use crate::Outcome;
 use crate::cluster_file::Addresses;
@@ -11,15 +12,15 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use wasmtime::component::Val;
 
-/// The service that is written to.
+/// The target service.
 pub const SERVICE: &str = "database-pooled";
-/// Clients that write without pause.
+/// The number of writing clients.
 pub const CLIENTS: usize = 16;
-/// A client goes on to the next host after an error, or when it has waited so long: what etcd's client does.
+/// A client switches to the next host after an error or this timeout, like the etcd client.
 const PATIENCE_OF_CLIENT: Duration = Duration::from_millis(100);
 const PAUSE: Duration = Duration::from_millis(2);
 
-/// Ends the writes when what is done beside them is over, also by a panic.
+/// Stops the writers when the concurrent action ends, even by a panic.
 struct Over(Arc<AtomicBool>);
 
 impl Drop for Over {
@@ -28,22 +29,22 @@ impl Drop for Over {
     }
 }
 
-/// Clients that write, each to a key of its own, so that it can be seen afterwards whether a write is lost.
+/// Writing clients. Each uses a separate key, so that lost writes can be detected afterwards.
 #[derive(Clone)]
 pub struct Writers(Arc<Shared>);
 
 struct Shared {
     hosts: Vec<Addresses>,
     first: usize,
-    /// One connection to each host, if it is there.
+    /// One connection per host, if open.
     connections: Vec<tokio::sync::Mutex<Option<(RemoteFunction, RemoteFunction)>>>,
     acknowledged: Mutex<Vec<Instant>>,
-    /// The last number that each client was told is written.
+    /// The last number acknowledged to each client.
     last: Vec<AtomicU64>,
 }
 
 impl Writers {
-    /// Clients that begin with the host at this place.
+    /// Creates clients that start at the host with index `first`.
     #[must_use]
     pub fn new(hosts: &[Addresses], first: usize) -> Self {
         Self(Arc::new(Shared {
@@ -58,12 +59,14 @@ impl Writers {
         }))
     }
 
-    /// Writes while something is done in a thread of its own. When writes were acknowledged, in order, and what came of that.
+    /// Writes while `act` runs on a separate thread. Returns the sorted acknowledgement times and
+    /// the result of `act`.
     ///
-    /// The first is before it begins and the last after it has ended, however long that takes: so no gap is open at either end.
+    /// The first acknowledgement precedes `act` and the last follows it, however long that takes,
+    /// so every gap is closed at both ends.
     ///
     /// # Errors
-    /// A client or the thread panicked, what is done fails, or writes are not acknowledged any more.
+    /// A client or the thread panicked, `act` failed, or writes are no longer acknowledged.
     pub fn write_while<T: Send>(
         &self,
         runtime: &Runtime,
@@ -150,7 +153,7 @@ impl Writers {
             Ok(answer) if matches!(answer[..], [Val::Result(Ok(_))]) => Ok(()),
             Ok(answer) => Err(format!("{answer:?}").into()),
             Err(error) => {
-                // A host that was started again has to be connected to anew.
+                // A restarted host needs a new connection.
                 *self.0.connections[place].lock().await = None;
                 Err(error.into())
             }
@@ -168,12 +171,12 @@ impl Writers {
         Ok(connection.insert((set, get)).clone())
     }
 
-    /// How many clients do not find what they were told is written.
+    /// Returns the number of clients whose last acknowledged write is missing.
     ///
     /// # Errors
-    /// The service does not answer.
+    /// The service does not respond.
     pub async fn lost(&self) -> Outcome<usize> {
-        // Its host may have been killed while no client used it.
+        // The host may have been killed while no client was using it.
         *self.0.connections[self.0.first].lock().await = None;
         let mut lost = 0;
         for client in 0..CLIENTS {
@@ -196,10 +199,10 @@ impl Writers {
     }
 }
 
-/// The longest time between two that follow each other.
+/// Returns the longest interval between consecutive times.
 ///
 /// # Errors
-/// There are no two.
+/// There are fewer than two times.
 pub fn longest_gap(times: &[Instant]) -> Outcome<Duration> {
     let gaps = times.windows(2).map(|pair| pair[1] - pair[0]);
     gaps.max().ok_or_else(|| "no write was acknowledged".into())
@@ -209,7 +212,7 @@ fn key(client: usize) -> Val {
     Val::String(format!("gap-{client}"))
 }
 
-/// The number that a value was made of.
+/// Extracts the number encoded in a value.
 fn number(answer: &[Val]) -> Option<u64> {
     let [Val::Result(Ok(Some(found)))] = answer else {
         return None;

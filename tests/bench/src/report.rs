@@ -1,8 +1,8 @@
-//! What is printed: tables in Markdown, and with `--json` the same rows as lines of JSON.
+//! Benchmark output: Markdown tables and, with `--json`, the same rows as JSON lines.
 
 use serde_json::{Map, Value, json};
 
-/// Where rows go.
+/// The destination of result rows.
 pub struct Report {
     is_json: bool,
     measurement: &'static str,
@@ -10,7 +10,8 @@ pub struct Report {
 }
 
 impl Report {
-    /// Markdown to standard output; with `is_json`, JSON there and Markdown to standard error.
+    /// Creates a report that prints Markdown to stdout or, with `is_json`, JSON to stdout and
+    /// Markdown to stderr.
     #[must_use]
     pub fn new(is_json: bool) -> Self {
         Self {
@@ -20,14 +21,14 @@ impl Report {
         }
     }
 
-    /// Begins a table. `measurement` is the name that the JSON lines carry.
+    /// Starts a table. `measurement` is the name in its JSON lines.
     pub fn begin(&mut self, measurement: &'static str, title: &str) {
         self.measurement = measurement;
         self.columns.clear();
         self.text(&format!("\n{title}\n"));
     }
 
-    /// Adds a row. Its table gets the columns of its first row.
+    /// Adds a row. The first row defines the table's columns.
     pub fn row(&mut self, row: &Row) {
         if self.columns.is_empty() {
             self.columns = row.0.iter().map(|(column, _)| *column).collect();
@@ -41,7 +42,7 @@ impl Report {
         }
     }
 
-    /// Says something that is not a number of a table.
+    /// Prints a note outside the tables.
     pub fn note(&self, text: &str) {
         self.text(&format!("\n{text}"));
     }
@@ -69,32 +70,32 @@ impl std::fmt::Display for Cell {
     }
 }
 
-/// A row of a table: cells with the names of their columns.
+/// A table row: cells with their column names.
 #[derive(Default)]
 pub struct Row(Vec<(&'static str, Cell)>);
 
 impl Row {
-    /// A row that says first `what` was measured.
+    /// Starts a row whose first cell is the label `what`.
     #[must_use]
     pub fn new(what: impl Into<String>) -> Self {
         Self::default().text("what", what)
     }
 
-    /// Adds words.
+    /// Adds a string cell.
     #[must_use]
     pub fn text(mut self, column: &'static str, text: impl Into<String>) -> Self {
         self.0.push((column, Cell::Text(text.into())));
         self
     }
 
-    /// Adds a number that is shown with so many decimals; its unit is in the name of its column.
+    /// Adds a number shown with `decimals` decimal places. The unit belongs in the column name.
     #[must_use]
     pub fn number(mut self, column: &'static str, value: f64, decimals: usize) -> Self {
         self.0.push((column, Cell::Number { value, decimals }));
         self
     }
 
-    /// Adds a number of things.
+    /// Adds a count.
     #[must_use]
     pub fn count(self, column: &'static str, count: usize) -> Self {
         let value = u32::try_from(count).unwrap_or(u32::MAX);
@@ -115,7 +116,8 @@ impl Row {
     }
 }
 
-/// A column's name as other programs like it: `p99 µs` is `p99_us`, `calls/s` is `calls_per_s`.
+/// Converts a column name to a JSON key: `p99 µs` becomes `p99_us`, and `calls/s` becomes
+/// `calls_per_s`.
 fn key(column: &str) -> String {
     column
         .replace('µ', "u")
@@ -128,7 +130,7 @@ fn key(column: &str) -> String {
         .to_lowercase()
 }
 
-/// `12345.6` with one decimal is `12,345.6`.
+/// Formats a number with thousands separators: `12345.6` with one decimal is `12,345.6`.
 #[must_use]
 pub fn grouped(value: f64, decimals: usize) -> String {
     if !value.is_finite() {

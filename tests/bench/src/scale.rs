@@ -1,43 +1,43 @@
-//! How long and how often each thing is measured.
+//! Durations and repetition counts of the benchmarks.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Durations and counts of all measurements.
+/// The durations and counts used by all benchmarks.
 #[derive(Debug, Clone)]
 pub struct Scale {
-    /// Of one run under load over HTTP.
+    /// Duration of one HTTP load run.
     pub run: Duration,
-    /// Connections of the loads over HTTP: one run with each of these numbers.
+    /// Connection counts for HTTP load, with one run for each.
     pub connections: Vec<usize>,
-    /// Of one run under load in one process, where there is nothing but calls to settle.
+    /// Duration of one in-process load run, where only the calls have to settle.
     pub in_process_run: Duration,
-    /// Of the load before it, which is not counted.
+    /// Duration of the unmeasured load before a run.
     pub warm_up: Duration,
-    /// Runs under load, of which the one with the median rate is shown.
+    /// Number of load runs. The one with the median rate is shown.
     pub rounds: usize,
-    /// Rounds of the paired comparisons, each [`Scale::calls_per_round`] calls of either side.
+    /// Rounds per paired comparison, each with [`Scale::calls_per_round`] calls per side.
     pub paired_rounds: usize,
-    /// Calls of one side in one round of a paired comparison.
+    /// Calls per side in one round of a paired comparison.
     pub calls_per_round: usize,
-    /// Cold starts.
+    /// Number of cold starts.
     pub starts: usize,
-    /// Checkouts of each host before its memory is read again.
+    /// Checkouts per host before its memory is read again.
     pub checkouts: usize,
-    /// Idle services that are added to see what one costs.
+    /// Number of idle services added to measure the cost of one.
     pub idle_services: usize,
-    /// Leaders that are killed, and as many that are cut off.
+    /// Number of leader kills, and of leader partitions.
     pub kills: usize,
     /// How long a link flaps.
     pub flapping: Duration,
-    /// What takes a fixed time or amount otherwise is divided by this.
+    /// The divisor for otherwise fixed durations and amounts.
     pub divisor: u32,
-    /// The host that is measured.
+    /// The host binary to measure.
     pub program: PathBuf,
 }
 
 impl Scale {
-    /// What the published numbers are measured with.
+    /// Returns the scale used for published numbers.
     #[must_use]
     pub fn full(program: PathBuf) -> Self {
         Self {
@@ -58,7 +58,7 @@ impl Scale {
         }
     }
 
-    /// Enough to see that everything works, in about three minutes; the numbers mean little.
+    /// Returns a scale that checks everything in about three minutes. Its numbers mean little.
     #[must_use]
     pub fn quick(program: PathBuf) -> Self {
         Self {
@@ -76,7 +76,8 @@ impl Scale {
         }
     }
 
-    /// Everything once and for a moment: shows that each measurement still works, on a machine that may be busy.
+    /// Returns a minimal scale that only checks that each benchmark still works, even on a busy
+    /// machine.
     #[must_use]
     pub fn glance(program: PathBuf) -> Self {
         let moment = Duration::from_millis(50);
@@ -97,7 +98,7 @@ impl Scale {
         }
     }
 
-    /// The numbers of clients to measure with: at a glance only the last.
+    /// Returns the client counts to measure. With `--glance`, this is only the last one.
     #[must_use]
     pub fn clients<'a>(&self, all: &'a [usize]) -> &'a [usize] {
         match self.divisor {
@@ -106,13 +107,13 @@ impl Scale {
         }
     }
 
-    /// What is left of a fixed time.
+    /// Scales down a fixed duration.
     #[must_use]
     pub fn time(&self, fixed: Duration) -> Duration {
         fixed / self.divisor
     }
 
-    /// What is left of a fixed amount.
+    /// Scales down a fixed amount.
     #[must_use]
     pub fn amount(&self, fixed: u32) -> u32 {
         (fixed / self.divisor).max(1)

@@ -1,6 +1,8 @@
-//! `bookshop:platform/scratch` for the engine alone: the host's own store, so that both sides of a comparison do the same work in it.
+//! `bookshop:platform/scratch` for bare wasmtime. It uses the host's store, so both sides of a
+//! comparison do the same work.
 //!
-//! Also removes what measured calls leave there: a shop clears each order, and a store that only grows would be what is measured.
+//! This module also removes the data that measured calls leave behind. A real shop clears each
+//! order, and an ever-growing store would distort the measurement.
 
 use crate::Outcome;
 use bookshop_host::os::Os;
@@ -9,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::{ComponentType, Linker, Lower};
 
-/// `scratch-error` of the WIT.
+/// The WIT type `scratch-error`.
 #[derive(ComponentType, Lower)]
 #[component(variant)]
 enum Refusal {
@@ -31,13 +33,13 @@ impl From<ScratchError> for Refusal {
     }
 }
 
-/// Key, revision that the caller saw, value, milliseconds to live.
+/// Key, expected revision, value, and TTL in milliseconds.
 type Put = (String, Option<u64>, Vec<u8>, u64);
 
-/// Adds what writing a value for the first time needs, which is all that a measured call does.
+/// Links the function for a value's first write, which is all that a measured call uses.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// It was added twice, which is a bug.
 pub fn add_to_linker<T: 'static>(
     linker: &mut Linker<T>,
     scratch: &Arc<Scratch>,
@@ -54,10 +56,10 @@ pub fn add_to_linker<T: 'static>(
     Ok(())
 }
 
-/// Removes an order that a service keeps.
+/// Removes an order that a service has stored.
 ///
 /// # Errors
-/// The service does not keep it, so the call before did not do what it is measured for.
+/// The order is missing, so the preceding call did not do the work being measured.
 pub fn forget(scratch: &Scratch, os: &Os, order_id: &str) -> Outcome {
     let (now, key) = (os.clock.monotonic(), format!("order/{order_id}"));
     let (_, revision) = scratch

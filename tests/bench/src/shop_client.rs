@@ -1,4 +1,4 @@
-//! A customer of the shop, and an operator who looks at its status.
+//! A client that places orders and reads the cluster status.
 
 use crate::{Outcome, order};
 use bookshop_host::admin::client;
@@ -14,12 +14,12 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 
-/// Longest wait for any one answer.
+/// Timeout for one response.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// What the shop says to a good order.
+/// The status of an approved order.
 const APPROVED: &str = "Order Approved";
 
-/// A client with a runtime of its own.
+/// A client with a dedicated runtime.
 pub struct ShopClient {
     runtime: Runtime,
     os: Os,
@@ -27,7 +27,7 @@ pub struct ShopClient {
 }
 
 impl ShopClient {
-    /// Reads the order that it will send.
+    /// Creates a client and loads the order that it sends.
     ///
     /// # Errors
     /// The order cannot be read.
@@ -39,10 +39,10 @@ impl ShopClient {
         })
     }
 
-    /// What `bookshop-host status --json` prints.
+    /// Returns the status that `bookshop-host status --json` prints.
     ///
     /// # Errors
-    /// Nobody answers.
+    /// The host does not respond.
     pub fn status(&self, admin: SocketAddr) -> Outcome<Value> {
         Ok(self
             .runtime
@@ -56,10 +56,10 @@ impl ShopClient {
             .1)
     }
 
-    /// Has something done through the admin interface.
+    /// Sends a request to the admin interface.
     ///
     /// # Errors
-    /// It is refused.
+    /// The request is refused.
     pub fn admin(&self, admin: SocketAddr, path: &str, body: &Value) -> Outcome {
         let asked = client::request(&self.os, admin, path, Some(body), PATIENCE);
         let (status, answer) = self.runtime.block_on(asked)?;
@@ -70,7 +70,7 @@ impl ShopClient {
         }
     }
 
-    /// One checkout on a connection of its own.
+    /// Performs one checkout on a new connection.
     ///
     /// # Errors
     /// The order was not approved.
@@ -89,16 +89,16 @@ impl ShopClient {
         }
     }
 
-    /// `count` checkouts on connections that are kept, each with one checkout under way.
+    /// Performs `count` checkouts over persistent connections, each with one checkout in flight.
     ///
     /// # Errors
-    /// One of them was not approved.
+    /// An order was not approved.
     pub fn checkouts(&self, http: SocketAddr, count: usize, connections: usize) -> Outcome {
         let order = Bytes::from(self.order.to_string());
         self.runtime.block_on(async {
             let customers: Vec<_> = (0..connections)
                 .map(|place| {
-                    // The first ones take what does not divide evenly.
+                    // The first connections take the remainder.
                     let own = count / connections + usize::from(place < count % connections);
                     task::spawn(tokio::time::timeout(
                         PATIENCE * 30,

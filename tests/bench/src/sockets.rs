@@ -1,4 +1,5 @@
-//! Lines over TCP: the component `transcriptor`, in turns with a native server that has a thread for each connection.
+//! Lines over TCP: the `transcriptor` component, alternating with a native thread-per-connection
+//! server.
 
 use crate::child::Owned;
 use crate::cluster::Cluster;
@@ -13,29 +14,29 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Connections at once; each sends a line when the last one was answered.
+/// Concurrent connections. Each sends a line when the previous response arrives.
 const CLIENTS: usize = 16;
-/// Longest wait for a server to listen.
+/// Timeout for a server to start listening.
 const PATIENCE: Duration = Duration::from_secs(30);
 const LINE: &[u8] = b"Hello Distributed World\n";
 const RECEIVED: &[u8] = b"Server received: ";
-/// Has this program be the peer, at the address that the variable has.
+/// The environment variable that makes this binary run the baseline server at the given address.
 const PEER: &str = "BENCH_LINE_SERVER";
 
-/// One run.
+/// The results of one run.
 struct Run {
-    /// Lines that were answered in a second.
+    /// Lines per second.
     rate: f64,
-    /// Processor time of the server for each.
+    /// Server CPU time per line.
     cpu_us: f64,
-    /// What its memory takes.
+    /// The server's resident memory.
     resident_mib: f64,
 }
 
-/// Measures both.
+/// Measures the component and the native server.
 ///
 /// # Errors
-/// A server does not come up, or answers something else.
+/// A server does not start, or sends an unexpected response.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let mut runs: BTreeMap<&str, Vec<Run>> = BTreeMap::new();
     for _ in 0..scale.rounds {
@@ -73,7 +74,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     Ok(())
 }
 
-/// A service that runs may not listen yet.
+/// Waits for the listener, because a running service may not be listening yet.
 fn until_listening(address: SocketAddr) -> Outcome {
     let begin = Instant::now();
     while let Err(error) = TcpStream::connect(address) {
@@ -108,7 +109,7 @@ fn run(server: u32, address: SocketAddr, scale: &Scale) -> Outcome<Run> {
     })
 }
 
-/// Lines that were answered, and how long that took.
+/// Returns the number of lines exchanged and the elapsed time.
 fn talk(address: SocketAddr, time: Duration) -> Outcome<(f64, Duration)> {
     let begin = Instant::now();
     let clients: Vec<_> = (0..CLIENTS)
@@ -139,10 +140,10 @@ fn client(address: SocketAddr, until: Instant) -> std::io::Result<u32> {
     Ok(lines)
 }
 
-/// Is the peer, if this process was started to be it; it never returns then.
+/// Runs the baseline server forever if this process was started for that purpose.
 ///
 /// # Errors
-/// It cannot listen.
+/// The server cannot listen.
 pub fn serve_if_asked() -> Outcome {
     let Ok(address) = std::env::var(PEER) else {
         return Ok(());

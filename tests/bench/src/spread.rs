@@ -1,4 +1,5 @@
-//! The shop on three hosts: its services spread over them, in turns with all of them on every host.
+//! The shop on three hosts, alternating between services spread over the hosts and all services on
+//! every host.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
@@ -10,13 +11,13 @@ use crate::{Outcome, paths};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Longest wait for the first checkout.
+/// Timeout for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Measures checkouts at the first host, with fresh and with pooled instances.
+/// Measures checkouts sent to the first host, with fresh and pooled instances.
 ///
 /// # Errors
-/// A host does not come up, `wrk` is missing, or an order is not approved.
+/// A host does not start, `wrk` is missing, or an order is not approved.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     Cluster::prepare(&scale.program, &Draft::spread()?.write()?)?;
@@ -41,7 +42,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             paths::forget(&HOSTS)?;
             let file = draft.orders_waiting().write()?;
             let mut cluster = Cluster::start(&scale.program, &file)?;
-            // The other hosts belong to what is measured, too.
+            // The other hosts are part of the measurement too.
             cluster.until_running(PATIENCE)?;
             let http = file.hosts.first().ok_or("the file has no hosts")?.http;
             cluster.until(PATIENCE, || client.checkout(http))?;
@@ -51,7 +52,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
                 let load = wrk::measure(&hosts, &url, Request::Checkout, clients, scale)?;
                 loads.entry((clients, what)).or_default().push(load);
             }
-            // A rejection is a 200 as well, so the load generator would not have noticed.
+            // A rejection also returns 200, so the load generator would miss it.
             client.checkout(http)?;
             cluster.stop()?;
         }

@@ -1,4 +1,4 @@
-//! S5: from the start of `run` to the first approved checkout, with compiled code already there.
+//! S5: the time from starting `run` to the first approved checkout, with compiled code cached.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
@@ -9,16 +9,16 @@ use crate::statistics::{Samples, Sorted};
 use crate::{Outcome, paths};
 use std::time::Duration;
 
-/// Longest wait for the first checkout.
+/// Timeout for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A row's name and heading, and the cluster that it is about.
+/// A case's name, title and cluster file.
 type Case = (&'static str, &'static str, fn() -> Outcome<Draft>);
 
-/// Starts the shop on three hosts again and again.
+/// Repeatedly starts the shop on three hosts.
 ///
 /// # Errors
-/// It does not come up, or does not stop.
+/// The shop does not start or does not stop.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let drafts: [Case; 2] = [
         (
@@ -51,7 +51,7 @@ fn starts(
         (Samples::default(), Samples::default(), Samples::default());
     Cluster::prepare(&scale.program, &draft()?.write()?)?;
     for _ in 0..scale.starts {
-        // New ports each time: those of the last run may still be in TIME_WAIT.
+        // Use new ports each time, because the previous ones may still be in TIME_WAIT.
         let file = draft()?.write()?;
         let mut cluster = Cluster::start(&scale.program, &file)?;
         let hosts = cluster.hosts.clone();

@@ -1,4 +1,5 @@
-//! Replicated services: commands and queries a second and how long they take, beside what the machine allows; checkpoints; start; memory.
+//! Replicated services: command and query throughput and latency against the machine's lower
+//! bounds, checkpoints, startup and memory.
 
 use crate::bare::Bare;
 use crate::cluster::Cluster;
@@ -18,23 +19,23 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use wasmtime::component::Val;
 
-/// How many clients write and read.
+/// Client counts for writes and reads.
 const CLIENTS: [usize; 4] = [1, 16, 64, 256];
-/// How many carry orders through the queue.
+/// Client counts for the queue cycle.
 const QUEUE_CLIENTS: [usize; 2] = [1, 64];
-/// Clients beside a checkpoint.
+/// The client count during checkpoints.
 const CHECKPOINT_CLIENTS: usize = 64;
-/// Bytes of the log that a start reads.
+/// The size of the log that a restart replays.
 const LOG_BYTES: u64 = 64 << 20;
-/// Keys of the database whose memory is read.
+/// The number of database keys in the memory measurement.
 const KEYS: u32 = 100_000;
-/// Pause before memory is read, so that what starts and ends in the background is over.
+/// The pause before reading memory, so that background activity can finish.
 const SETTLE: Duration = Duration::from_secs(2);
 
 /// Measures one host on this machine.
 ///
 /// # Errors
-/// Something is not built, or a call fails.
+/// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     let file = state_host::file(Checkpoints::None)?;
@@ -80,7 +81,7 @@ fn commands(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut R
     let mut loads: Vec<Vec<_>> = variants.iter().map(|_| Vec::new()).collect();
     let mut floor = Floor::new()?;
     for _ in 0..scale.rounds {
-        // Each round begins with a database of the same size.
+        // Each round starts with a database of the same size.
         let cluster = filled(runtime, file, scale)?;
         let host = cluster.pid();
         floor.round(runtime, scale)?;
@@ -125,7 +126,7 @@ fn row(variant: Variant) -> Row {
     Row::new(format!("{work}, {instances}")).count("clients", variant.clients)
 }
 
-/// What commands are compared with.
+/// The baselines for commands.
 struct Floor {
     alone: Samples,
     beside: Samples,
@@ -169,7 +170,7 @@ impl Floor {
         Ok(())
     }
 
-    /// Adds its table, and gives F + 2R.
+    /// Adds the table and returns F + 2R.
     fn rows(self, report: &mut Report) -> f64 {
         report.begin("state-floor", "Below a command: F, R and W");
         let mut medians = Vec::new();
@@ -195,7 +196,7 @@ impl Floor {
     }
 }
 
-/// What commands feel of checkpoints.
+/// Measures the impact of checkpoints on commands.
 fn checkpoints(runtime: &Runtime, scale: &Scale, report: &mut Report) -> Outcome {
     let variant = Variant {
         work: Work::Set,
@@ -237,7 +238,7 @@ fn checkpoints(runtime: &Runtime, scale: &Scale, report: &mut Report) -> Outcome
     Ok(())
 }
 
-/// How long a host that was killed takes to serve again.
+/// Measures how long a killed host takes to serve again.
 fn start(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut Report) -> Outcome {
     let api = state_host::api(file)?;
     let variant = Variant {
@@ -301,7 +302,7 @@ fn killed_and_started(
     Ok(took.as_secs_f64() * 1e3)
 }
 
-/// Bytes that the host has written to its log, which was filled with zeros before.
+/// Returns the bytes that the host has written to its zero-filled log.
 fn log_bytes_now() -> Outcome<u64> {
     let mut bytes = 0;
     for file in std::fs::read_dir(state_host::folder()?.join("log"))? {
@@ -347,7 +348,7 @@ fn memory(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut Rep
         cluster.pid(),
     )?);
     cluster.stop()?;
-    // A checkpoint soon after the start takes all of them out of memory.
+    // A checkpoint soon after the start moves all keys out of memory.
     let often = state_host::file(Checkpoints::EverySecond)?;
     cluster = Cluster::start_one(&scale.program, &often)?;
     cluster.until_running(state_host::PATIENCE)?;

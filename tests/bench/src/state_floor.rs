@@ -1,4 +1,4 @@
-//! F, the floor of a command: how long one small write takes until it is on the disk, with nothing above it.
+//! F, the lower bound for a command: the time for one small raw write to become durable.
 
 use crate::Outcome;
 use crate::pair::microseconds;
@@ -8,13 +8,13 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-/// Bytes of one write.
+/// The data of one write.
 const WRITE: [u8; 4096] = [7; 4096];
-/// Bytes of the file, which is written over from its beginning again and again.
+/// The size of the file, which is overwritten cyclically.
 const FILE_BYTES: usize = 16 << 20;
 
-/// How long `count` writes take, each with its sync, in microseconds, in a file that has been filled with zeros, as the host's log is.
-/// Meanwhile `others` threads do the same, each to a file of its own.
+/// Returns the durations of `count` synced writes in microseconds. The file is zero-filled first,
+/// like the host's log. `others` threads concurrently do the same on separate files.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -53,7 +53,7 @@ fn zeros(path: &Path) -> Outcome<File> {
         .open(path)?;
     file.write_all_at(&vec![0; FILE_BYTES], 0)?;
     file.sync_all()?;
-    // The file has no name from now on, and goes with its handle.
+    // Unlink the file, so that it disappears when its handle closes.
     std::fs::remove_file(path)?;
     Ok(file)
 }

@@ -1,4 +1,4 @@
-//! One host with replicated services, and what it is asked.
+//! One host with replicated services, and the calls made to it.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{ClusterFile, Draft};
@@ -10,27 +10,27 @@ use std::path::PathBuf;
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// The host. Its folder is emptied before each start, so it has a name that no other measurement uses.
+/// The host's name. Its directory is wiped before each start, so no other benchmark uses this name.
 pub const HOST: &str = "keeper";
-/// How long a call may take before its numbers mean nothing anyway.
+/// The deadline per call. A slower call would be meaningless to measure.
 const DEADLINE: Duration = Duration::from_secs(5);
-/// Keys that are written and read, in turn.
+/// The number of keys that writes and reads cycle through.
 const KEYS: u64 = 10_000;
-/// Pairs of one call that loads many.
+/// Key-value pairs per bulk load call.
 pub const PAIRS: u32 = 500;
-/// Bytes of a value.
+/// The size of a value.
 pub const VALUE_BYTES: usize = 256;
 
-/// When a host makes checkpoints.
+/// The host's checkpoint schedule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Checkpoints {
-    /// As often as it can be configured, and more often than anybody should.
+    /// The shortest configurable interval, which is too short for real use.
     EverySecond,
-    /// Not while it is measured.
+    /// No checkpoints during the measurement.
     None,
 }
 
-/// The cluster file: database and order queue, each with fresh and with pooled instances.
+/// Writes the cluster file: the database and the order queue, each with fresh and pooled instances.
 ///
 /// # Errors
 /// A component is not built.
@@ -57,7 +57,7 @@ pub fn file(checkpoints: Checkpoints) -> Outcome<ClusterFile> {
     Draft::of(&text)?.write()
 }
 
-/// Where the host keeps its log and its state.
+/// Returns the directory of the host's log and state.
 ///
 /// # Errors
 /// See [`paths::target`].
@@ -65,10 +65,10 @@ pub fn folder() -> Outcome<PathBuf> {
     Ok(paths::data()?.join(HOST))
 }
 
-/// A host that is running, with nothing in it.
+/// Starts the host with empty state.
 ///
 /// # Errors
-/// It does not start.
+/// The host does not start.
 pub fn start(program: &std::path::Path, file: &ClusterFile) -> Outcome<Cluster> {
     paths::forget(&[HOST])?;
     let mut cluster = Cluster::start_one(program, file)?;
@@ -76,33 +76,33 @@ pub fn start(program: &std::path::Path, file: &ClusterFile) -> Outcome<Cluster> 
     Ok(cluster)
 }
 
-/// Longest wait until the host runs.
+/// Timeout for the host to start.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Its `api`.
+/// Returns the host's `api` address.
 ///
 /// # Errors
-/// A bug: the file has no hosts.
+/// The file has no hosts, which is a bug.
 pub fn api(file: &ClusterFile) -> Outcome<SocketAddr> {
     Ok(file.hosts.first().ok_or("the file has no hosts")?.api)
 }
 
-/// What a client does again and again.
+/// The operation that a client repeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Work {
     /// `database.set`, a command.
     Set,
-    /// The same with an idempotency key that no other call has.
+    /// `database.set` with a unique idempotency key.
     SetOnce,
     /// `database.get`, a query.
     Get,
-    /// Nine times [`Get`](Self::Get), once [`Set`](Self::Set).
+    /// Nine [`Get`](Self::Get)s for each [`Set`](Self::Set).
     Mixed,
-    /// `order-queue.enqueue`, `dequeue` and `ack`, one after the other.
+    /// `order-queue.enqueue`, `dequeue` and `ack`, in sequence.
     Cycle,
 }
 
-/// The functions of the services with fresh or with pooled instances, over one connection.
+/// The functions of the fresh or pooled services, over one connection.
 #[derive(Clone)]
 pub struct Services {
     set: RemoteFunction,
@@ -114,10 +114,10 @@ pub struct Services {
 }
 
 impl Services {
-    /// Connects.
+    /// Connects and looks up the functions.
     ///
     /// # Errors
-    /// The host or a service does not answer.
+    /// The host or a service does not respond.
     pub async fn connect(api: SocketAddr, is_pooled: bool) -> Outcome<Self> {
         let client = Client::connect(api, &Os::real()).await?;
         let suffix = if is_pooled { "-pooled" } else { "" };
@@ -132,10 +132,10 @@ impl Services {
         })
     }
 
-    /// Does one piece of work. `number` is one that no other piece has.
+    /// Runs one operation. `number` must be unique.
     ///
     /// # Errors
-    /// The answer is an error.
+    /// The call returns an error.
     pub async fn run(&self, work: Work, number: u64) -> Outcome {
         match work {
             Work::Set => self.set(number, None).await,
@@ -147,10 +147,10 @@ impl Services {
         }
     }
 
-    /// Gives every key a value, so that each query finds one.
+    /// Sets every key, so that each query finds a value.
     ///
     /// # Errors
-    /// The database refuses.
+    /// The database returns an error.
     pub async fn fill(&self) -> Outcome {
         for first in (0..u32::try_from(KEYS)?).step_by(PAIRS as usize) {
             self.load(first..first + PAIRS, name).await?;
@@ -158,10 +158,10 @@ impl Services {
         Ok(())
     }
 
-    /// Gives many keys a value in one call.
+    /// Sets many keys in one call.
     ///
     /// # Errors
-    /// The database refuses.
+    /// The database returns an error.
     pub async fn load(&self, numbers: std::ops::Range<u32>, name: fn(u64) -> String) -> Outcome {
         let pair = |number| {
             Val::Record(vec![
@@ -189,7 +189,7 @@ impl Services {
         }
     }
 
-    /// An order comes, and one goes: not always the same, if there are several clients.
+    /// Enqueues one order and dequeues one. With several clients they may be different orders.
     async fn cycle(&self, number: u64) -> Outcome {
         let item = Val::Record(vec![
             ("name".into(), Val::String("Distributed Systems".into())),
@@ -237,9 +237,9 @@ fn value(number: u64) -> Val {
 }
 
 fn name(number: u64) -> String {
-    /// Has no factor in common with the number of keys, so that as many numbers in turn reach them all.
+    /// Coprime with the number of keys, so that consecutive numbers cover all of them.
     const STRIDE: u64 = 7_919;
-    // Not one key after the other: the neighbour of the last one would be in the caches.
+    // Avoid sequential keys, because the previous key's neighbour would be cached.
     format!("key-{:05}", number % KEYS * STRIDE % KEYS)
 }
 
@@ -251,7 +251,7 @@ fn options(idempotency_key: Option<String>) -> CallOptions {
     }
 }
 
-/// What a function answered, unless that is an error.
+/// Returns a function's `ok` value, or fails on an error result.
 fn good(answer: &[Val]) -> Outcome<Option<&Val>> {
     match answer {
         [Val::Result(Ok(value))] => Ok(value.as_deref()),

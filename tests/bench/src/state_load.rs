@@ -1,4 +1,4 @@
-//! Clients of a host with replicated services, each with one piece of work under way, and what that takes.
+//! Closed-loop clients of a host with replicated services, and the cost of their operations.
 
 use crate::pair::microseconds;
 use crate::report::{Row, grouped};
@@ -10,17 +10,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// Connections at most, so that more than one thread of the host takes part.
+/// Maximum number of connections. Using several involves more than one host thread.
 const CONNECTIONS: usize = 4;
 
-/// What is measured.
+/// The parameters of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Variant {
-    /// What each client does.
+    /// The operation that each client repeats.
     pub work: Work,
-    /// Whether instances are used again.
+    /// Whether instances are reused.
     pub is_pooled: bool,
-    /// How many clients there are.
+    /// The number of clients.
     pub clients: usize,
 }
 
@@ -33,16 +33,16 @@ pub struct Load {
     client_cores: f64,
 }
 
-/// Of the pieces of work of a run, in microseconds.
+/// A run's operation latencies, in microseconds.
 enum Latencies {
-    /// Each of them.
+    /// All samples.
     All(Sorted),
-    /// What somebody else counted.
+    /// Percentiles reported by an external load client.
     Known { p50: f64, p99: f64, max: f64 },
 }
 
 impl Latencies {
-    /// In the order of the columns: 50, 99, 99.9 and 100 per cent. Not a number where it is not known.
+    /// Returns p50, p99, p99.9 and the maximum, in column order. Unknown values are NaN.
     fn percentiles(&self) -> [f64; 4] {
         match self {
             Self::All(sorted) => {
@@ -53,7 +53,7 @@ impl Latencies {
     }
 }
 
-/// Runs a variant for `warm_up`, and then for `time`, which counts. Calls belong to the runtime that this is called on.
+/// Runs a variant for `warm_up`, then measures it for `time`. The calls run on the current runtime.
 ///
 /// # Errors
 /// A call fails.
@@ -64,7 +64,7 @@ pub async fn run(
     warm_up: Duration,
     time: Duration,
 ) -> Outcome<Load> {
-    /// Goes on from run to run: a number that was used would be a known order, or a known key.
+    /// Continues across runs, because a reused number would be a known order or key.
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let mut connections = Vec::new();
     for _ in 0..CONNECTIONS.min(variant.clients) {
@@ -115,13 +115,14 @@ pub async fn run(
     })
 }
 
-/// CPU time that all of them have used.
+/// Returns the total CPU time of these processes.
 fn cpu(hosts: &[u32]) -> Outcome<Duration> {
     hosts.iter().map(|host| process::cpu(*host)).sum()
 }
 
 impl Load {
-    /// What a load client says, which knows three percentiles: the 50th, the 99th and the 100th, in microseconds.
+    /// Builds a run from a load client's report, which has only p50, p99 and the maximum, in
+    /// microseconds.
     #[must_use]
     pub fn reported(
         rate: f64,
@@ -139,14 +140,14 @@ impl Load {
         }
     }
 
-    /// Half of the work took no longer, in microseconds.
+    /// Returns the median latency in microseconds.
     #[must_use]
     pub fn p50_us(&self) -> f64 {
         self.latencies.percentiles()[0]
     }
 }
 
-/// The run with the median rate, and the spread of all of them.
+/// Returns the run with the median rate, and the range of all rates.
 #[must_use]
 pub fn median(mut loads: Vec<Load>) -> Option<(Load, String)> {
     loads.sort_by(|one, other| one.rate.total_cmp(&other.rate));
@@ -156,7 +157,7 @@ pub fn median(mut loads: Vec<Load>) -> Option<(Load, String)> {
     Some((loads.swap_remove(middle), spread))
 }
 
-/// The cells of a run.
+/// Appends a run's cells to `row`.
 #[must_use]
 pub fn cells(row: Row, load: &Load, spread: String) -> Row {
     let [p50, p99, p999, max] = load.latencies.percentiles();

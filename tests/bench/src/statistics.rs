@@ -5,18 +5,18 @@
 pub struct Samples(Vec<f64>);
 
 impl Samples {
-    /// Adds one.
+    /// Adds a sample.
     pub fn add(&mut self, sample: f64) {
         self.0.push(sample);
     }
 
-    /// How many there are.
+    /// Returns the number of samples.
     #[must_use]
     pub fn count(&self) -> usize {
         self.0.len()
     }
 
-    /// In order, for [`Sorted::percentile`].
+    /// Sorts the samples for [`Sorted::percentile`].
     #[must_use]
     pub fn sorted(mut self) -> Sorted {
         self.0.sort_by(f64::total_cmp);
@@ -41,7 +41,8 @@ impl FromIterator<f64> for Samples {
 pub struct Sorted(Vec<f64>);
 
 impl Sorted {
-    /// The smallest sample that at least `percent` per cent of all are not above; not a number if there are none.
+    /// Returns the smallest sample that is greater than or equal to `percent` per cent of all
+    /// samples, or NaN if there are none.
     #[must_use]
     pub fn percentile(&self, percent: f64) -> f64 {
         #[allow(
@@ -54,13 +55,13 @@ impl Sorted {
         self.0.get(rank.max(1) - 1).copied().unwrap_or(f64::NAN)
     }
 
-    /// The 50th percentile.
+    /// Returns the 50th percentile.
     #[must_use]
     pub fn median(&self) -> f64 {
         self.percentile(50.0)
     }
 
-    /// The 100th percentile.
+    /// Returns the largest sample.
     #[must_use]
     pub fn max(&self) -> f64 {
         self.percentile(100.0)

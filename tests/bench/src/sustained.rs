@@ -1,4 +1,4 @@
-//! S1 for minutes on one host: while the shop's state grows to hundreds of megabytes.
+//! S1 sustained for minutes on one host, while the shop's state grows to hundreds of megabytes.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
@@ -13,17 +13,18 @@ use std::path::Path;
 use std::time::Duration;
 
 const CLIENTS: usize = 64;
-/// Nobody empties the queue here, so `orders` keeps all of them, and the queue is full soon after the last.
+/// The order count at which to stop. The queue is never drained here, so `orders` retains all of
+/// them, and the queue fills up soon after this count.
 const ORDERS: f64 = 300_000.0;
-/// Ends the measurement on a machine that is too slow for [`ORDERS`].
+/// Ends the benchmark on a machine that is too slow to reach [`ORDERS`].
 const RUNS_MAX: u32 = 60;
-/// Longest wait for the first checkout.
+/// Timeout for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Measures one run after another on the same host, with fresh instances.
+/// Measures consecutive runs on the same host, with fresh instances.
 ///
 /// # Errors
-/// The host does not come up, `wrk` is missing, or an order is not approved.
+/// The host does not start, `wrk` is missing, or an order is not approved.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     paths::forget(&HOSTS)?;
@@ -53,13 +54,14 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             break;
         }
     }
-    // A rejection is a 200 as well, so the load generator would not have noticed.
+    // A rejection also returns 200, so the load generator would miss it.
     client.checkout(http)?;
     cluster.stop()?;
     paths::forget(&HOSTS)
 }
 
-/// What a folder or file takes of the disk. The state store's file is longer than that, and a segment of the log may go while it is counted.
+/// Returns the disk usage of a directory or file. The state store's file is longer than its usage,
+/// and a log segment may vanish during the count.
 fn disk_bytes(path: &Path) -> u64 {
     match std::fs::read_dir(path) {
         Ok(entries) => entries.flatten().map(|it| disk_bytes(&it.path())).sum(),

@@ -1,4 +1,5 @@
-//! C1: what customers feel of a swap of one component, and of a restart of the host, at fixed rates; and what 200 swaps leave in memory.
+//! C1: the impact on customers of a hot swap and of a host restart at fixed request rates, and the
+//! memory left by 200 swaps.
 
 use crate::cluster::{Cluster, operate};
 use crate::cluster_file::{Draft, HOSTS};
@@ -20,53 +21,54 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 
-/// Checkouts a second, whatever becomes of those before. Each calls the service that is swapped four times: the first are 1,000 requests a second of that service.
+/// Open-loop checkouts per second. Each calls the swapped service four times, so the first rate is
+/// 1,000 requests per second to that service.
 const RATES: [u32; 2] = [250, 1_000];
-/// Fewer say nothing.
+/// Lower rates give too few samples.
 const RATE_MIN: u32 = 50;
-/// Connections that they come on, in turn.
+/// The connections that checkouts use in rotation.
 const CONNECTIONS: u32 = 32;
-/// What is swapped.
+/// The service to swap.
 const SERVICE: &str = "fraud-detection";
-/// From one swap to the next.
+/// The interval between swaps.
 const PAUSE: Duration = Duration::from_secs(2);
-/// From one restart to the next: customers that waited for it are done by then.
+/// The interval between restarts, long enough for delayed checkouts to finish.
 const RESTART_PAUSE: Duration = Duration::from_secs(6);
-/// The same where it matters what is left after many.
+/// The interval between swaps when measuring the memory left by many of them.
 const SHORT_PAUSE: Duration = Duration::from_millis(100);
-/// Swaps until memory has what it keeps anyway, and those after that.
+/// The number of swaps until memory reaches its steady state, and the number after that.
 const MANY: [u32; 2] = [20, 180];
-/// What happens is felt until so long after it.
+/// How long after an action its impact is still counted.
 const AFTER: Duration = Duration::from_millis(300);
-/// What stands before the time of a switch in the host's log, in milliseconds.
+/// The text in the host's log that precedes a switch's duration in milliseconds.
 const SWITCHED: &str = "swapped in ";
 /// The first start may compile.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// One checkout: when it was due, how long after that its answer was there, and whether it was approved.
+/// One checkout: its scheduled time, its latency from then, and whether it was approved.
 struct Checkout {
     due: Instant,
     took: Duration,
     is_approved: bool,
 }
 
-/// What is done to the host, and the how-manyeth time.
+/// An action on the host. The argument is the repetition number.
 type Act<'a> = &'a dyn Fn(usize) -> Outcome;
 
-/// What is done to the host while customers come.
+/// The actions to perform on the host under load.
 struct Acts<'a> {
     what: &'a str,
-    /// Checkouts a second.
+    /// Checkouts per second.
     rate: u32,
     times: usize,
     pause: Duration,
     act: Act<'a>,
 }
 
-/// Swaps a component of a host that customers use, then restarts that host in place.
+/// Swaps a component of a host under load, then restarts that host in place.
 ///
 /// # Errors
-/// The host does not come up, or refuses.
+/// The host does not start, or refuses a command.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     paths::forget(&HOSTS)?;
     let file = Draft::shop()?.one_host().controlled(SERVICE)?.write()?;
@@ -75,7 +77,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let host = cluster.hosts.first().ok_or("there is a host")?.clone();
     let components = [paths::guest("fraud-detection-v2")?, paths::guest(SERVICE)?];
     let run = |arguments: &[&str]| operate(&scale.program, host.admin, arguments);
-    // Until there is a first value, and both components are compiled.
+    // Retry until the control state has its first value and both components are compiled.
     for component in &components {
         let component = component.display().to_string();
         cluster.until(PATIENCE, || run(&["swap", SERVICE, &component]))?;
@@ -138,7 +140,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     paths::forget(&HOSTS)
 }
 
-/// How long each switch took, by what the host says.
+/// Extracts each switch's duration from the host's log.
 fn switches(said: &str) -> Samples {
     let after = |line: &str| {
         let (_, took) = line.split_once(SWITCHED)?;
@@ -207,7 +209,7 @@ fn customers(http: SocketAddr, acts: &Acts<'_>, cluster: &Cluster, report: &mut 
     Ok(())
 }
 
-/// Sends checkouts at their times until it is enough.
+/// Sends checkouts on schedule until `is_enough` is set.
 fn come(
     http: SocketAddr,
     rate: u32,
@@ -230,15 +232,16 @@ fn come(
     })
 }
 
-/// When the checkouts of one connection are due.
+/// The schedule of one connection's checkouts.
 struct Pace {
     began: Instant,
     rate: u32,
-    /// That of the connection among all.
+    /// The connection's index.
     place: u32,
 }
 
-/// One connection's checkouts. A connection that ends is made again, as browsers do; what was under way on it is repeated once, and counts from when it was due.
+/// Runs one connection's checkouts. Like a browser, it reconnects after a close and retries the
+/// interrupted request once. Latency counts from the scheduled time.
 async fn customer(
     http: SocketAddr,
     order: Bytes,
@@ -271,7 +274,7 @@ async fn customer(
     checkouts
 }
 
-/// A connection, and what drives it.
+/// A connection and its driver task.
 struct Connection {
     sender: SendRequest<Full<Bytes>>,
     _driver: task::Task<()>,

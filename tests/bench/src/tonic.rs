@@ -1,4 +1,5 @@
-//! S4's peer: a unary call with tonic over mutual TLS, by the program `tonic-unary` of the peers.
+//! The baseline for S4: a unary tonic call over mutual TLS, made by the `tonic-unary` binary in
+//! `peers`.
 
 use crate::child::Owned;
 use crate::two_hosts::Bytes;
@@ -8,30 +9,30 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// Longest for one run, beside the load that it was asked for.
+/// Timeout for one run, in addition to the requested load duration.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The program.
+/// The `tonic-unary` binary.
 pub struct Tonic(PathBuf);
 
-/// What it prints.
+/// The binary's output.
 #[derive(Debug, Clone, Copy, Deserialize)]
 pub struct Calls {
-    /// Answers a second.
+    /// Responses per second.
     pub rate: f64,
-    /// Median.
+    /// Median latency.
     pub p50_us: f64,
-    /// 99th percentile.
+    /// 99th percentile latency.
     pub p99_us: f64,
-    /// Calls, those of the warm-up included.
+    /// Number of calls, including the warm-up.
     pub done: f64,
-    /// CPU time of both processes for all of them; only under load.
+    /// Total CPU time of both processes. Reported only under load.
     #[serde(default)]
     pub cpu_ms: f64,
 }
 
 impl Tonic {
-    /// The one that is built.
+    /// Locates the built binary.
     ///
     /// # Errors
     /// See [`paths::peer`].
@@ -39,18 +40,18 @@ impl Tonic {
         paths::peer("tonic-unary").map(Self)
     }
 
-    /// Makes `calls` calls, one at a time.
+    /// Makes `calls` sequential calls.
     ///
     /// # Errors
-    /// The program fails, or takes too long.
+    /// The process fails or times out.
     pub fn one_at_a_time(&self, bytes: Bytes, calls: usize) -> Outcome<Calls> {
         self.run("calls", bytes, &[calls], Duration::ZERO)
     }
 
-    /// Keeps `in_flight` calls under way for `time`, after a warm-up of its own.
+    /// Keeps `in_flight` calls running for `time`, after the binary's own warm-up.
     ///
     /// # Errors
-    /// The program fails, or takes too long.
+    /// The process fails or times out.
     pub fn saturated(&self, bytes: Bytes, in_flight: usize, time: Duration) -> Outcome<Calls> {
         let seconds = usize::try_from(time.as_secs().max(1))?;
         self.run("load", bytes, &[in_flight, seconds], time)

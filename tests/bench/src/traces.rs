@@ -1,4 +1,5 @@
-//! T1: what traces cost a checkout. Two hosts, of which one records none, take short turns: the difference is smaller than a machine's drift.
+//! T1: the tracing overhead per checkout. Two hosts, one with tracing off, alternate in short runs
+//! because the difference is smaller than the machine's drift.
 
 use crate::cluster::Cluster;
 use crate::cluster_file::{Draft, HOSTS};
@@ -12,13 +13,13 @@ use std::time::Duration;
 
 const CLIENTS: usize = 64;
 const TURNS: u32 = 12;
-/// Longest wait for the first checkout.
+/// Timeout for the first checkout.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Measures the default sampling against `traces-per-second = 0`.
+/// Compares the default sampling with `traces-per-second = 0`.
 ///
 /// # Errors
-/// A host does not come up, `wrk` is missing, or an order is not approved.
+/// A host does not start, `wrk` is missing, or an order is not approved.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     wrk::check()?;
     paths::forget(&HOSTS)?;

@@ -1,4 +1,5 @@
-//! A cluster of two hosts with each service twice, once on each, so that the same call can be made with a hop and without.
+//! A two-host cluster with a copy of each service on each host, so that the same call can be made
+//! with and without a hop.
 
 use crate::callees::{Callee, VERIFICATION_VERSION, expect};
 use crate::cluster_file::Draft;
@@ -9,16 +10,16 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// The host that is asked.
+/// The entry host, which receives the calls.
 const HERE: &str = "alpha";
-/// The other one.
+/// The remote host.
 const THERE: &str = "beta";
-/// How long a call may take before its numbers mean nothing anyway.
+/// The deadline per call. A slower call would be meaningless to measure.
 const DEADLINE: Duration = Duration::from_secs(5);
-/// What `neighbour.ping` is called with, and answers.
+/// The argument and result of `neighbour.ping`.
 const NUMBER: u32 = 41;
 
-/// The cluster file, with the threads a host that are the default.
+/// Returns the cluster file, with the default number of threads per host.
 ///
 /// # Errors
 /// A component is not built.
@@ -42,18 +43,18 @@ pub fn draft() -> Outcome<Draft> {
     Draft::of(&text)
 }
 
-/// A function of a service, called through the host that is asked.
+/// A service's function, called through the entry host.
 #[derive(Clone)]
 pub struct Remote {
     function: RemoteFunction,
-    /// What makes the service forget an order that the function left there.
+    /// The function that clears an order which the call stored.
     clear: Option<RemoteFunction>,
-    /// What it is called with, but for the identity of an order.
+    /// The arguments. Only the order ID changes between calls.
     pub arguments: Vec<Val>,
 }
 
 impl Remote {
-    /// Whether each call leaves an order with the service.
+    /// Returns whether each call stores an order in the service.
     #[must_use]
     pub fn keeps_orders(&self) -> bool {
         self.clear.is_some()
@@ -62,15 +63,16 @@ impl Remote {
     /// Makes the call.
     ///
     /// # Errors
-    /// As the host says.
+    /// The host returned an error.
     pub async fn call(&self, arguments: &[Val]) -> Outcome<Vec<Val>> {
         Ok(self.function.call(arguments, &options()).await?)
     }
 
-    /// Has an order cleared. `answer` is that of the call that left it there, which has the clock that this takes.
+    /// Clears an order. `answer` is the result of the call that stored it, and holds the required
+    /// clock.
     ///
     /// # Errors
-    /// The service refuses.
+    /// The service returns an error.
     pub async fn forget(&self, order_id: &str, answer: &[Val]) -> Outcome {
         let clear = self.clear.as_ref().ok_or("the service keeps no orders")?;
         let Some(Val::Result(Ok(Some(clock)))) = answer.first() else {
@@ -93,40 +95,40 @@ fn options() -> CallOptions {
     }
 }
 
-/// The same function on the host that is asked and on the other.
+/// The same function on the entry host and on the remote host.
 pub struct Places {
-    /// On the host that is asked.
+    /// On the entry host.
     pub here: Callee,
-    /// On the other.
+    /// On the remote host.
     pub there: Callee,
 }
 
-/// Everything that is called.
+/// All call targets.
 pub struct TwoHosts {
     /// `neighbour.ping` with a number.
     pub number: Places,
     /// The same, pooled.
     pub number_pooled: Places,
-    /// `transaction-verification.init` with a whole order.
+    /// `transaction-verification.init` with a full order.
     pub order: Places,
     /// The same, pooled.
     pub order_pooled: Places,
-    /// Bytes of the values of a call with a number, and of its answer.
+    /// Payload sizes of a call with a number.
     pub number_bytes: Bytes,
-    /// Bytes of the values of a call with an order, and of its answer.
+    /// Payload sizes of a call with an order.
     pub order_bytes: Bytes,
 }
 
-/// Bytes that a call takes one way and the other, without any headers.
+/// A call's payload sizes, excluding headers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bytes {
-    /// Of the arguments.
+    /// Size of the arguments.
     pub request: usize,
-    /// Of the results.
+    /// Size of the results.
     pub answer: usize,
 }
 
-/// The arguments of `transaction-verification.init`.
+/// Returns the arguments of `transaction-verification.init`.
 ///
 /// # Errors
 /// The component is not built.
@@ -139,21 +141,21 @@ pub fn order_arguments() -> Outcome<Vec<Val>> {
     )
 }
 
-/// `neighbour.ping` on the host that is asked or on the other, over a connection of its own to the `api` of the first.
+/// Returns `neighbour.ping` on either host, over a new connection to the entry host's `api`.
 ///
 /// # Errors
-/// The host or the service does not answer.
+/// The host or the service does not respond.
 pub async fn ping(api: SocketAddr, is_here: bool, is_pooled: bool) -> Outcome<Callee> {
     let client = Client::connect(api, &Os::real()).await?;
     number(&client, is_here, is_pooled).await
 }
 
 impl TwoHosts {
-    /// Makes each call once, so that a wrong answer is an error and not a number. All share one connection to `api`, that of the first
-    /// host; calls belong to the runtime that this is called on.
+    /// Connects and makes each call once, so that a wrong result is reported instead of measured.
+    /// All calls share one connection to the entry host's `api` and run on the current runtime.
     ///
     /// # Errors
-    /// A host or a service does not answer, or not what it should.
+    /// A host or service does not respond, or returns an unexpected result.
     pub async fn connect(api: SocketAddr, order_arguments: &[Val]) -> Outcome<Self> {
         let client = Client::connect(api, &Os::real()).await?;
         let numbers = async |is_pooled| {

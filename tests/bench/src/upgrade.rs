@@ -1,4 +1,4 @@
-//! C2: what writers feel when another version of a service with three replicas takes the place of the one that they write to.
+//! C2: the impact on writers of upgrading a service with three replicas.
 
 use crate::cluster::{Cluster, operate};
 use crate::cluster_file::renamed;
@@ -12,15 +12,15 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 
-/// Writes before an upgrade begins.
+/// How long clients write before an upgrade starts.
 const BEFORE: Duration = Duration::from_secs(3);
-/// What happens is felt until so long after it.
+/// How long after an upgrade its impact is still counted.
 const AFTER: Duration = Duration::from_millis(300);
 
-/// Upgrades a service to and fro while it is written to.
+/// Switches a service back and forth between two versions under write load.
 ///
 /// # Errors
-/// The hosts do not come up, or an upgrade is refused.
+/// The hosts do not start, or an upgrade is refused.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let runtime = bookshop_host::os::task::runtime()?;
     let file = replicas_host::controlled_file(SERVICE)?;
@@ -33,7 +33,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         let version = version.display().to_string();
         operate(&scale.program, admin, &["swap", SERVICE, &version])
     };
-    // Until there is a first value, and both components are compiled.
+    // Retry until the control state has its first value and both components are compiled.
     for version in &versions {
         hosts.until(|| swap(version))?;
     }
@@ -68,7 +68,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     Ok(())
 }
 
-/// The same component, which is another one to the hosts.
+/// Writes a copy of the component with a different digest.
 fn other_version() -> Outcome<PathBuf> {
     let path = paths::data()?.join("database_next.wasm");
     let component = std::fs::read(paths::guest("database")?)?;
@@ -80,10 +80,10 @@ fn millis(time: Duration) -> f64 {
     time.as_secs_f64() * 1e3
 }
 
-/// What writers felt.
+/// The write gaps observed in one trial.
 struct Felt {
     during: Duration,
-    /// In as long a time before.
+    /// The longest gap in an equal period before the upgrade.
     otherwise: Duration,
     command: Duration,
     lost: usize,
@@ -116,7 +116,8 @@ fn trial(
     })
 }
 
-/// Of times in order those in an interval, and the ones next to it, so that a gap which reaches into it counts.
+/// Returns the sorted times within an interval plus one neighbour on each side, so that overlapping
+/// gaps count.
 fn felt(times: &[Instant], from: Instant, until: Instant) -> &[Instant] {
     let first = times.partition_point(|time| *time < from);
     let end = times.partition_point(|time| *time < until);

@@ -1,4 +1,5 @@
-//! What calls allocate in the host, on all its threads. Every copy of a value is an allocation, so this counts copies too.
+//! Counts the host's allocations per call across all threads. Every copy of a value allocates, so
+//! this also counts copies.
 
 use bench::callees::{Callee, Callees};
 use bench::in_process::InProcess;
@@ -9,10 +10,11 @@ use std::alloc::System;
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-/// Timers and traces allocate beside the calls, more on a busy machine, so the cheapest of several rounds counts.
+/// Timers and traces also allocate, especially on a busy machine, so the lowest of several rounds
+/// is used.
 const ROUNDS: usize = 10;
 const CALLS: usize = 100;
-/// How far a count may be from the one that is kept: entries of the log share more work or less.
+/// The allowed deviation from the recorded count. Batching of log entries varies between runs.
 const TOLERANCE_PERCENT: usize = 5;
 
 #[test]
@@ -23,7 +25,7 @@ fn a_call_allocates_what_it_did() {
         let host = InProcess::start(&program).await.expect("the host starts");
         let callees = Callees::prepare(&host).await.expect("calls are answered");
         let mut problems = Vec::new();
-        // A number may only grow with a reason beside it.
+        // Raise a number only with a comment that explains why.
         for (what, callee, kept) in [
             ("a call, fresh", &callees.one_service, 74),
             ("a call, pooled", &callees.one_service_pooled, 21),

@@ -1,10 +1,10 @@
-//! All measurements work: each runs once, for a moment. Their numbers mean nothing here.
+//! Smoke test: runs each benchmark once, briefly. The numbers are meaningless here.
 
 use bench::paths;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// All of them together take less than a third of this.
+/// All benchmarks together take less than a third of this.
 const PATIENCE: Duration = Duration::from_secs(900);
 
 #[test]
@@ -17,7 +17,7 @@ fn measurements_work() {
         .args(["all", "--glance"])
         .env(paths::DATA, &data)
         .env_remove("RUST_BACKTRACE")
-        // The tables would bury the reason of a failure.
+        // The tables would bury the cause of a failure.
         .stdout(Stdio::null())
         .spawn()
         .expect("it is built");
@@ -35,7 +35,7 @@ fn measurements_work() {
     assert!(status.success(), "what failed is above");
 }
 
-/// The load of some measurements comes from `wrk`.
+/// Installs `wrk`, which generates the load of some benchmarks.
 fn install_wrk() {
     if bench::wrk::check().is_ok() {
         return;

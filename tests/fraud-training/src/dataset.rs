@@ -1,41 +1,41 @@
-//! Generated orders with what they are: one set to learn from, one to choose by, and one that neither has seen.
+//! Generated, labelled orders in three sets: training, validation and held-out.
 
 use crate::order::Order;
 use crate::profile::{PROFILES, Profile};
 use crate::random::Random;
 use fraud_detection::model::Features;
 
-/// One order of which it is known what it is.
+/// One labelled order.
 #[derive(Debug, Clone)]
 pub struct Example {
-    /// Who ordered.
+    /// The customer profile.
     pub profile: &'static Profile,
-    /// What they ordered.
+    /// The generated order.
     pub order: Order,
-    /// What the models see of it.
+    /// The features that the models see.
     pub features: Features,
 }
 
 impl Example {
-    /// 1 for fraud, 0 for an honest order.
+    /// Returns 1 for fraud and 0 for an honest order.
     pub fn label(&self) -> f64 {
         if self.profile.is_fraud { 1.0 } else { 0.0 }
     }
 }
 
-/// What a set of examples is for.
+/// The purpose of a set of examples.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Split {
-    /// The models learn from it.
+    /// Used to train the models.
     Training,
-    /// What cannot be learnt (how much to learn) is chosen by it.
+    /// Used to choose hyperparameters.
     Validation,
-    /// Only measured on.
+    /// Used only for evaluation.
     HeldOut,
 }
 
 impl Split {
-    /// What makes this set, and no other.
+    /// Returns the set's unique seed.
     pub fn seed(self) -> u64 {
         match self {
             Self::Training => 1,
@@ -44,7 +44,7 @@ impl Split {
         }
     }
 
-    /// How many orders it has.
+    /// Returns the number of orders in the set.
     pub fn size(self) -> usize {
         match self {
             Self::Training => 40_000,
@@ -52,9 +52,9 @@ impl Split {
         }
     }
 
-    /// The orders: the same ones each time.
+    /// Generates the set's orders deterministically.
     pub fn examples(self) -> Vec<Example> {
-        // Sequences of neighbouring seeds overlap; spread out, those of these three are far apart.
+        // Neighbouring seeds give overlapping sequences, so spread the three seeds far apart.
         let mut random = Random::new(self.seed().wrapping_mul(0x632b_e59b_d9b4_e019));
         (0..self.size()).map(|_| example(&mut random)).collect()
     }

@@ -1,25 +1,25 @@
-//! Orders to send to a running shop, to see the two versions decide.
+//! Sample orders to send to a running shop, to compare the decisions of the two versions.
 
 use fraud_detection::model::{Shipping, Signals};
 
 /// One order, as a customer would place it.
 pub struct Demo {
-    /// What is to be seen.
+    /// A description of what the order demonstrates.
     pub title: &'static str,
-    /// Whether version 1 and version 2 reject it, at any hour and however often it is sent.
+    /// Whether versions 1 and 2 reject the order, regardless of the hour and how often it is sent.
     pub rejected: [bool; 2],
     name: &'static str,
     contact: &'static str,
     card_number: &'static str,
-    /// Where the bill goes and what language the device speaks, for an order that says so.
+    /// The billing country and device language, if the order includes them.
     home: Option<(&'static str, &'static str)>,
     copies_each: u32,
-    /// What is in the basket: books of the catalogue.
+    /// The catalogue books in the basket.
     books: &'static [&'static str],
     shipping: Shipping,
 }
 
-/// A customer at home, who buys two books.
+/// A domestic customer who buys two books.
 const ORDINARY: Demo = Demo {
     title: "Two books, billed at home: both versions approve it",
     rejected: [false, false],
@@ -32,7 +32,7 @@ const ORDINARY: Demo = Demo {
     shipping: Shipping::Standard,
 };
 
-/// Every demonstration.
+/// All demo orders.
 pub const DEMOS: [Demo; 5] = [
     ORDINARY,
     Demo {
@@ -97,7 +97,7 @@ pub const DEMOS: [Demo; 5] = [
 ];
 
 impl Demo {
-    /// What the models see at this hour, after so many orders.
+    /// Returns the models' input at this hour, after `recent_orders` earlier orders.
     pub fn signals(&self, hour_utc: u8, recent_orders: u32) -> Signals<'_> {
         let prices = self.books.iter().map(|title| {
             let book = catalogue::find(title).expect("demonstrations name books of the catalogue");
@@ -122,7 +122,7 @@ impl Demo {
         }
     }
 
-    /// The body of the checkout. Every text in it is plain ASCII without quotes.
+    /// Returns the checkout request body. All its strings are plain ASCII without quotes.
     pub fn json(&self) -> String {
         let items = self
             .books

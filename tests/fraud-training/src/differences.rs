@@ -5,13 +5,13 @@ use crate::demo::DEMOS;
 use fraud_detection::model::{Assessment, Features, Shipping, THRESHOLD, assess_features};
 use std::fmt::Write as _;
 
-/// Orders of each sort that are shown.
+/// The number of orders shown per category.
 const SHOWN: usize = 5;
 
-/// A way to ask a model.
+/// A model's scoring function.
 pub type LogOdds<'model> = &'model dyn Fn(&Features) -> f64;
 
-/// The whole document.
+/// Renders the document.
 pub fn document(held_out: &[Example], models: [LogOdds<'_>; 2]) -> String {
     let mut text = String::from(
         "# Where the two versions differ
@@ -69,7 +69,8 @@ fn in_words(assessment: &Assessment) -> String {
     format!("{decision} with {:.2} ({reasons})", assessment.score)
 }
 
-/// One sort of order: which model rejects it, whether it is fraud, and what to call it.
+/// Adds the table for one category, given the rejecting model, whether the orders are fraud, and
+/// the title.
 fn add_table(
     text: &mut String,
     held_out: &[Example],

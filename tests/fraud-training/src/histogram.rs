@@ -1,22 +1,22 @@
-//! Features cut into a few bins each, so that the best split is found in one pass over the examples.
+//! Bins each feature, so that the best split can be found in one pass over the examples.
 
 use crate::dataset::Example;
 use fraud_detection::model::{FEATURES, Features};
 
-/// Thresholds of a feature at most.
+/// Maximum thresholds per feature.
 const SPLITS_MAX: usize = 31;
 
-/// First and second derivative of the loss, of one example or the sum of several.
+/// The first and second derivatives of the loss, for one example or summed over several.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Sums {
-    /// The first: how far the prediction is off.
+    /// The first derivative: the prediction error.
     pub slope: f64,
-    /// The second: how unsure it is.
+    /// The second derivative: the prediction's uncertainty.
     pub curvature: f64,
 }
 
 impl Sums {
-    /// The sum of both.
+    /// Returns the sum of `self` and `other`.
     pub fn plus(self, other: Self) -> Self {
         Self {
             slope: self.slope + other.slope,
@@ -24,7 +24,7 @@ impl Sums {
         }
     }
 
-    /// What is left of this without the other.
+    /// Returns `self` minus `other`.
     pub fn minus(self, other: Self) -> Self {
         Self {
             slope: self.slope - other.slope,
@@ -33,11 +33,11 @@ impl Sums {
     }
 }
 
-/// The thresholds of each feature, in ascending order. An example is in bin `n` if it is above `n` of them.
+/// Each feature's thresholds, ascending. An example is in bin `n` if it exceeds `n` of them.
 pub struct Bins([Vec<f32>; FEATURES]);
 
 impl Bins {
-    /// Thresholds with about as many examples between each two.
+    /// Chooses thresholds that put about the same number of examples in each bin.
     pub fn of(examples: &[Example]) -> Self {
         Self(core::array::from_fn(|feature| {
             let mut values: Vec<f64> = examples
@@ -49,17 +49,17 @@ impl Bins {
         }))
     }
 
-    /// How many thresholds a feature has.
+    /// Returns a feature's number of thresholds.
     pub fn splits(&self, feature: usize) -> u8 {
         self.0[feature].len() as u8
     }
 
-    /// The threshold that is the upper end of a bin.
+    /// Returns a bin's upper threshold.
     pub fn threshold(&self, feature: usize, bin: u8) -> f32 {
         self.0[feature][usize::from(bin)]
     }
 
-    /// The bin of each feature.
+    /// Returns the bin of each feature.
     pub fn row(&self, features: &Features) -> [u8; FEATURES] {
         core::array::from_fn(|feature| {
             let value = features.values()[feature];
@@ -67,7 +67,7 @@ impl Bins {
         })
     }
 
-    /// The sums of each bin of a feature over some of the examples.
+    /// Returns a feature's per-bin sums over a subset of the examples.
     pub fn histogram(
         &self,
         feature: usize,
@@ -84,7 +84,7 @@ impl Bins {
     }
 }
 
-/// Halfway between neighbouring values, to two decimals, at most [`SPLITS_MAX`].
+/// Returns up to [`SPLITS_MAX`] midpoints between neighbouring values, rounded to two decimals.
 fn thresholds(sorted: &[f64]) -> Vec<f32> {
     let mut distinct = sorted.to_vec();
     distinct.dedup();

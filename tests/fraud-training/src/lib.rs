@@ -1,8 +1,8 @@
-//! Trains the two models of fraud detection on generated orders.
+//! Trains the two fraud detection models on generated orders.
 //!
-//! Everything is made from three seeds, by arithmetic that is the same on every machine: the tables that
-//! `components/fraud-detection` ships, `REPORT.md` with their figures, and `differences.md`. `cargo run --release -p fraud-training`
-//! writes them; the tests make them again and compare.
+//! All outputs derive from three seeds by machine-independent arithmetic: the tables that
+//! `components/fraud-detection` ships, `REPORT.md` with their metrics, and `differences.md`.
+//! `cargo run --release -p fraud-training` writes them, and the tests regenerate and compare them.
 
 pub mod dataset;
 pub mod demo;
@@ -21,23 +21,23 @@ use dataset::Split;
 use fraud_detection::model::Features;
 use std::path::PathBuf;
 
-/// A file that the training writes.
+/// A file that training produces.
 #[derive(Debug)]
 pub struct Artefact {
-    /// Its path below the root of the repository.
+    /// The path relative to the repository root.
     pub path: &'static str,
-    /// What is in it.
+    /// The file's contents.
     pub text: String,
 }
 
 impl Artefact {
-    /// Where it is on this machine.
+    /// Returns the file's absolute path.
     pub fn location(&self) -> PathBuf {
         PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).join(self.path)
     }
 }
 
-/// Trains both models and writes down everything that follows from them. Takes about a second.
+/// Trains both models and renders all derived files. Takes about a second.
 pub fn artefacts() -> [Artefact; 4] {
     let training = Split::Training.examples();
     let validation = Split::Validation.examples();

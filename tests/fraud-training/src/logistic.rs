@@ -1,4 +1,5 @@
-//! Trains the logistic regression: Newton's method on the log loss, with a penalty on the squares of the weights.
+//! Trains the logistic regression with Newton's method on the log loss, with an L2 penalty on the
+//! weights.
 
 use crate::dataset::Example;
 use crate::metrics;
@@ -7,13 +8,13 @@ use fraud_detection::model::{FEATURES, Weights, probability};
 /// Weights and the bias.
 const UNKNOWNS: usize = FEATURES + 1;
 
-/// Newton's method doubles the right digits each time: these are plenty.
+/// Newton's method doubles the number of correct digits per round, so this is plenty.
 const ROUNDS: usize = 12;
 
-/// Penalties to choose from.
+/// Candidate penalties.
 const PENALTIES: [f64; 4] = [0.1, 1.0, 10.0, 100.0];
 
-/// Learns from `training`, with the penalty that does best on `validation`.
+/// Trains on `training` with the penalty that performs best on `validation`.
 pub fn train(training: &[Example], validation: &[Example]) -> Weights {
     let mut candidates = PENALTIES.map(|penalty| {
         let weights = rounded(fit(training, penalty));
@@ -36,7 +37,7 @@ fn fit(training: &[Example], penalty: f64) -> [f64; UNKNOWNS] {
     unknowns
 }
 
-/// The first and second derivatives of the loss. The bias comes first, and has no penalty.
+/// Returns the gradient and Hessian of the loss. The bias comes first and is not penalized.
 fn derivatives(
     training: &[Example],
     unknowns: &[f64; UNKNOWNS],
@@ -65,7 +66,8 @@ fn derivatives(
     (slope, curvature)
 }
 
-/// Solves `matrix * x = right` for a symmetric positive matrix, of which only the lower half is read (Cholesky).
+/// Solves `matrix * x = right` by Cholesky decomposition. The matrix must be symmetric positive
+/// definite, and only its lower triangle is read.
 fn solve<const N: usize>(mut matrix: [[f64; N]; N], right: [f64; N]) -> [f64; N] {
     for column in 0..N {
         for row in column..N {
@@ -93,7 +95,8 @@ fn solve<const N: usize>(mut matrix: [[f64; N]; N], right: [f64; N]) -> [f64; N]
     solution
 }
 
-/// Four decimals: what is measured is what ships, and the table is readable.
+/// Rounds to four decimals, so that the evaluated weights are the shipped ones and the table is
+/// readable.
 fn rounded(unknowns: [f64; UNKNOWNS]) -> Weights {
     let [bias, weights @ ..] = unknowns.map(|unknown| (unknown * 1e4).round() / 1e4);
     Weights { bias, weights }
@@ -105,7 +108,7 @@ mod tests {
 
     #[test]
     fn equations_are_solved() {
-        // Only the lower half is read; the rest is there to show it.
+        // The upper triangle holds junk, to show that it is not read.
         let matrix = [[4.0, 9.9, 9.9], [2.0, 5.0, 9.9], [1.0, 3.0, 6.0]];
         let found = solve(matrix, [11.0, 21.0, 25.0]);
         for (found, expected) in found.into_iter().zip([1.0, 2.0, 3.0]) {

@@ -1,4 +1,4 @@
-//! Trains the models, prints their figures, and writes every file that depends on them.
+//! Trains the models, prints their metrics, and writes all derived files.
 
 use std::process::ExitCode;
 

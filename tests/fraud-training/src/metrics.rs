@@ -1,12 +1,13 @@
-//! How good a model is.
+//! Model evaluation metrics.
 
 use crate::dataset::Example;
 use fraud_detection::model::{Features, ln, probability};
 
-/// A probability is taken as at least this, and as far from 1: one wrong certainty must not outweigh all else.
+/// Probabilities are clamped to at least this distance from 0 and 1, so that one confident error
+/// cannot dominate the loss.
 const PROBABILITY_MIN: f64 = 1e-12;
 
-/// What a model did on a set of examples.
+/// A model's results on a set of examples.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Metrics {
     /// Frauds that were rejected.
@@ -17,14 +18,14 @@ pub struct Metrics {
     pub offended: usize,
     /// Honest orders that were accepted.
     pub served: usize,
-    /// Area under the curve of caught over offended: how likely a fraud scores higher than an honest order does.
+    /// Area under the ROC curve: the probability that a fraud scores higher than an honest order.
     pub area: f64,
-    /// The average logarithm of what the model thought impossible.
+    /// The mean negative log-likelihood of the true labels.
     pub log_loss: f64,
 }
 
 impl Metrics {
-    /// Compares the decisions of a model at a threshold with the truth.
+    /// Compares a model's decisions at a threshold with the true labels.
     pub fn of(examples: &[Example], log_odds: impl Fn(&Features) -> f64, threshold: f64) -> Self {
         let scored: Vec<f64> = examples.iter().map(|one| log_odds(&one.features)).collect();
         let count = |is_fraud: bool, is_rejected: bool| {
@@ -47,12 +48,12 @@ impl Metrics {
         }
     }
 
-    /// Frauds among those rejected.
+    /// Returns the fraction of rejected orders that are fraud.
     pub fn precision(&self) -> f64 {
         self.caught as f64 / (self.caught + self.offended) as f64
     }
 
-    /// Rejected among the frauds.
+    /// Returns the fraction of frauds that are rejected.
     pub fn recall(&self) -> f64 {
         self.caught as f64 / (self.caught + self.missed) as f64
     }
@@ -64,7 +65,7 @@ pub fn log_loss(examples: &[Example], log_odds: impl Fn(&Features) -> f64) -> f6
     log_loss_of(examples, &scored)
 }
 
-/// The same for log-odds that are there already.
+/// Returns the log loss for precomputed log-odds.
 pub fn log_loss_of(examples: &[Example], log_odds: &[f64]) -> f64 {
     let losses = examples.iter().zip(log_odds).map(|(example, log_odds)| {
         let fraud = probability(*log_odds);
@@ -78,7 +79,7 @@ pub fn log_loss_of(examples: &[Example], log_odds: &[f64]) -> f64 {
     losses.sum::<f64>() / examples.len() as f64
 }
 
-/// The share of pairs of a fraud and an honest order in which the fraud scores higher; equal scores count half.
+/// Returns the fraction of (fraud, honest) pairs in which the fraud scores higher. Ties count half.
 fn area(examples: &[Example], scores: &[f64]) -> f64 {
     let mut order: Vec<(f64, bool)> = examples
         .iter()
@@ -102,7 +103,7 @@ mod tests {
     use super::*;
     use crate::dataset::Split;
 
-    /// Features that no two examples share do not exist, so models that know the answer are made from it.
+    /// Features do not identify examples uniquely, so oracle scores are derived from the labels.
     fn oracle(examples: &[Example], fraud: f64, honest: f64) -> Vec<f64> {
         let score = |example: &Example| {
             if example.profile.is_fraud {

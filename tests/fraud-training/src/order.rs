@@ -1,10 +1,10 @@
-//! Makes one order of one kind of customer.
+//! Generates one order for a customer profile.
 
 use crate::profile::Profile;
 use crate::random::Random;
 use fraud_detection::model::{Shipping, Signals};
 
-/// An order that was made up. Its texts go through the same extraction as those of a checkout.
+/// A generated order. Its strings go through the same feature extraction as a real checkout's.
 #[derive(Debug, Clone)]
 pub struct Order {
     name: String,
@@ -23,7 +23,7 @@ pub struct Order {
     recent_orders: u32,
 }
 
-/// Where customers live: what they call it, its number in ISO 3166, a language, and its hours from UTC.
+/// A customer location: country name, ISO 3166 numeric code, language and UTC offset in hours.
 struct Place(&'static str, u16, &'static str, i16);
 
 const PLACES: [Place; 12] = [
@@ -65,17 +65,17 @@ const DISPOSABLE: [&str; 4] = [
     "tempmail.com",
 ];
 
-/// First digits of cards that do not say where they were issued.
+/// Card prefixes that do not reveal the issuing country.
 const SILENT_ISSUERS: [u64; 4] = [453_914, 471_660, 520_082, 541_333];
 
-/// How often a card that is not from abroad says so.
+/// The probability that a domestic card reveals its issuing country.
 const CARD_TELLS: f64 = 0.5;
 
-/// How often a device that is described says its language.
+/// The probability that a described device reports its language.
 const LANGUAGE_TELLS: f64 = 0.8;
 
 impl Order {
-    /// An order of this kind of customer.
+    /// Generates an order for this profile.
     pub fn of(profile: &Profile, random: &mut Random) -> Self {
         let place = random.pick(&PLACES);
         let elsewhere = loop {
@@ -113,7 +113,7 @@ impl Order {
         }
     }
 
-    /// What the models see.
+    /// Returns the models' input.
     pub fn signals(&self) -> Signals<'_> {
         Signals {
             name: &self.name,
@@ -168,7 +168,8 @@ fn contact(profile: &Profile, given: &str, family: &str, random: &mut Random) ->
     }
 }
 
-/// Sixteen digits; whether the last one is right is checked before anyone asks for fraud.
+/// Returns sixteen digits. The check digit is irrelevant, because it is verified before fraud
+/// detection runs.
 fn card_number(profile: &Profile, place: &Place, elsewhere: &Place, random: &mut Random) -> String {
     let country = if random.chance(profile.abroad) {
         Some(elsewhere.1)
@@ -197,7 +198,7 @@ fn shipping(profile: &Profile, random: &mut Random) -> Shipping {
     }
 }
 
-/// Night is from midnight to five, day the rest; both where the customer is.
+/// Night is midnight to five in the customer's local time, and day is the rest.
 fn hour_utc(profile: &Profile, place: &Place, random: &mut Random) -> u8 {
     let local = if random.chance(profile.night) {
         random.between(0, 4)

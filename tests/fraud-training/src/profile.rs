@@ -1,57 +1,57 @@
-//! Who orders, and how: the whole of what the generated data assume.
+//! Customer profiles: all assumptions behind the generated data.
 //!
-//! Made up, and meant to be plausible: no figure here was measured. Each kind of customer is one row of numbers, which
-//! `REPORT.md` prints. Honest kinds share every single sign with fraud (night, no device, many orders, another country):
-//! only signs that come together tell.
+//! The numbers are invented to be plausible, and none was measured. Each profile is one row of
+//! numbers, which `REPORT.md` prints. Every individual sign of fraud (night, no device, many
+//! orders, another country) also occurs in honest profiles, so only combinations are informative.
 
-/// A kind of customer. What has no unit is a probability.
+/// A customer profile. Fields without a unit are probabilities.
 #[derive(Debug, Clone, Copy)]
 pub struct Profile {
-    /// What the report calls it.
+    /// The name used in the report.
     pub name: &'static str,
-    /// Whether their orders are fraud.
+    /// Whether the profile's orders are fraud.
     pub is_fraud: bool,
-    /// Their share of all orders.
+    /// The profile's share of all orders.
     pub share: f64,
-    /// Different titles, from and to; few are more frequent than many.
+    /// The range of distinct titles. Small values are more frequent.
     pub titles: (u64, u64),
-    /// Copies of each title, likewise.
+    /// The range of copies per title, with the same skew.
     pub copies: (u64, u64),
-    /// The average price of a copy in cents, likewise.
+    /// The range of the average price per copy in cents, with the same skew.
     pub price_cents: (u64, u64),
-    /// Orders of the same contact in the hour before, from and to, likewise; if any.
+    /// The range of orders from the same contact in the previous hour, if any, with the same skew.
     pub recent: (u64, u64),
-    /// There are such orders.
+    /// The contact has ordered in the previous hour.
     pub repeats: f64,
-    /// It is night where they are.
+    /// It is night in the customer's time zone.
     pub night: f64,
-    /// The address is at a provider of throw-away ones.
+    /// The e-mail address is from a disposable provider.
     pub disposable: f64,
-    /// It is in a top-level domain that costs next to nothing.
+    /// The e-mail address has a very cheap top-level domain.
     pub cheap: f64,
-    /// It has digits.
+    /// The e-mail address contains digits.
     pub digits: f64,
-    /// It has a part of their name.
+    /// The e-mail address contains part of the customer's name.
     pub named: f64,
-    /// The card says where it was issued, and that is another country than it is billed in.
+    /// The card's issuing country is known and differs from the billing country.
     pub abroad: f64,
-    /// The device speaks the language of another country.
+    /// The device's language is that of another country.
     pub foreign: f64,
     /// The order has a billing address.
     pub address: f64,
-    /// It tells about its device.
+    /// The order describes its device.
     pub device: f64,
     /// The books are a gift.
     pub gift: f64,
-    /// They travel by express.
+    /// The order uses express shipping.
     pub express: f64,
-    /// They travel by the next day.
+    /// The order uses next-day shipping.
     pub next_day: f64,
     /// The order has a discount code.
     pub discount: f64,
 }
 
-/// An honest customer of whom nothing special is known; the other kinds differ from this one.
+/// An ordinary honest customer, the base for the other profiles.
 const READER: Profile = Profile {
     name: "reader",
     is_fraud: false,
@@ -76,7 +76,7 @@ const READER: Profile = Profile {
     discount: 0.25,
 };
 
-/// Every kind of customer.
+/// All customer profiles.
 pub const PROFILES: [Profile; 13] = [
     READER,
     Profile {

@@ -1,12 +1,13 @@
-//! Random numbers that are the same on every machine: SplitMix64, which is eight lines and passes the usual tests.
+//! Machine-independent random numbers from SplitMix64, which takes eight lines and passes the usual
+//! statistical tests.
 
 use fraud_detection::model::{exp, ln};
 
-/// A sequence of random numbers, made by its seed.
+/// A seeded random number generator.
 pub struct Random(u64);
 
 impl Random {
-    /// The sequence of a seed.
+    /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -19,28 +20,29 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// From 0 (included) to 1 (not included).
+    /// Returns a uniform value in `[0, 1)`.
     pub fn unit(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// True with this probability.
+    /// Returns true with the given probability.
     pub fn chance(&mut self, probability: f64) -> bool {
         self.unit() < probability
     }
 
-    /// A whole number from `low` to `high`, both included, each as likely.
+    /// Returns a uniform integer in `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + (self.unit() * (high - low + 1) as f64) as u64
     }
 
-    /// A whole number from `low`, at least 1, to `high`: each order of magnitude as likely, so small ones are frequent.
+    /// Returns a log-uniform integer in `low..=high`, so small values are frequent. `low` must be
+    /// at least 1.
     pub fn magnitude(&mut self, low: u64, high: u64) -> u64 {
         let (from, to) = (ln(low as f64), ln((high + 1) as f64));
         (exp(from + self.unit() * (to - from)) as u64).clamp(low, high)
     }
 
-    /// One of these, each as likely.
+    /// Picks an element uniformly at random.
     pub fn pick<'list, T>(&mut self, list: &'list [T]) -> &'list T {
         &list[self.between(0, list.len() as u64 - 1) as usize]
     }
@@ -52,7 +54,7 @@ mod tests {
 
     #[test]
     fn one_seed_makes_one_sequence() {
-        // The first numbers that the algorithm's authors give for this seed.
+        // The reference output that the algorithm's authors give for this seed.
         let mut random = Random::new(1_234_567);
         assert_eq!(random.next(), 6_457_827_717_110_365_317);
         assert_eq!(random.next(), 3_203_168_211_198_807_973);

@@ -1,4 +1,5 @@
-//! Writes `REPORT.md`: what the data assume and how good the models are on orders that neither has seen.
+//! Writes `REPORT.md`: the assumptions behind the data, and the models' performance on the held-out
+//! set.
 
 use crate::dataset::{Example, Split};
 use crate::differences::LogOdds;
@@ -7,13 +8,13 @@ use crate::profile::{PROFILES, Profile};
 use fraud_detection::model::{THRESHOLD, probability};
 use std::fmt::Write as _;
 
-/// What the versions are called.
+/// The versions' display names.
 const NAMES: [&str; 2] = ["1, logistic regression", "2, boosted trees"];
 
-/// Thresholds that are shown; the second is the one that ships.
+/// The thresholds shown. The second one ships.
 const THRESHOLDS: [f64; 3] = [0.5, THRESHOLD, 0.9];
 
-/// The whole document.
+/// Renders the document.
 pub fn document(held_out: &[Example], models: [LogOdds<'_>; 2]) -> String {
     let mut text = String::from(
         "# Models of fraud: data and figures
@@ -51,7 +52,7 @@ and goes through the very code that looks at a checkout. Every single sign of fr
     text
 }
 
-/// The rows that describe a kind of customer, with how to read them off.
+/// A row of the profile table: its title and the function that formats its cells.
 type Row = (&'static str, fn(&Profile) -> String);
 
 fn add_profiles(text: &mut String) {
@@ -96,7 +97,7 @@ fn add_profiles(text: &mut String) {
 }
 
 fn percent(share: f64) -> String {
-    // Shares have at most three digits behind the point; more are rounding.
+    // Shares have at most three decimals. Further digits are rounding error.
     format!("{} %", (share * 1000.0).round() / 10.0)
 }
 
@@ -127,7 +128,7 @@ Precision: frauds among the rejected orders. Recall: rejected ones among the fra
     }
 }
 
-/// One line of the table of figures.
+/// Formats one row of the metrics table.
 fn row(name: &str, threshold: f64, metrics: &Metrics) -> String {
     format!(
         "| {name} | {threshold} | {:.4} | {:.4} | {:.4} | {:.4} | {} | {} | {} | {} |",

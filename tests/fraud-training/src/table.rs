@@ -1,17 +1,17 @@
-//! Writes what was learnt as Rust source.
+//! Renders the trained models as Rust source.
 
 use crate::trees::Forest;
 use fraud_detection::model::{Reason, Split, Tree, Weights};
 use std::fmt::Write as _;
 
-/// The first lines of both tables.
+/// The lint attribute that precedes both tables.
 const ALLOW: &str = "#[allow(
     clippy::approx_constant,
     reason = \"a number that looks like a known one is chance\"
 )]
 ";
 
-/// `components/fraud-detection/src/model/logistic/table.rs`.
+/// Renders `components/fraud-detection/src/model/logistic/table.rs`.
 pub fn of_weights(weights: &Weights) -> String {
     let mut source = format!(
         "//! The weights of version 1. Written by `cargo run --release -p fraud-training`: change that, not this.
@@ -35,7 +35,7 @@ pub const WEIGHTS: Weights = Weights {{
     source + "    ],\n};\n"
 }
 
-/// `components/fraud-detection/src/model/trees/table.rs`.
+/// Renders `components/fraud-detection/src/model/trees/table.rs`.
 pub fn of_forest(forest: &Forest) -> String {
     let mut source = format!(
         "//! The trees of version 2. Written by `cargo run --release -p fraud-training`: change that, not this.

@@ -1,4 +1,5 @@
-//! Trains the boosted trees: each tree takes a Newton step on the log loss of those before it (as XGBoost does).
+//! Trains the boosted trees. As in XGBoost, each tree takes a Newton step on the log loss of the
+//! preceding trees.
 
 use crate::dataset::Example;
 use crate::histogram::{Bins, Sums};
@@ -7,22 +8,24 @@ use fraud_detection::model::{
     FEATURES, Features, LEAVES, Reason, SPLITS, Split, Tree, ln, probability,
 };
 
-/// Trees that are grown; as many of them ship as do best on the validation set.
+/// Number of trees to grow. The shipped model keeps the prefix that does best on the validation
+/// set.
 const TREES_MAX: usize = 48;
 
-/// How much of its step a tree takes: small steps, many trees.
+/// Learning rate: the fraction of its Newton step that a tree takes.
 const RATE: f64 = 0.3;
 
-/// Added to the curvature of a leaf, so that leaves with few examples say little.
+/// L2 regularization: added to a leaf's curvature to shrink leaves with few examples.
 const PENALTY: f64 = 5.0;
 
-/// Curvature that each side of a split needs: about this many examples of which the trees before are unsure.
+/// Minimum curvature on each side of a split: roughly the number of examples that the preceding
+/// trees are uncertain about.
 const CURVATURE_MIN: f64 = 4.0;
 
-/// What a split has to gain.
+/// Minimum gain of a split.
 const GAIN_MIN: f64 = 1.0;
 
-/// What the trees have learnt.
+/// The trained ensemble.
 #[derive(Debug, Clone)]
 pub struct Forest {
     /// The log-odds before the first tree.
@@ -32,14 +35,14 @@ pub struct Forest {
 }
 
 impl Forest {
-    /// The log-odds that an order with these features is fraud.
+    /// Returns the log-odds that an order with these features is fraudulent.
     pub fn log_odds(&self, features: &Features) -> f64 {
         let values = self.trees.iter().map(|tree| tree.value(features));
         values.fold(self.base, |sum, value| sum + value)
     }
 }
 
-/// Learns from `training`, with as many trees as do best on `validation`.
+/// Trains on `training` and keeps the number of trees that does best on `validation`.
 pub fn train(training: &[Example], validation: &[Example]) -> Forest {
     let bins = Bins::of(training);
     let rows: Vec<[u8; FEATURES]> = training.iter().map(|one| bins.row(&one.features)).collect();
@@ -81,7 +84,7 @@ pub fn train(training: &[Example], validation: &[Example]) -> Forest {
     Forest { base, trees }
 }
 
-/// The log-odds of fraud if nothing else is known, to four decimals.
+/// Returns the prior log-odds of fraud, rounded to four decimals.
 fn base(training: &[Example]) -> f64 {
     let frauds: f64 = training.iter().map(Example::label).sum();
     let odds = frauds / (training.len() as f64 - frauds);
@@ -95,22 +98,22 @@ struct Grower<'data> {
     slopes: &'data [Sums],
 }
 
-/// A node that is to be split or to become a leaf.
+/// A node that will be split or become a leaf.
 struct Node {
-    /// Its place: questions first, then leaves.
+    /// Index in the tree: splits first, then leaves.
     at: usize,
-    /// The examples that come here.
+    /// The examples that reach this node.
     examples: Vec<u32>,
-    /// Between these its value has to lie, so that a suspicious sign never lowers the score.
+    /// Bounds on the node's value, which ensure that a suspicious feature never lowers the score.
     bounds: (f64, f64),
 }
 
-/// The best question for a node.
+/// The best split for a node.
 struct Choice {
     gain: f64,
     feature: usize,
     bin: u8,
-    /// Values of the two sides, halfway between which their bounds meet.
+    /// Values of the two children. Their bounds meet at the midpoint.
     values: (f64, f64),
 }
 
@@ -213,12 +216,12 @@ impl Grower<'_> {
     }
 }
 
-/// The value of a leaf: where the parabola through slope and curvature is lowest.
+/// Returns the leaf value that minimizes the second-order approximation of the loss.
 fn value(sums: Sums) -> f64 {
     -sums.slope / (sums.curvature + PENALTY)
 }
 
-/// How much a leaf with this value lowers the loss.
+/// Returns the loss reduction of a leaf with this value.
 fn gain(sums: Sums, value: f64) -> f64 {
     -(sums.slope * value + (sums.curvature + PENALTY) * value * value / 2.0)
 }
@@ -227,7 +230,8 @@ fn bounded(value: f64, (low, high): (f64, f64)) -> f64 {
     value.max(low).min(high)
 }
 
-/// Whether more of it can only make an order more suspicious. What is bought, and how, can speak for or against.
+/// Returns whether the feature is monotonic: a higher value can only make an order more suspicious.
+/// The contents and options of an order can count either way.
 fn is_suspicious(reason: Reason) -> bool {
     match reason {
         Reason::CardCountry

@@ -1,4 +1,4 @@
-//! What ships is what the training makes, and does what the documents say.
+//! Checks that the shipped models match the training output and behave as documented.
 
 use fraud_detection::model::{Logistic, Model, THRESHOLD, Trees, assess};
 use fraud_training::dataset::{Example, Split};
@@ -17,7 +17,7 @@ fn training_again_writes_the_same_bytes() {
     }
 }
 
-/// Precision, recall and area of a model that ships.
+/// Returns the precision, recall and AUC of a shipped model.
 fn figures<M: Model>(held_out: &[Example]) -> [f64; 3] {
     let metrics = Metrics::of(held_out, M::log_odds, THRESHOLD);
     [metrics.precision(), metrics.recall(), metrics.area]

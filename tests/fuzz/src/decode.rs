@@ -1,29 +1,30 @@
-//! Messages of other hosts and programs: `codec`.
+//! Fuzzes `codec`, which decodes messages from peers and API clients.
 
 use crate::message;
 use bookshop_host::values::codec::MessageType;
 use bookshop_host::values::payload::values_bytes;
 use wasmtime::component::Val;
 
-/// The limit of these messages. Small, so that a fuzzer comes to it.
+/// Message size limit. Small, so that the fuzzer reaches it.
 const BYTES_MAX: usize = 1 << 14;
 
-/// What the values of one message may take in memory, as `codec` promises for every limit up to a megabyte.
+/// Maximum memory for the values of one message. `codec` guarantees this for any limit up to a
+/// megabyte.
 const MEMORY_BYTES_MAX: usize = 64 << 20;
 
-/// Reads a message: the first bytes of `input` choose its type, the rest is the message.
+/// Decodes a message. The first bytes of `input` select the type, and the rest is the message.
 ///
 /// # Panics
-/// A promise of the decoder is broken.
+/// The decoder violates one of its guarantees.
 pub fn decode(input: &[u8]) {
     let (ty, body) = message::of_input(input);
     check_bytes(&ty, body);
 }
 
-/// Reads `bytes` as a message of this type; whether they are one.
+/// Decodes `bytes` as a message of type `ty` and returns whether they are valid.
 ///
 /// # Panics
-/// It exceeds a bound, an error names no place, or what was read cannot be written and read again.
+/// A bound is exceeded, an error has no byte offset, or the decoded values do not round-trip.
 pub fn check_bytes(ty: &MessageType, bytes: &[u8]) -> bool {
     let values = match ty.decode(bytes, BYTES_MAX) {
         Ok(values) => values,
@@ -43,7 +44,7 @@ pub fn check_bytes(ty: &MessageType, bytes: &[u8]) -> bool {
     true
 }
 
-/// What a value takes in memory besides itself.
+/// Returns the heap memory that a value owns.
 fn memory_bytes(value: &Val) -> usize {
     let boxed = |value: &Option<Box<Val>>| {
         value

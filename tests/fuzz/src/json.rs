@@ -1,4 +1,4 @@
-//! JSON from people and scripts: `json`, for types of every kind.
+//! Fuzzes `json`, which converts user-supplied JSON, with every kind of type.
 
 use bookshop_host::values::json::{from_json, to_json};
 use std::sync::OnceLock;
@@ -6,10 +6,10 @@ use wasmtime::component::Component;
 use wasmtime::component::types::{ComponentItem, Type};
 use wasmtime::{Config, Engine};
 
-/// How many types there are for an input to choose from.
+/// Number of types that an input can select.
 pub const TYPES: usize = 9;
 
-/// A component without code whose import has a parameter of each type.
+/// A component without code. Its import has one parameter of each type.
 const COMPONENT: &str = r#"(component
     (type $item' (record (field "id" string) (field "count" u8) (field "note" (option string))))
     (import "item" (type $item (eq $item')))
@@ -43,10 +43,10 @@ fn types() -> &'static [Type] {
     })
 }
 
-/// Reads JSON as a value: the first byte of `input` chooses the type, the rest is the text.
+/// Converts JSON to a value. The first byte of `input` selects the type, and the rest is the JSON.
 ///
 /// # Panics
-/// What was read cannot be written and read again.
+/// The value does not round-trip.
 pub fn json(input: &[u8]) {
     let Some((choice, text)) = input.split_first() else {
         return;

@@ -1,7 +1,8 @@
-//! What reads bytes from outside, one function each: bytes in, nothing out, a panic if a promise is broken.
+//! One fuzz function for each parser of untrusted input. Each takes bytes and panics if the parser
+//! violates a guarantee.
 //!
-//! The same functions serve cargo-fuzz (`fuzz_targets/`) and the bounded run of `cargo test` (`tests/`).
-//! A new reader gets a module here, a target there and a test.
+//! Both cargo-fuzz (`fuzz_targets/`) and the bounded run of `cargo test` (`tests/`) use these
+//! functions. A new parser needs a module here, a fuzz target and a test.
 
 mod decode;
 mod json;

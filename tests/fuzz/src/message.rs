@@ -1,17 +1,18 @@
-//! The type of a message, chosen by bytes.
+//! Derives a message type from input bytes.
 
 use bookshop_host::values::codec::{MessageType, Shape};
 
-/// The first bytes of an input choose the type, the others are the message.
+/// Number of leading input bytes that select the type. The rest is the message.
 pub const TYPE_BYTES: usize = 32;
 
-/// Types within types within types. More would only make most inputs fail sooner.
+/// Maximum nesting depth of types. More would only make most inputs fail sooner.
 const DEPTH_MAX: usize = 5;
 
-/// Counts of lists of fixed length: those that people write, and the most absurd one.
+/// Lengths of fixed-length lists: typical ones and the extreme.
 const FIXED_COUNTS: [u32; 8] = [0, 1, 2, 3, 5, 8, 1000, u32::MAX];
 
-/// The type that the first bytes of `input` stand for, and the rest of it. Missing bytes are zero.
+/// Returns the type that the first bytes of `input` select, and the remaining bytes. Missing bytes
+/// count as zero.
 #[must_use]
 pub fn of_input(input: &[u8]) -> (MessageType, &[u8]) {
     let (head, body) = input.split_at(input.len().min(TYPE_BYTES));
@@ -24,7 +25,7 @@ pub fn of_input(input: &[u8]) -> (MessageType, &[u8]) {
 struct Choices<'bytes>(&'bytes [u8]);
 
 impl Choices<'_> {
-    /// A number below `count`.
+    /// Returns a number below `count`.
     fn next(&mut self, count: usize) -> usize {
         let Some((first, rest)) = self.0.split_first() else {
             return 0;

@@ -1,4 +1,5 @@
-//! What other hosts send to replicas: `replica::message`, `replica::network` and the frames around them.
+//! Fuzzes the messages that replicas receive from peers: `replica::message`, `replica::network` and
+//! their framing.
 
 use bookshop_host::replica::identity::Identity;
 use bookshop_host::replica::message::{self, CONTEXT_BYTES_MAX, ENTRIES_MAX};
@@ -6,10 +7,10 @@ use bookshop_host::replica::network::{CHUNK_BYTES_MAX, ChunkRequest};
 use bookshop_host::transport::replicas::frame;
 use bytes::Bytes;
 
-/// Reads everything that a replica is sent; whether the bytes are a message.
+/// Runs every parser of replica input and returns whether the bytes are a valid message.
 ///
 /// # Panics
-/// It exceeds a bound, or what was read cannot be written and read again.
+/// A bound is exceeded, or the decoded message does not round-trip.
 pub fn replica(input: &[u8]) -> bool {
     let bytes = Bytes::copy_from_slice(input);
     if let Ok((service, rest)) = frame::read_message(bytes.clone()) {

@@ -1,14 +1,15 @@
-//! Files that somebody hands in: the cluster file, and the components and database addresses it names.
+//! Fuzzes user-supplied files: the cluster file, and the components and database addresses it
+//! names.
 
 use bookshop_host::component::check_header;
 use bookshop_host::config::Config;
 use bookshop_host::config::postgres::Address;
 use std::path::Path;
 
-/// Reads a cluster file.
+/// Parses a cluster file.
 ///
 /// # Panics
-/// A file is refused without a word.
+/// A file is rejected with an empty error message.
 pub fn config(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
     if let Err(error) = Config::parse(Path::new("config/cluster.toml"), &text) {
@@ -16,10 +17,10 @@ pub fn config(input: &[u8]) {
     }
 }
 
-/// Looks at the first bytes of a component.
+/// Checks the header of a component.
 ///
 /// # Panics
-/// What does not begin as WebAssembly does is taken for a component.
+/// Input without the WebAssembly magic number is accepted as a component.
 pub fn component_header(input: &[u8]) {
     let checked = check_header(Path::new("a.wasm"), input);
     assert!(checked.is_err() || input.starts_with(b"\0asm"));

@@ -1,4 +1,4 @@
-//! Who gets through to the admin interface, and who keeps whom waiting there.
+//! Access control on the admin interface, and isolation from clients that tie up connections.
 
 use crate::hostile_host::{assert_parts, neighbour};
 use crate::outside::with_users;
@@ -16,7 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A user that is neither root nor runs tests.
+/// A user ID that is neither root nor the user running the tests.
 const SOMEBODY: u32 = 4242;
 
 async fn started(os: Os, keys: &str) -> (TestHost, std::path::PathBuf) {
@@ -89,7 +89,8 @@ async fn who_only_reads_changes_nothing_and_changes_are_written_down() {
     host.host.stop().await;
 }
 
-/// As on systems that do not list sockets: the command finds the token where the host says it is.
+/// On systems that do not list sockets, the CLI reads the token from the path that the host
+/// reports.
 #[tokio::test]
 async fn where_nobody_tells_users_apart_the_token_decides() {
     let unknown = |_| Err(io::ErrorKind::Unsupported.into());
@@ -99,12 +100,12 @@ async fn where_nobody_tells_users_apart_the_token_decides() {
     host.stop().await;
 }
 
-/// Connections that begin with these bytes and then stand still.
+/// Opens connections that send `bytes` and then stall.
 async fn stand_still(address: SocketAddr, count: usize, bytes: &str) -> Vec<TcpStream> {
     let mut streams = Vec::new();
     for _ in 0..count {
         let mut stream = TcpStream::connect(address).await.expect("the host listens");
-        // Beyond what it takes, the host closes them.
+        // The host closes connections beyond its limit.
         let _ = stream.write_all(bytes.as_bytes()).await;
         streams.push(stream);
     }
@@ -154,7 +155,7 @@ async fn uploads_that_stand_still_keep_nobody_out() {
     host.stop().await;
 }
 
-/// The whole answer to a GET of HTTP/1.0 with these header lines.
+/// Sends an HTTP/1.0 GET with these header lines and returns the raw response.
 pub async fn get(address: SocketAddr, path: &str, headers: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(address).await?;
     let request = format!("GET {path} HTTP/1.0\r\n{headers}\r\n");
@@ -175,7 +176,7 @@ async fn probes_and_token_holders_may_ask_by_name() {
         ("/livez", name, "200"),
         ("/livez", "", "200"),
         ("/metrics", bearer.as_str(), "200"),
-        // The user of the connection does not count: it may be a browser with a page that pointed its name here.
+        // The connection's user is not enough: it could be a browser under a DNS rebinding attack.
         ("/metrics", name, "400"),
         ("/metrics", page.as_str(), "400"),
     ] {

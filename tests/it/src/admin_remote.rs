@@ -1,4 +1,5 @@
-//! An admin address that other machines reach: over TLS, for those whose certificate or token is known. The other machines are this one, under their addresses.
+//! An admin address that other machines can reach: it uses TLS and requires a known certificate or
+//! token. The tests emulate remote addresses on the local machine.
 
 use crate::cluster::free_ports;
 use crate::hostile_host::neighbour;
@@ -13,19 +14,19 @@ use std::path::Path;
 use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(30);
-/// A user that is neither root nor runs tests.
+/// A user ID that is neither root nor the user running the tests.
 const SOMEBODY: u32 = 4242;
 
 #[tokio::test]
 async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
-    // One of those that are set aside for documentation: nothing has it.
+    // Reserved for documentation, so no machine has this address.
     let remote = "192.0.2.1";
     let os = with_address(remote.parse().expect("an address"), SOMEBODY);
     let (name, folder) = (unique("host"), data().join("certs"));
     let keys = format!("operators = [\"ann-{name}\"]\nreaders = [\"bob-{name}\"]");
     let port = free_ports(1)[0];
     let plain = cluster_file(&name, &neighbour());
-    // The authority of all tests, which is not made for addresses of other machines.
+    // Create the CA that all tests share. It is not created automatically for remote addresses.
     let config = Config::parse(Path::new("test.toml"), &plain).expect("it is right");
     prepare(&config, &os).expect("the folder can be written");
     let file = plain
@@ -70,10 +71,10 @@ async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
     let token = read_token(&data().join(&name).join("read-token"), &os).expect("it made one");
     let shown = request_with(Some(&token), &os, carl, "/v1/status", None, PATIENCE).await;
     assert_eq!(shown.expect("it answers").0, 200);
-    // Hosts know each other.
+    // Hosts trust each other.
     let host_itself = place(&Identity::host(&cluster, &own));
     assert_eq!(change(&host_itself).await, 200);
-    // In the clear there is nothing.
+    // Plaintext requests fail.
     assert!(
         request(&os, address, "/livez", None, PATIENCE)
             .await

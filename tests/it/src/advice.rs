@@ -1,4 +1,5 @@
-//! Messages that say what to do: whoever does it gets further. A message with a remedy that no row of [`ADVICE`] has tried may lead nowhere.
+//! Checks that following the advice in an error message fixes the problem. Advice without a row in
+//! [`ADVICE`] is untested and may not work.
 
 use crate::cluster::{free_ports, until};
 use crate::durable_hosts::{Hosts, KEYS};
@@ -6,15 +7,16 @@ use crate::groups_scene::{leader, operate, queue, run};
 use std::net::TcpListener;
 use std::path::PathBuf;
 
-/// A mistake, what the program says of it, and what somebody does who reads that.
+/// A mistake, the resulting advice, and the fix that a user would make after reading it.
 struct Advice {
     /// Makes the mistake.
     mistake: fn(&mut Scene),
-    /// What is tried then, and again in the end: a command, in which FILE is the cluster file and BACKUP a backup, or `start` for starting the host.
+    /// The command to run after the mistake and again after the fix. FILE stands for the cluster
+    /// file and BACKUP for a backup. `start` starts the host.
     tried: &'static str,
-    /// What the message says to do.
+    /// The expected advice.
     says: &'static str,
-    /// Does that, and nothing else.
+    /// Follows the advice and does nothing else.
     done: fn(&mut Scene),
 }
 
@@ -67,11 +69,11 @@ const ADVICE: &[Advice] = &[
     },
 ];
 
-/// A host that does not run and keeps something, and a backup of that.
+/// A stopped host with stored data, and a backup of that data.
 struct Scene {
     hosts: Hosts,
     backup: PathBuf,
-    /// What somebody else listens on.
+    /// A listener that occupies the host's port.
     taken: Option<TcpListener>,
 }
 
@@ -82,7 +84,7 @@ impl Scene {
         std::fs::write(&self.hosts.file, text.replace(from, to)).expect("it can be written");
     }
 
-    /// Whether it works, and what was said.
+    /// Returns whether the command succeeded, and its output.
     async fn try_it(&mut self, tried: &str) -> (bool, String) {
         if tried == "start" {
             return self.start().await;

@@ -1,4 +1,4 @@
-//! The api endpoint as programs outside see it: requests as they go over the wire, and what comes back.
+//! The API endpoint as external clients see it: raw requests and responses.
 
 use crate::hostile_host::{assert_neighbour_serves, assert_parts, hostile, neighbour};
 use crate::paths::guest;
@@ -12,20 +12,19 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 use tokio::io::AsyncWriteExt;
 
-/// A connection to the api.
 async fn connect(host: &TestHost) -> TcpStream {
     let stream = host.os.network.connect(host.host.api).await;
     stream.expect("the host listens")
 }
 
-/// Sends these bytes and reads the answer.
+/// Sends raw bytes and reads the response.
 async fn send(host: &TestHost, request: &[u8]) -> Reply {
     let mut stream = connect(host).await;
     stream.write_all(request).await.expect("the host reads");
     Reply::read(&mut stream).await
 }
 
-/// `head` is the request line and headers, each with its line end.
+/// Sends a request. `head` holds the request line and headers, each with its line ending.
 pub async fn request(host: &TestHost, head: &str, body: &[u8]) -> Reply {
     let length = body.len();
     let head = format!(
@@ -38,13 +37,13 @@ pub async fn get(host: &TestHost, path: &str) -> Reply {
     request(host, &format!("GET {path} HTTP/1.1\r\n"), b"").await
 }
 
-/// A call with JSON; `path` is what follows `/call/`.
+/// Calls a function with a JSON body. `path` is the part after `/call/`.
 pub async fn call(host: &TestHost, path: &str, body: &str) -> Reply {
     let head = format!("POST /call/{path} HTTP/1.1\r\nContent-Type: application/json\r\n");
     request(host, &head, body.as_bytes()).await
 }
 
-/// A call in another form.
+/// Calls a function with custom headers and body.
 pub async fn call_as(host: &TestHost, path: &str, headers: &str, body: &[u8]) -> Reply {
     request(
         host,
@@ -89,7 +88,7 @@ async fn arguments_are_json_in_order_or_by_name() {
         &call(&host, "neighbour/try-ping", "[41]").await,
         &json!({ "ok": 41 }),
     );
-    // No parameter, no result, and an option that is left out.
+    // No parameters, no result, and an omitted option.
     assert_result(&call(&host, "hostile/count", "").await, &json!(0));
     assert_result(&call(&host, "hostile/count", "{}").await, &json!(0));
     assert_result(&call(&host, "hostile/nap", "[1]").await, &Value::Null);
@@ -128,7 +127,7 @@ async fn a_function_is_named_by_interface_or_service_and_the_version_may_be_left
         let reply = call(&host, &format!("{target}/ping"), "[7]").await;
         assert_result(&reply, &json!(7));
     }
-    // curl -d says that everything is a web form, and other programs say nothing.
+    // `curl -d` labels every body as a web form, and other clients send no content type.
     for media in [
         "Content-Type: application/x-www-form-urlencoded\r\n",
         "Content-Type: text/json; charset=utf-8\r\n",
@@ -229,7 +228,7 @@ async fn what_does_not_exist_is_not_found_with_what_does() {
         "ambiguous",
         &["several services export", which],
     );
-    // The platform's interfaces are not for others to call.
+    // Platform interfaces cannot be called from outside.
     let reply = call(&host, "wasi:http/incoming-handler/handle", "[]").await;
     assert_error(&reply, 404, "not-found", &["no service"]);
 
@@ -248,13 +247,13 @@ async fn a_body_beyond_the_limit_is_refused_unread() {
     let host = hostile(r#"limits = { arguments = "1KiB" }"#).await;
     let head = "POST /call/hostile/echo HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n";
     let says = ["8192 bytes", "limits.arguments of hostile"];
-    // By what it says, however much that is: nothing of it has come.
+    // Rejected on the declared length, however large, before any of the body arrives.
     for length in ["8193", "1073741824", "9223372036854775807"] {
         let announced = format!("{head}Content-Length: {length}\r\n\r\n");
         let reply = send(&host, announced.as_bytes()).await;
         assert_error(&reply, 413, "too-large", &says);
     }
-    // By what comes, without a word on how much that will be.
+    // Without a declared length, rejected on the bytes received.
     let mut streamed = format!("{head}Transfer-Encoding: chunked\r\n\r\n").into_bytes();
     for _ in 0..8 {
         streamed.extend_from_slice(b"400\r\n");
@@ -263,7 +262,7 @@ async fn a_body_beyond_the_limit_is_refused_unread() {
     }
     streamed.extend_from_slice(b"1\r\n \r\n");
     assert_error(&send(&host, &streamed).await, 413, "too-large", &says);
-    // Text may be larger than the values; those are counted by themselves.
+    // The JSON may be larger than the values, whose size is checked separately.
     let many = json!([vec![0; 1_025]]).to_string();
     let reply = call(&host, "hostile/echo", &many).await;
     assert_error(
@@ -319,7 +318,7 @@ async fn a_trace_is_continued_and_named_in_every_answer() {
     assert_ne!(span, "00f067aa0ba902b7", "the call is one of its own");
     let reply = call_as(&host, "hostile/trap", &header, b"[]").await;
     assert_eq!((reply.status, named(&reply).0.as_str()), (502, TRACE));
-    // What is no trace is no reason to refuse: the call begins one.
+    // An invalid trace header is not an error: the call starts a new trace.
     let header = header.replace("-01\r\n", "\r\n");
     let reply = call_as(&host, "neighbour/ping", &header, b"[1]").await;
     assert_eq!(reply.status, 200);
@@ -399,7 +398,7 @@ async fn the_endpoint_says_what_can_be_called_wherever_it_runs() {
 
     let reply = get(&host, "/types/away/pong").await;
     assert_error(&reply, 404, "not-found", &["it exports no function pong"]);
-    // Its arguments are checked here, before anybody is asked to run it.
+    // Arguments are checked locally before the call is forwarded.
     let reply = call(&host, "away/ping", "[\"one\"]").await;
     assert_error(&reply, 400, "incompatible", &["argument value of"]);
     host.stop().await;
@@ -479,12 +478,12 @@ async fn what_is_no_http_is_a_bad_request_and_harms_nobody() {
         let reply = send(&host, garbage).await;
         assert_eq!(reply.status, 400, "{reply:?}");
     }
-    // HTTP/2 until its first frame, which is nonsense: the host says goodbye and closes.
+    // A valid HTTP/2 preface followed by an invalid frame: the host sends GOAWAY and closes.
     let mut stream = connect(&host).await;
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nnonsense, and more of it";
     stream.write_all(preface).await.expect("the host reads");
     let mut answer = Vec::new();
-    // A reset is as good an end as any other.
+    // A reset also counts as closing.
     let closed = tokio::io::AsyncReadExt::read_to_end(&mut stream, &mut answer);
     let _ = tokio::time::timeout(crate::cluster::PATIENCE, closed)
         .await

@@ -1,4 +1,4 @@
-//! The Rust client against real hosts: many calls on one connection, values, and everything that can go wrong.
+//! The Rust client against real hosts: multiplexed calls, values and failure modes.
 
 use crate::cluster::{Cluster, PATIENCE, kill, until};
 use crate::hostile_host::{hostile, neighbour};
@@ -38,7 +38,6 @@ async fn many_calls_share_a_connection_and_come_back_in_any_order() {
     host.stop().await;
 }
 
-/// The value with these fields.
 fn record(fields: &[(&str, Val)]) -> Val {
     let field = |(name, value): &(&str, Val)| ((*name).to_owned(), value.clone());
     Val::Record(fields.iter().map(field).collect())
@@ -104,7 +103,7 @@ async fn values_go_and_come_back_as_they_were() {
     host.stop().await;
 }
 
-/// The failure of a call of the hostile guest.
+/// Calls the hostile guest and returns the expected error.
 async fn refused(
     host: &TestHost,
     function: &str,
@@ -177,7 +176,7 @@ async fn types_that_were_received_are_the_types_of_the_function() {
         .await
         .expect("a function");
     assert_ne!(nap.arguments().hash(), other.arguments().hash());
-    // The same parts, received, are the same type.
+    // A type rebuilt from the received parts has the same hash.
     let received = MessageType::new(nap.arguments().parts().to_vec());
     assert_eq!(received.hash(), nap.arguments().hash());
     host.stop().await;
@@ -226,7 +225,7 @@ async fn a_host_that_is_killed_in_the_middle_of_a_call_may_have_executed_it() {
         ),
         "{lost:?}"
     );
-    // The connection is used up: what never left was not executed.
+    // The connection is dead, so this call is never sent and cannot have been executed.
     let after = client
         .call_json("hostile", "nap", &json!([1]), &options())
         .await;
@@ -296,7 +295,8 @@ async fn a_host_that_says_nothing_is_a_timeout_and_no_host_is_no_connection() {
     assert!(matches!(nobody, Err(ClientError::Connect { .. })));
 }
 
-/// A program that answers with the opening of HTTP/2 and then nonsense; one that speaks HTTP/1.1 only is the admin interface.
+/// Connects the HTTP/2 client to a server that is not the API: the admin interface, which only
+/// supports HTTP/1.1.
 #[tokio::test]
 async fn what_is_no_api_is_no_answer() {
     let host = TestHost::start(&neighbour()).await;

@@ -1,4 +1,5 @@
-//! What the api endpoint hands to the router and what it makes of its failures: an endpoint over a [`Dispatch`] of the test's own.
+//! Checks what the API endpoint passes to the router and how it reports the router's errors, using
+//! a mock [`Dispatch`].
 
 use crate::hostile_host::neighbour;
 use crate::test_host::TestHost;
@@ -18,7 +19,7 @@ fn options() -> CallOptions {
     CallOptions::default()
 }
 
-/// Answers every call with the same failure, and remembers what it was asked.
+/// Fails every call with the same error and records the envelopes.
 struct Failing {
     error: Mutex<CallError>,
     asked: Mutex<Vec<Envelope>>,
@@ -35,7 +36,7 @@ impl Dispatch for Failing {
     }
 }
 
-/// An endpoint over the services of a host whose calls all fail, and a client of it.
+/// An endpoint for a host's services on which every call fails, and a client connected to it.
 struct FailingApi {
     dispatch: Arc<Failing>,
     client: Client,
@@ -44,7 +45,7 @@ struct FailingApi {
 }
 
 impl FailingApi {
-    /// The envelopes of all calls so far.
+    /// Returns the envelopes of all calls so far.
     fn asked(&self) -> Vec<Envelope> {
         let asked = self.dispatch.asked.lock();
         asked.expect("no test panics here").clone()
@@ -203,7 +204,7 @@ async fn a_call_carries_its_key_its_caller_and_its_time() {
             asked.iter().all(|envelope| &*envelope.caller == name),
             "{asked:?}"
         );
-        // The second has the service's own limit, 5 s.
+        // The second call gets the service's own limit of 5 s.
         for (envelope, time) in asked.iter().zip([1_234, 5_000].map(Duration::from_millis)) {
             assert!(
                 (before + time..=after + time).contains(&envelope.deadline),

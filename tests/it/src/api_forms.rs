@@ -1,4 +1,4 @@
-//! Arguments and results in forms other than JSON: WAVE texts and binary values.
+//! Arguments and results in formats other than JSON: WAVE and binary values.
 
 use crate::api::{assert_error, call_as, get, value};
 use crate::hostile_host::{assert_neighbour_serves, assert_parts, hostile, neighbour};
@@ -68,7 +68,7 @@ async fn values_of_other_types_and_garbage_are_refused() {
         let reply = values(header, &[3, 7, 8, 9]).await;
         assert_error(&reply, 400, "malformed", &[TYPE_HEADER, "GET /types"]);
     }
-    // Too short, too long, and a gigabyte that is only spoken of.
+    // Too short, too long, and a declared length of a gigabyte without the data.
     for garbage in [&[][..], &[3, 7], &[1, 7, 8], &[0xff, 0xff, 0xff, 0xff, 3]] {
         let reply = values(&typed(&hash), garbage).await;
         assert_error(&reply, 400, "malformed", &["the body is not the values"]);

@@ -1,4 +1,5 @@
-//! Clients of the api that stand still, trickle, send nonsense or too much, each beside a polite one whose answers are what counts.
+//! API clients that stall, trickle, or send garbage or too much. Each test checks that a
+//! well-behaved client is still served.
 
 use crate::api::{assert_error, call, request, value};
 use crate::between_stranger::{PREFACE, noise, throw};
@@ -86,7 +87,7 @@ async fn a_body_may_come_in_any_pieces_and_an_answer_be_read_as_slowly() {
     };
     assert_eq!(while_neighbour_serves(&host, frames).await, 200);
 
-    // Large answers that are asked for and left alone.
+    // Request large responses and leave them unread.
     let echo = json!([vec![1; 30_000]]).to_string();
     let unread = async {
         let mut unread = Vec::new();
@@ -104,7 +105,7 @@ async fn a_body_may_come_in_any_pieces_and_an_answer_be_read_as_slowly() {
         unread
     };
     let mut unread = while_neighbour_serves(&host, unread).await;
-    // One that reads after all, a little at a time, gets the whole.
+    // A client that eventually reads in small pieces gets the whole response.
     let mut slow = unread.swap_remove(0);
     let mut answer = Vec::new();
     let mut buffer = [0; 1_000];

@@ -1,4 +1,4 @@
-//! Backups on their way through pipes, and into clusters that are others than those they are of.
+//! Backups through pipes, and restores into a different cluster.
 
 use crate::cluster::{PATIENCE, until};
 use crate::durable_hosts::{Hosts, KEYS};
@@ -9,13 +9,13 @@ use std::process::Stdio;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
-/// Hosts that keep the state of their cluster themselves, with a queue on the first.
+/// Prepares hosts that replicate the cluster's control state, with a queue on the first host.
 fn prepare(hosts: &[&'static str]) -> Hosts {
     let keys = format!("{KEYS}control = true\n");
     Hosts::prepare(hosts, &keys, &queue(&hosts[..1]))
 }
 
-/// A backup as it comes out of standard output, and what was said beside it.
+/// Runs `backup -` and returns the backup from stdout, and stderr.
 async fn backup(hosts: &Hosts, services: &[&str]) -> (Vec<u8>, String) {
     let admin = hosts.address(HOSTS[0]).admin.to_string();
     let output = Command::new(paths::program())
@@ -28,7 +28,7 @@ async fn backup(hosts: &Hosts, services: &[&str]) -> (Vec<u8>, String) {
     (output.stdout, said)
 }
 
-/// Begins with what comes through a pipe.
+/// Restores a backup from stdin.
 async fn restore(hosts: &Hosts, backup: &[u8]) -> (Option<i32>, String) {
     let mut restoring = Command::new(paths::program())
         .args(["restore", "-"])
@@ -55,12 +55,12 @@ async fn a_backup_goes_through_a_pipe_into_another_cluster_and_brings_no_cluster
     enqueue(&old, "alpha", "one").await;
     let (own, said) = backup(&old, &[]).await;
     assert!(said.contains(QUEUE) && !said.contains("control"), "{said}");
-    // Earlier versions always took the state of the cluster along.
+    // Backups from earlier versions always include the control state.
     let (all, said) = backup(&old, &["control", QUEUE]).await;
     assert!(said.contains("control") && all.len() > own.len(), "{said}");
     old.stop("alpha").await;
 
-    // Another name, more hosts, other addresses.
+    // A different cluster name, more hosts and different addresses.
     let mut new = prepare(&["beta", "gamma"]);
     let text = std::fs::read_to_string(&new.file).expect("it was written");
     let text = text.replace("name = \"test\"", "name = \"other\"");

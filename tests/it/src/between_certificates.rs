@@ -1,4 +1,5 @@
-//! Who may connect between hosts: papers that are missing, foreign, of the wrong kind or revoked, and papers that change.
+//! Peer authentication: certificates that are missing, foreign, of the wrong kind, revoked or
+//! rotated.
 
 use crate::between_cluster::{
     assert_says, assert_unavailable, call, certs, placed, shop_with, start, until_link, until_log,
@@ -25,7 +26,7 @@ async fn nobody_without_the_papers_of_a_host_gets_in_and_the_log_says_why() {
     let own = certificates(&cluster.file);
     let same_name = other_authority(&cluster.file, "test", &["alpha", "beta"]);
     certs(&cluster, "issue", &["reports", "--client"]).await;
-    // The same authority signs for a host of another cluster.
+    // The same CA signs a certificate for a host of another cluster.
     let copied = cluster.file.with_file_name("certs-copied");
     std::fs::create_dir_all(&copied).expect("the folder can be made");
     for file in ["authority.pem", "authority-key.pem"] {
@@ -115,7 +116,7 @@ async fn certificates_are_replaced_under_checkouts_and_none_of_them_fails() {
             (shown(beta, Papers::read(&folder, "alpha")).await != old).then_some(())
         })
         .await;
-        // Alpha may be up to a second behind, and connections change hands only then.
+        // Alpha may lag by up to a second, and connections only switch over after that.
         for host in ["alpha", "beta"] {
             until_log(&cluster, host, &["took new certificates"]).await;
         }
@@ -146,7 +147,7 @@ async fn clusters_that_are_given_each_others_ports_do_not_talk() {
         let (file, mut addresses) = write_config(&["alpha", "beta"], &echo_on_beta());
         let text = std::fs::read_to_string(&file).expect("the file is there");
         let text = text.replace("name = \"test\"", &format!("name = \"{name}\""));
-        // Their beta is where ours is.
+        // Give their beta the address of ours.
         let (wrong, right) = (
             addresses[1].peer.to_string(),
             ours.host("beta").peer.to_string(),

@@ -1,4 +1,5 @@
-//! The bookshop spread over hosts, as its operator and its customers see it when hosts come and go.
+//! The bookshop spread over several hosts, as operators and customers see it while hosts stop and
+//! start.
 
 use crate::between_cluster::{AT_ONCE, assert_says, command, shop_with, start, timed, until_link};
 use crate::cluster::{Cluster, until};
@@ -8,7 +9,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// The limit of a checkout: nothing in the test's file says otherwise.
+/// The default time limit of a checkout, which the test's cluster file does not override.
 const CHECKOUT_TIME: Duration = Duration::from_secs(5);
 
 async fn checkout(cluster: &Cluster, host: &str) -> (u16, Value, Duration) {
@@ -56,7 +57,7 @@ async fn a_checkout_goes_on_through_another_host_and_says_what_is_missing_when_t
     cluster.terminate().await;
 }
 
-/// The answer to a request as it came over the wire.
+/// Sends a request and returns the raw response head and body.
 async fn get(cluster: &Cluster, host: &str, request: &str) -> (String, Vec<u8>) {
     let address = cluster.host(host).http;
     let mut stream = TcpStream::connect(address).await.expect("the host listens");
@@ -94,7 +95,8 @@ async fn a_host_hands_requests_to_the_host_that_runs_their_handler() {
     let (status, answer, _) = checkout(&cluster, "alpha").await;
     assert_eq!(status, 200, "{answer}");
     let id = answer["orderId"].as_str().expect("an order has an id");
-    // The order is kept on the host that decided it, which the whole of its course did not leave.
+    // The order is stored on the host that decided it, and all of its processing stayed on that
+    // host.
     let (head, _) = get(&cluster, "alpha", &format!("GET /orders/{id}")).await;
     assert!(head.starts_with("HTTP/1.1 200 "), "{head}");
 

@@ -1,4 +1,5 @@
-//! A cluster whose services are placed on some of its hosts, and what the tests of calls between hosts look at and do to it.
+//! Helpers for tests of cross-host calls: a cluster with services placed on some of its hosts, and
+//! ways to inspect and disrupt it.
 
 use crate::cluster::{Cluster, kill, shop, until, write_config_with};
 use crate::paths;
@@ -9,31 +10,33 @@ use std::process::Output;
 use std::time::{Duration, Instant};
 use tokio::process::Command;
 
-/// Two threads on each host, so that connections of both are used, and found to be broken; and probes that wait longer than any host of a
-/// busy machine is held up.
+/// Two threads per host, so that both threads' connections get used and detected as broken. The
+/// probe timeout exceeds any stall on a busy machine.
 const KEYS: &str =
     "workers = 2\ndrain-timeout = \"5s\"\nprobe-interval = \"100ms\"\nprobe-timeout = \"2s\"\n";
-/// A host that does not answer is left out after this long, on a machine that is busy with other tests.
+/// Maximum time until an unresponsive host is marked down, on a machine that is busy with other
+/// tests.
 pub const LEFT_OUT_WITHIN: Duration = Duration::from_secs(8);
-/// What takes no time takes no longer than this on a busy machine.
+/// Upper bound for an operation that should be immediate, on a busy machine.
 pub const AT_ONCE: Duration = Duration::from_secs(5);
-/// Most of the memory that a host may keep after an attack: what its allocator holds back, not what was sent.
+/// Maximum memory growth of a host after an attack. Allows for what the allocator retains, but not
+/// for the data that was sent.
 pub const GROWTH_BYTES_MAX: u64 = 64 << 20;
 
-/// A service on some of the hosts; `more` has further keys.
+/// Returns the config of a service placed on `hosts`. `more` holds extra keys.
 pub fn placed(name: &str, guest: &str, hosts: &[&str], more: &str) -> String {
     let wasm = paths::guest(guest);
     let wasm = wasm.display();
     format!("\n[service.{name}]\nwasm = \"{wasm}\"\nhosts = {hosts:?}\n{more}\n")
 }
 
-/// The hostile guest, whose calls may take half a minute, on some of the hosts.
+/// Returns the config of the hostile guest on `hosts`, with a 30 s time limit.
 pub fn hostile_on(hosts: &[&str]) -> String {
     let patient = r#"limits = { time = "30s" }"#;
     placed("hostile", "fixture-hostile", hosts, patient)
 }
 
-/// The shop, with one of its services on some of the hosts only.
+/// Returns the shop's config with one service restricted to `hosts`.
 pub fn shop_with(service: &str, hosts: &[&str]) -> String {
     let header = format!("[service.{service}]\n");
     let sections = shop();
@@ -41,12 +44,12 @@ pub fn shop_with(service: &str, hosts: &[&str]) -> String {
     sections.replace(&header, &format!("{header}hosts = {hosts:?}\n"))
 }
 
-/// A cluster that allows faults, once all its hosts have found one another.
+/// Starts a cluster with fault injection enabled and waits until all hosts are connected.
 pub async fn start(hosts: &[&'static str], sections: &str) -> Cluster {
     start_with(hosts, KEYS, sections).await
 }
 
-/// The same with other keys of the cluster.
+/// Like `start`, with custom cluster keys.
 pub async fn start_with(hosts: &[&'static str], keys: &str, sections: &str) -> Cluster {
     let sections = format!("{sections}\n[chaos]\nenabled = true\n");
     let (file, addresses) = write_config_with(hosts, keys, &sections);
@@ -55,7 +58,7 @@ pub async fn start_with(hosts: &[&'static str], keys: &str, sections: &str) -> C
     cluster
 }
 
-/// Waits until every host finds every other.
+/// Waits until every host sees every other host as up.
 pub async fn until_connected(cluster: &Cluster) {
     for from in &cluster.hosts {
         for to in cluster.hosts.iter().filter(|to| to.name != from.name) {
@@ -64,14 +67,14 @@ pub async fn until_connected(cluster: &Cluster) {
     }
 }
 
-/// How one host finds another, in its own words.
+/// Returns the status of the link to `to`, as reported by `from`.
 pub async fn link(cluster: &Cluster, from: &str, to: &str) -> Option<Value> {
     let own = cluster.admin(from, "/v1/status?scope=host", None).await?;
     let links = own["links"].as_array()?;
     links.iter().find(|link| link["to"] == to).cloned()
 }
 
-/// Waits until one host finds another `up` or `down`; returns what it says.
+/// Waits until `from` reports `to` as `up` or `down`, and returns the link status.
 pub async fn until_link(cluster: &Cluster, from: &str, to: &str, state: &str) -> Value {
     until(&format!("{from} finds {to} {state}"), async || {
         let link = link(cluster, from, to).await?;
@@ -80,21 +83,22 @@ pub async fn until_link(cluster: &Cluster, from: &str, to: &str, state: &str) ->
     .await
 }
 
-/// What a host says of a service on it.
+/// Returns a host's status of one of its services.
 pub async fn service_on(cluster: &Cluster, host: &str, service: &str) -> Option<Value> {
     let own = cluster.admin(host, "/v1/status?scope=host", None).await?;
     let services = own["services"].as_array()?;
     services.iter().find(|own| own["name"] == service).cloned()
 }
 
-/// Calls of a service that a host has carried out since it was started. A host that was killed is waited for.
+/// Returns how many calls to a service a host has executed since it started. Waits for a killed
+/// host to come back.
 pub async fn calls_on(cluster: &Cluster, host: &str, service: &str) -> u64 {
     let what = format!("{host} answers and knows {service}");
     let own = until(&what, async || service_on(cluster, host, service).await).await;
     own["figures"]["calls"].as_u64().expect("calls are counted")
 }
 
-/// Waits until a host has so many calls of a service under way.
+/// Waits until a host has exactly `calls` calls to a service in flight.
 pub async fn until_under_way(cluster: &Cluster, host: &str, service: &str, calls: u64) {
     let what = format!("{calls} calls of {service} are under way on {host}");
     until(&what, async || {
@@ -104,7 +108,7 @@ pub async fn until_under_way(cluster: &Cluster, host: &str, service: &str, calls
     .await;
 }
 
-/// Waits until one of the hosts has a call of a service under way; returns its name.
+/// Waits until one of `hosts` has a call to a service in flight, and returns that host's name.
 pub async fn until_taken<'a>(cluster: &Cluster, hosts: &[&'a str], service: &str) -> &'a str {
     until(&format!("one of {hosts:?} runs {service}"), async || {
         for host in hosts {
@@ -118,7 +122,7 @@ pub async fn until_taken<'a>(cluster: &Cluster, hosts: &[&'a str], service: &str
     .await
 }
 
-/// The process of a host.
+/// Returns a host's process ID.
 pub async fn pid(cluster: &Cluster, host: &str) -> u32 {
     let own = cluster.admin(host, "/v1/status?scope=host", None).await;
     let pid = own.expect("the host answers")["host"]["pid"].as_u64();
@@ -126,7 +130,7 @@ pub async fn pid(cluster: &Cluster, host: &str) -> u32 {
     u32::try_from(pid).expect("processes have small numbers")
 }
 
-/// Bytes of memory that a process has.
+/// Returns the resident memory of a process, in bytes.
 pub fn resident_bytes(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("the process runs");
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -135,7 +139,7 @@ pub fn resident_bytes(pid: u32) -> u64 {
     kibibytes.expect("a process has memory") << 10
 }
 
-/// Calls `SERVICE.FUNCTION` through a host, within a time.
+/// Calls `SERVICE.FUNCTION` through a host, with a timeout.
 pub async fn call(
     cluster: &Cluster,
     through: &str,
@@ -150,7 +154,7 @@ pub async fn call(
     call_with(cluster, through, function, arguments, &options).await
 }
 
-/// The same with all options.
+/// Like `call`, with custom options.
 pub async fn call_with(
     cluster: &Cluster,
     through: &str,
@@ -169,14 +173,15 @@ pub async fn call_with(
     })
 }
 
-/// What came, and how long it took.
+/// Returns a future's output and how long it took.
 pub async fn timed<T>(coming: impl Future<Output = T>) -> (T, Duration) {
     let started = Instant::now();
     let came = coming.await;
     (came, started.elapsed())
 }
 
-/// The failure is that a service is unavailable, says whether the call may have been executed, and has all these parts.
+/// Asserts that the error is `Unavailable`, that `maybe_executed` equals `executed`, and that the
+/// message contains all `parts`.
 #[track_caller]
 pub fn assert_unavailable(error: &CallError, executed: bool, parts: &[&str]) {
     let CallError::Unavailable { maybe_executed, .. } = error else {
@@ -186,7 +191,7 @@ pub fn assert_unavailable(error: &CallError, executed: bool, parts: &[&str]) {
     assert_says(error, parts);
 }
 
-/// What is said has all these parts.
+/// Asserts that the message contains all `parts`.
 #[track_caller]
 pub fn assert_says(said: &impl ToString, parts: &[&str]) {
     let said = said.to_string();
@@ -195,7 +200,7 @@ pub fn assert_says(said: &impl ToString, parts: &[&str]) {
     }
 }
 
-/// Runs the program with these arguments; returns what it printed. It has to succeed.
+/// Runs the binary with these arguments, asserts success and returns stdout.
 pub async fn command(arguments: &[&str]) -> String {
     let output = Command::new(paths::program()).args(arguments).output();
     let Output {
@@ -208,20 +213,20 @@ pub async fn command(arguments: &[&str]) -> String {
     String::from_utf8(stdout).expect("text")
 }
 
-/// `bookshop-host chaos …`, asked of a host.
+/// Runs `bookshop-host chaos …` against a host.
 pub async fn chaos(cluster: &Cluster, asked: &str, arguments: &[&str]) -> String {
     let admin = cluster.host(asked).admin.to_string();
     let all = [&["chaos"], arguments, &["--admin", &admin]].concat();
     command(&all).await
 }
 
-/// `bookshop-host certs …` of the cluster's file.
+/// Runs `bookshop-host certs …` on the cluster file.
 pub async fn certs(cluster: &Cluster, verb: &str, more: &[&str]) -> String {
     let file = cluster.file.display().to_string();
     command(&[&["certs", verb, &file], more].concat()).await
 }
 
-/// Waits until the log of a host has a line with all these parts; returns it.
+/// Waits until a host logs a line that contains all `parts`, and returns the line.
 pub async fn until_log(cluster: &Cluster, host: &str, parts: &[&str]) -> String {
     until(&format!("{host} logs {parts:?}"), async || {
         let log = cluster.admin(host, "/v1/logs?service=host", None).await?;
@@ -233,11 +238,11 @@ pub async fn until_log(cluster: &Cluster, host: &str, parts: &[&str]) -> String 
     .await
 }
 
-/// A process that stands still until this is dropped.
+/// Keeps a process paused until dropped.
 pub struct Paused(u32);
 
 impl Paused {
-    /// Stops it where it is.
+    /// Pauses the process with SIGSTOP.
     pub async fn new(pid: u32) -> Self {
         kill(pid, "STOP").await;
         Self(pid)
@@ -246,7 +251,7 @@ impl Paused {
 
 impl Drop for Paused {
     fn drop(&mut self) {
-        // Also when the test fails: a process that stands still does not notice that it should end.
+        // Resume even if the test fails: a paused process does not notice that it should exit.
         let arguments = ["-CONT".to_owned(), self.0.to_string()];
         let _ = std::process::Command::new("kill").args(arguments).status();
     }

@@ -1,4 +1,5 @@
-//! Crowds at the port of the hosts that never show who they are, beside hosts that go on reaching each other.
+//! Floods of unauthenticated connections to the peer port must not keep hosts from reaching each
+//! other.
 
 use crate::between_cluster::{AT_ONCE, call, calls_on, pid, placed, start, timed, until_link};
 use crate::between_stranger::{PREFACE, throw};
@@ -7,7 +8,7 @@ use serde_json::json;
 use std::time::Duration;
 use tokio::net::TcpStream;
 
-/// Half of a handshake's first message: a record of 512 bytes, of which six come.
+/// A truncated TLS ClientHello: the first six bytes of a 512-byte record.
 const HALF_A_GREETING: &[u8] = b"\x16\x03\x01\x02\x00\x01";
 
 async fn assert_reaches(cluster: &Cluster) {
@@ -22,7 +23,7 @@ async fn assert_reaches(cluster: &Cluster) {
     assert_eq!(answer, Ok(json!([1])), "after {took:?}");
 }
 
-/// Processor time that a process has used, in ticks of 10 ms.
+/// Returns the CPU time that a process has used, in ticks of 10 ms.
 fn ticks(pid: u32) -> u64 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process runs");
     let (_, fields) = stat.rsplit_once(')').expect("its name is in brackets");
@@ -60,7 +61,7 @@ async fn greetings_that_never_end_neither_keep_a_host_busy_nor_others_out() {
     );
     until_link(&cluster, "alpha", "beta", "up").await;
 
-    // A host that comes with new connections is let in among them.
+    // A restarted host can open new connections during the flood.
     kill(pid(&cluster, "alpha").await, "KILL").await;
     until_link(&cluster, "beta", "alpha", "up").await;
     until_link(&cluster, "alpha", "beta", "up").await;

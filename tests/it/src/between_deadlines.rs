@@ -1,4 +1,4 @@
-//! Time and depth of calls over several hosts: deadlines, clocks that differ, callers that leave, cycles.
+//! Deadlines and hop limits of calls across hosts, including clock skew, cancellation and cycles.
 
 use crate::between_cluster::{
     AT_ONCE, assert_says, call, command, placed, start, timed, until_connected, until_under_way,
@@ -24,7 +24,7 @@ fn chain() -> String {
         + &hop("third", "gamma", "first")
 }
 
-/// Calls the chain from its beginning to its end, which sleeps for so long.
+/// Calls through the whole chain. The last service sleeps for `nap_ms`.
 async fn relay(cluster: &Cluster, nap_ms: u64, within: Duration) -> Result<Value, CallError> {
     call(
         cluster,
@@ -36,7 +36,7 @@ async fn relay(cluster: &Cluster, nap_ms: u64, within: Duration) -> Result<Value
     .await
 }
 
-/// Every call of the chain had time, and less than its caller.
+/// Asserts that every call in the chain had time left, and less than its caller.
 #[track_caller]
 fn assert_shrinking(answer: &Value, within: Duration) {
     let left = answer["ok"]
@@ -64,7 +64,7 @@ async fn every_hop_has_less_time_than_the_one_before_and_the_last_that_is_late_i
         async || {
             let (called, took) = timed(relay(&cluster, 20_000, within)).await;
             assert!(took < within + AT_ONCE, "{called:?} after {took:?}");
-            // On a busy machine a caller may find out before it hears from its callee.
+            // On a busy machine, a caller may time out before it receives its callee's error.
             let said = match called {
                 Ok(answer) => answer["err"]["deadline-exceeded"].to_string(),
                 Err(error @ CallError::DeadlineExceeded { .. }) => error.to_string(),
@@ -98,7 +98,7 @@ async fn a_caller_that_leaves_ends_its_calls_on_all_hosts() {
             .await;
         panic!("the call ended: {called:?}")
     };
-    // First a call is given up and its connection kept, then the connection is lost with a call on it.
+    // First cancel a call but keep its connection, then drop the connection with a call in flight.
     tokio::select! { () = all(1) => {}, () = call(&client) => {} }
     let ((), took) = timed(all(0)).await;
     assert!(took < 2 * AT_ONCE, "{took:?}");
@@ -129,7 +129,7 @@ async fn a_cycle_over_two_hosts_ends_when_its_hops_are_used_up() {
 #[tokio::test]
 async fn hosts_whose_clocks_are_hours_apart_work_and_status_says_so() {
     let (file, addresses) = write_config(&HOSTS, &chain());
-    // The first makes the certificates of all.
+    // The first host creates the certificates for all hosts.
     let skewed = Cluster::spawn(
         &file,
         addresses.clone(),

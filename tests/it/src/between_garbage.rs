@@ -1,5 +1,5 @@
-//! What reaches the peer port and is no call of a host: noise, frames that make no sense, lengths that lie, envelopes with parts
-//! missing. After each the host serves, and has not kept what it was sent.
+//! Invalid traffic on the peer port: noise, malformed frames, false lengths and incomplete
+//! envelopes. After each, the host must still serve and must not retain the data.
 
 use crate::between_cluster::{
     AT_ONCE, GROWTH_BYTES_MAX, assert_says, pid, placed, resident_bytes, shop_with, start, timed,
@@ -17,10 +17,10 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 const ECHO: &str = "hostile/fixture:hostile/hostile@0.1.echo";
-/// A length of four billion, as the binary value format writes it.
+/// A length of four billion in the binary value format.
 const FOUR_BILLION: &[u8] = b"\xff\xff\xff\xff\x0f";
 
-/// The attacked host is beta, the attacker has the papers of alpha.
+/// Beta is the target, and the attacker has alpha's certificate.
 struct Attacked {
     cluster: Cluster,
     pid: u32,
@@ -38,7 +38,7 @@ impl Attacked {
             cluster,
             pid,
         };
-        // What a host takes for its first calls is not what this is about.
+        // Warm up, so that memory allocated for the first calls is not counted.
         for _ in 0..20 {
             attacked.assert_serves().await;
         }
@@ -57,13 +57,13 @@ impl Attacked {
         Visitor::connect(self.cluster.host("beta").peer, self.papers()).await
     }
 
-    /// A connection on which both sides have shown their papers, and nothing was said yet.
+    /// Opens a connection that has completed the TLS handshake and sent nothing else.
     async fn connection(&self) -> tokio_rustls::client::TlsStream<TcpStream> {
         let shaken = shake_hands(self.cluster.host("beta").peer, Some(self.papers())).await;
         shaken.expect("the papers are good")
     }
 
-    /// The hashes of the types of `echo`.
+    /// Returns the type hashes of `echo`.
     async fn echo_hash(&self) -> String {
         let client = self.cluster.client("beta").await;
         let function = client
@@ -81,7 +81,7 @@ impl Attacked {
         }
     }
 
-    /// The host serves after all that, is still the same process, and has given back the memory.
+    /// Asserts that the host still serves, has not restarted and has released the memory.
     async fn end(self) {
         self.assert_serves().await;
         assert_eq!(
@@ -137,7 +137,8 @@ async fn noise_at_the_peer_port_is_closed_and_reported() {
 async fn connections_on_which_nothing_more_comes_are_not_kept() {
     let attacked = Attacked::start().await;
     let address = attacked.cluster.host("beta").peer;
-    // A stranger, one that stops in its handshake, and peers that stop before, in and after their preface, and in a frame.
+    // A client that sends nothing, one that stalls in the handshake, and peers that stall before,
+    // during and after the preface, and inside a frame.
     let stranger = TcpStream::connect(address).await.expect("it listens");
     let mut halfway = TcpStream::connect(address).await.expect("it listens");
     throw(&mut halfway, b"\x16\x03\x01\x02\x00\x01").await;
@@ -171,7 +172,7 @@ async fn connections_on_which_nothing_more_comes_are_not_kept() {
     )
     .await;
 
-    // A frame that is cut off by the end of the connection ends it at once.
+    // End of stream inside a frame closes the connection immediately.
     let mut stream = attacked.connection().await;
     throw(
         &mut stream,
@@ -184,7 +185,7 @@ async fn connections_on_which_nothing_more_comes_are_not_kept() {
     attacked.end().await;
 }
 
-/// A frame: its type, its flags, its stream and what is in it.
+/// Builds an HTTP/2 frame from its type, flags, stream ID and payload.
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len())
         .expect("a short frame")
@@ -199,7 +200,7 @@ async fn floods_of_headers_and_resets_end_their_own_connection_only() {
     const RESET: u8 = 3;
     const CONTINUATION: u8 = 9;
     let attacked = Attacked::start().await;
-    // One header that never ends: 16 KiB in each of a thousand frames.
+    // An endless header: a thousand CONTINUATION frames of 16 KiB.
     let mut stream = attacked.connection().await;
     throw(
         &mut stream,
@@ -213,7 +214,7 @@ async fn floods_of_headers_and_resets_end_their_own_connection_only() {
     until_closed(&mut stream).await;
     attacked.assert_serves().await;
 
-    // Requests that are taken back at once, ten thousand of them (CVE-2023-44487).
+    // Rapid reset: ten thousand requests that are cancelled immediately (CVE-2023-44487).
     let mut stream = attacked.connection().await;
     let request = b"\x83\x87\x84\x41\x01a";
     let mut flood = PREFACE.to_vec();
@@ -254,7 +255,7 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
     let (status, _, echoed) = answer.expect("a good call is answered");
     assert_eq!((status, echoed.as_bytes()), (StatusCode::OK, &good[..]));
 
-    // A gigabyte that is announced, and never sent.
+    // Declare a gigabyte and never send it.
     let mut huge = call_request(ECHO, &hash);
     huge.headers_mut()
         .insert("content-length", HeaderValue::from_static("1000000000"));
@@ -376,7 +377,7 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
     }
     attacked.assert_serves().await;
 
-    // Arguments and a probe that never end.
+    // A call and a probe whose bodies never end.
     let mut slow = call_request(ECHO, &hash);
     slow.headers_mut()
         .insert("bookshop-timeout-us", HeaderValue::from_static("500000"));
@@ -393,7 +394,7 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         assert!(took < 2 * AT_ONCE, "{said} after {took:?}");
     }
 
-    // A probe that is no probe, or that speaks for another host.
+    // Malformed probes, and a probe that claims to be from another host.
     for body in [
         &noise(1_000)[..],
         b"{}",

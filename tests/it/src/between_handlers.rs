@@ -1,4 +1,5 @@
-//! HTTP requests whose handler runs on another host: bodies in both directions, answers that break off, clients that leave.
+//! HTTP requests whose handler runs on another host: bodies in both directions, truncated responses
+//! and client disconnects.
 
 use crate::between_cluster::{AT_ONCE, assert_says, pid, placed, start, timed, until_under_way};
 use crate::between_stranger::noise;
@@ -7,10 +8,10 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Longer than any test waits for a handler that should have ended before.
+/// Longer than any test waits for a handler that should end early.
 const LONG: Duration = Duration::from_secs(20);
 
-/// A cluster whose handler is on beta, and its door on alpha.
+/// Starts a cluster with the handler on beta. Requests enter through alpha.
 async fn started() -> Cluster {
     let patient =
         "http = { path = \"/\" }\nlimits = { time = \"20s\", cpu = \"20s\", arguments = \"2MiB\" }";
@@ -32,14 +33,15 @@ async fn send(cluster: &Cluster, path: &str, body: &[u8]) -> TcpStream {
     stream
 }
 
-/// Head and body of an answer, chunks as they are, and whether it came to its end.
+/// Returns the response head, the raw body with any chunk framing, and whether the response is
+/// complete.
 async fn receive(mut stream: TcpStream) -> (String, Vec<u8>, bool) {
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(LONG, stream.read_to_end(&mut bytes)).await;
-    // What came before a reset is what counts.
+    // Ignore a reset: only the bytes received before it matter.
     let _ = read.expect("the host answers in time");
     let end = bytes.windows(4).position(|bytes| bytes == b"\r\n\r\n");
-    // An answer that breaks off early enough has not even a head.
+    // A response that is cut off early enough has no head.
     let body = bytes.split_off(end.map_or(bytes.len(), |end| end + 4));
     let head = String::from_utf8(bytes)
         .expect("a head is text")
@@ -49,7 +51,7 @@ async fn receive(mut stream: TcpStream) -> (String, Vec<u8>, bool) {
     (head, body, is_whole)
 }
 
-/// What was sent in chunks.
+/// Decodes a chunked body.
 fn joined(mut chunked: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();
     loop {
@@ -91,7 +93,7 @@ async fn a_handler_on_another_host_gets_the_whole_body_and_its_answer_comes_back
 async fn an_answer_that_breaks_off_on_another_host_is_not_taken_for_a_whole_one() {
     let cluster = started().await;
     let (head, body, is_whole) = receive(send(&cluster, "/trap", b"").await).await;
-    // What breaks off before alpha has sent anything can still be answered with the reason.
+    // If the response fails before alpha has sent anything, alpha can still respond with the error.
     assert!(
         !is_whole || head.starts_with("http/1.1 503 "),
         "{head}{}",
@@ -99,7 +101,7 @@ async fn an_answer_that_breaks_off_on_another_host_is_not_taken_for_a_whole_one(
     );
     let (head, body, _) = receive(send(&cluster, "/silent", b"").await).await;
     assert!(head.starts_with("http/1.1 500 "), "{head}");
-    // The reason is in the log of the host that ran it, under the trace that the client gets.
+    // The host that ran the handler logs the reason under the trace ID that the client receives.
     let text = String::from_utf8_lossy(&body);
     let answer: serde_json::Value = serde_json::from_str(&text).expect("errors are JSON");
     let id = answer["error"]["id"].as_str().expect("it names the trace");

@@ -1,4 +1,4 @@
-//! Links between hosts that lose, delay or flap, by the faults that an operator can inject.
+//! Lossy, slow and flapping links between hosts, using the faults that an operator can inject.
 
 use crate::between_cluster::{
     AT_ONCE, LEFT_OUT_WITHIN, assert_says, assert_unavailable, call, chaos, placed, shop_with,
@@ -12,10 +12,10 @@ use std::cell::Cell;
 use std::time::Duration;
 
 const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
-/// The limit of a checkout: nothing in the test's file says otherwise.
+/// The default time limit of a checkout, which the test's cluster file does not override.
 const CHECKOUT_TIME: Duration = Duration::from_secs(5);
 
-/// A service on alpha and one on each of the others.
+/// Returns a config with one service on each host.
 fn one_each() -> String {
     placed("on-alpha", "fixture-neighbour", &["alpha"], "")
         + &placed("on-beta", "fixture-neighbour", &["beta"], "")
@@ -32,7 +32,7 @@ async fn ping(
     call(cluster, from, &function, &json!([7]), within).await
 }
 
-/// A call from one host to the service of another is answered.
+/// Asserts that a call from one host to a service on another succeeds.
 async fn assert_reaches(cluster: &Cluster, from: &str, to: &str) {
     assert_eq!(
         ping(cluster, from, to, AT_ONCE).await,
@@ -41,7 +41,8 @@ async fn assert_reaches(cluster: &Cluster, from: &str, to: &str) {
     );
 }
 
-/// The same call is refused: at first within its deadline, and at once as soon as the host knows.
+/// Asserts that the call fails: within its deadline at first, and immediately once the peer is
+/// marked down.
 async fn assert_cut_off(cluster: &Cluster, from: &str, to: &str) {
     let (called, took) = timed(ping(cluster, from, to, CHECKOUT_TIME)).await;
     let error = called.expect_err("the message vanishes");
@@ -86,7 +87,7 @@ async fn a_link_that_loses_everything_one_way_cuts_off_no_third_host() {
     let fault = json!({ "links": links, "drop_percent": 100 });
     let done = cluster.admin("gamma", "/v1/chaos", Some(&fault)).await;
     assert_says(&done.expect("gamma answers"), &["alpha", "beta"]);
-    // What beta asks arrives; alpha's answers do not.
+    // Beta's requests arrive, but alpha's responses do not.
     tokio::join!(
         assert_cut_off(&cluster, "alpha", "beta"),
         assert_cut_off(&cluster, "beta", "alpha"),
@@ -110,7 +111,7 @@ async fn a_link_that_loses_everything_one_way_cuts_off_no_third_host() {
     cluster.terminate().await;
 }
 
-/// The fastest of a few calls: what the link takes, not the machine.
+/// Returns the fastest of several calls, to measure the link rather than machine load.
 async fn fastest(cluster: &Cluster, from: &str, to: &str) -> Duration {
     let mut fastest = Duration::MAX;
     for _ in 0..5 {
@@ -123,7 +124,7 @@ async fn fastest(cluster: &Cluster, from: &str, to: &str) -> Duration {
 
 #[tokio::test]
 async fn a_slow_link_delays_its_own_calls_and_a_late_answer_names_the_host() {
-    // Probes wait as long as calls; they must not be what ends these.
+    // Probes are delayed like calls. A long probe timeout keeps them from ending these calls.
     let patient = "probe-interval = \"100ms\"\nprobe-timeout = \"30s\"\n";
     let cluster = start_with(&HOSTS, patient, &one_each()).await;
     let delay = Duration::from_millis(200);
@@ -155,7 +156,7 @@ async fn a_slow_link_delays_its_own_calls_and_a_late_answer_names_the_host() {
     );
     assert_says(
         &error,
-        // The call began a moment after its deadline was set.
+        // The call started shortly after its deadline was set.
         &["on-beta", "host beta", "did not answer within"],
     );
     assert!(took >= deadline && took < deadline + AT_ONCE, "{took:?}");

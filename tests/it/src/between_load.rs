@@ -1,4 +1,4 @@
-//! More than a host on the other side takes: calls without end, and readers that do not read.
+//! Overloading a remote host: floods of calls, and clients that do not read responses.
 
 use crate::between_cluster::{
     AT_ONCE, call, chaos, pid, placed, resident_bytes, start, start_with, timed, until_under_way,
@@ -13,7 +13,7 @@ use serde_json::json;
 use std::cell::Cell;
 use std::time::Duration;
 
-/// Calls that are made at once.
+/// Number of concurrent calls.
 const CALLS: usize = 1_000;
 
 #[tokio::test]
@@ -76,7 +76,7 @@ async fn what_one_host_is_too_busy_for_is_done_by_another() {
         );
         assert!(took < AT_ONCE, "{took:?}");
     };
-    // Whichever host the two calls prefer, one of them is done by the other if both prefer the same.
+    // If both calls prefer the same host, the other host executes one of them.
     let (first, second, ()) = tokio::join!(busy(), busy(), both_are_busy);
     assert_eq!((first, second), (Ok(json!(null)), Ok(json!(null))));
     cluster.terminate().await;
@@ -119,11 +119,12 @@ async fn no_call_fails_while_a_service_is_stopped_and_started_on_one_of_its_host
 async fn a_host_that_is_busy_for_longer_than_a_probe_may_take_is_not_left_out() {
     let limits = "limits = { time = \"40s\", cpu = \"20s\" }";
     let sections = placed("hostile", "fixture-hostile", &["beta"], limits);
-    // One thread, which these calls keep busy for many times the time that a probe may take.
+    // A single thread, which these calls keep busy for many times the probe timeout.
     let keys = "probe-timeout = \"300ms\"\nworkers = 1";
     let cluster = start_with(&["alpha", "beta"], keys, &sections).await;
     let client = cluster.client("alpha").await;
-    // Their results are about 2 MB each as JSON: all of them together may wait for a client that reads slowly.
+    // Each result is about 2 MB as JSON. Together they fit in what the host buffers for a slow
+    // client.
     let calls: Vec<_> = (0..25)
         .map(|_| {
             let client = client.clone();
@@ -142,13 +143,15 @@ async fn a_host_that_is_busy_for_longer_than_a_probe_may_take_is_not_left_out() 
     cluster.terminate().await;
 }
 
-/// Bytes of each result that nobody reads, and how many there are: several times as much as may wait on one connection.
+/// Size and number of the unread results. The total is several times what one connection may
+/// buffer.
 const RESULT_BYTES: usize = 1_000_000;
 const RESULTS: usize = 900;
-/// What may wait on one connection, and what the allocator keeps of values, texts and bytes on their way there: far less than all results.
+/// Allows for one connection's buffer, plus what the allocator retains of intermediate values,
+/// strings and bytes. Far less than all results together.
 const KEPT_BYTES_MAX: u64 = 512 << 20;
 
-/// Few calls at a time, so that it is not the guests that take the memory.
+/// Limits concurrency, so that guests do not dominate memory use.
 fn hostile_on_beta() -> String {
     let few = "limits = { concurrency = 8 }";
     placed("hostile", "fixture-hostile", &["beta"], few)
@@ -161,8 +164,9 @@ async fn assert_others_are_served(cluster: &Cluster) {
     }
 }
 
-/// Asks a host again and again over one connection and reads none of the answers, while others are served and its memory stays
-/// bounded. Whoever reads afterwards is told that there is no more, and the next connection is served.
+/// Sends many requests over one connection without reading the responses. Asserts that other
+/// clients are still served, that the host's memory stays bounded, and that the excess requests are
+/// refused.
 async fn ask_without_reading(
     cluster: &Cluster,
     host: &str,
@@ -195,7 +199,7 @@ async fn ask_without_reading(
     );
     assert_others_are_served(cluster).await;
     let counted = |status| statuses.iter().filter(|known| **known == status).count();
-    // Those that waited for their turn for too long are refused too.
+    // Calls that timed out in the queue also count as refused.
     let (answered, refused) = (
         counted(StatusCode::OK),
         counted(StatusCode::SERVICE_UNAVAILABLE) + counted(StatusCode::GATEWAY_TIMEOUT),
@@ -220,7 +224,7 @@ async fn a_peer_that_does_not_read_holds_up_nobody_and_takes_a_bounded_memory() 
     let reader = Visitor::connect(cluster.host("beta").peer, papers).await;
     ask_without_reading(&cluster, "beta", &reader, || {
         let path = "hostile/fixture:hostile/hostile@0.1.huge-text";
-        // RESULT_BYTES as the binary value format writes it.
+        // RESULT_BYTES in the binary value format.
         (
             call_request(path, &hash),
             Bytes::from_static(b"\xc0\x84\x3d"),

@@ -1,5 +1,5 @@
-//! What reaches the api port and is no call: noise, lengths that lie, values that are none. After each the host serves, and has
-//! not kept what it was sent.
+//! Invalid traffic on the API port: noise, false lengths and malformed values. After each, the host
+//! must still serve and must not retain the data.
 
 use crate::between_cluster::{
     AT_ONCE, GROWTH_BYTES_MAX, assert_says, call, pid, placed, resident_bytes, start, timed,
@@ -18,14 +18,15 @@ async fn assert_serves(cluster: &Cluster) {
     assert_eq!(echo, Ok(json!([1, 2])));
 }
 
-/// Sends bytes to the api of alpha, whose service is on beta; returns what comes until the host closes.
+/// Sends bytes to alpha's API (the service runs on beta) and returns everything received until the
+/// host closes.
 async fn send(cluster: &Cluster, bytes: &[u8]) -> String {
     let stream = TcpStream::connect(cluster.host("alpha").api).await;
     let mut stream = stream.expect("the host listens");
     throw(&mut stream, bytes).await;
     let mut answer = Vec::new();
     let read = tokio::time::timeout(AT_ONCE, stream.read_to_end(&mut answer)).await;
-    // What came before a reset is what counts.
+    // Ignore a reset: only the bytes received before it matter.
     let _ = read.expect("the host answers in time");
     String::from_utf8_lossy(&answer).into_owned()
 }
@@ -124,7 +125,7 @@ async fn requests_that_make_no_sense_are_refused_with_a_reason_before_memory_is_
         refuse(request).await;
     }
     assert_serves(&cluster).await;
-    // What an allocator keeps of the first time serves for the second.
+    // The second round reuses the memory that the allocator retained from the first.
     let before = resident_bytes(pid);
     for request in &requests {
         refuse(request).await;
@@ -147,7 +148,8 @@ async fn requests_that_make_no_sense_are_refused_with_a_reason_before_memory_is_
         pid,
         "it was started again"
     );
-    // The allocator gives back what was freed about a second later, and the first look may have come after that.
+    // The allocator releases freed memory about a second later, and the baseline may have been
+    // measured after such a release.
     until("it has given back what it was sent", async || {
         assert_serves(&cluster).await;
         let grown = resident_bytes(pid).saturating_sub(before);

@@ -1,4 +1,5 @@
-//! Processes that die, stand still and move: what a caller on another host is told, and how the cluster finds back.
+//! Processes that die, pause and change address: the errors that remote callers get, and how the
+//! cluster recovers.
 
 use crate::between_cluster::{
     AT_ONCE, LEFT_OUT_WITHIN, Paused, assert_says, assert_unavailable, call, call_with, calls_on,
@@ -11,16 +12,16 @@ use serde_json::json;
 use std::time::Duration;
 
 const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
-/// The hosts of the service that is called.
+/// The hosts that run the called service.
 const CALLED: [&str; 2] = ["beta", "gamma"];
-/// Longer than any test waits for the end of a call that should end before.
+/// Longer than any test waits for a call that should end early.
 const LONG: Duration = Duration::from_secs(25);
 
 fn other(victim: &str) -> &'static str {
     if victim == "beta" { "gamma" } else { "beta" }
 }
 
-/// Calls through alpha until a host has carried one out that was called after this began.
+/// Sends calls through alpha until `host` has executed a new one.
 async fn until_used(cluster: &Cluster, host: &str) {
     let before = calls_on(cluster, host, "hostile").await;
     until(&format!("{host} is called again"), async || {
@@ -113,7 +114,7 @@ async fn a_checkout_that_needs_a_host_that_stands_still_says_which_service_is_mi
         (status, answer, took)
     };
     let paused = Paused::new(pid(&cluster, "beta").await).await;
-    // Nobody knows yet that beta stands still.
+    // No host has detected yet that beta is paused.
     let (status, answer, took) = checkout().await;
     assert!(matches!(status, 503 | 504), "{status} {answer}");
     assert_says(&answer, &["fraud-detection"]);

@@ -1,5 +1,5 @@
-//! Clients of a handler on another host that stand still, trickle or send too much, and handlers that write so: each beside polite clients, whose
-//! answers are what counts.
+//! Clients of a remote handler that stall, trickle or send too much, and handlers that do the same.
+//! Each test checks that well-behaved clients are still served.
 
 use crate::between_cluster::{AT_ONCE, assert_says, placed, start, timed, until_under_way};
 use crate::cluster::Cluster;
@@ -8,10 +8,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-/// Longer than anything here takes, the slowest handler included.
+/// Longer than anything here takes, including the slowest handler.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A cluster whose handler is on beta, and its door on alpha.
+/// Starts a cluster with the handler on beta. Requests enter through alpha.
 async fn started() -> Cluster {
     let patient = "http = { path = \"/\" }\nlimits = { time = \"10min\", cpu = \"20s\" }";
     let sections = placed("hello", "fixture-http-hello", &["beta"], patient);
@@ -23,7 +23,7 @@ async fn connect(cluster: &Cluster) -> TcpStream {
     stream.expect("the host listens")
 }
 
-/// Sends the head of a request, with further headers.
+/// Sends a request head with extra headers.
 async fn begin(cluster: &Cluster, request: &str, headers: &str) -> TcpStream {
     let mut stream = connect(cluster).await;
     let head = format!("{request} HTTP/1.1\r\nHost: shop.example\r\n{headers}\r\n");
@@ -32,11 +32,11 @@ async fn begin(cluster: &Cluster, request: &str, headers: &str) -> TcpStream {
     stream
 }
 
-/// All that comes until the host closes.
+/// Reads until the host closes the connection.
 async fn rest(mut stream: TcpStream) -> String {
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut bytes)).await;
-    // What came before a reset is what counts.
+    // Ignore a reset: only the bytes received before it matter.
     let _ = read.expect("the host answers in time");
     String::from_utf8_lossy(&bytes).into_owned()
 }
@@ -52,7 +52,7 @@ fn assert_answered(answer: &str, with: &str) {
     assert!(answer.contains(with), "{with:?} is not in {start}");
 }
 
-/// Several polite clients are answered at once.
+/// Asserts that several well-behaved clients get prompt responses.
 async fn assert_serves(cluster: &Cluster) {
     for _ in 0..8 {
         let (answer, took) = timed(get(cluster, "/")).await;
@@ -61,7 +61,7 @@ async fn assert_serves(cluster: &Cluster) {
     }
 }
 
-/// Polite clients whose answers are on their way for a while; that none of them is lost is what they are for.
+/// Well-behaved clients with slow requests in flight. None of their responses may be lost.
 struct Bystanders(JoinSet<String>);
 
 impl Bystanders {
@@ -95,7 +95,7 @@ async fn downloads_and_uploads_that_stand_still_stop_nobody_else() {
     for _ in 0..20 {
         let length = "Content-Length: 100000000\r\n";
         let mut stream = begin(&cluster, "POST /nap?30000", length).await;
-        // As much as anybody takes.
+        // Send as much as the host accepts.
         let chunk = vec![b'x'; 1 << 20];
         let sending = async { while stream.write_all(&chunk).await.is_ok() {} };
         let _ = tokio::time::timeout(Duration::from_millis(50), sending).await;
@@ -103,7 +103,7 @@ async fn downloads_and_uploads_that_stand_still_stop_nobody_else() {
     }
     until_under_way(&cluster, "beta", "hello", 70).await;
     assert_serves(&cluster).await;
-    // Whoever goes on reading gets all of it.
+    // A client that resumes reading gets the whole body.
     let mut download = standing.swap_remove(0);
     let mut left = 40_usize << 20;
     let mut buffer = vec![0; 1 << 20];
@@ -113,7 +113,7 @@ async fn downloads_and_uploads_that_stand_still_stop_nobody_else() {
         assert!(read > 0, "{left} bytes are missing");
         left = left.saturating_sub(read);
     }
-    // Downloads end with their clients; the naps of the others are over soon, too.
+    // Downloads end when their clients disconnect. The other handlers' naps also end soon.
     drop(standing);
     until_under_way(&cluster, "beta", "hello", 0).await;
     cluster.terminate().await;
@@ -142,7 +142,7 @@ async fn an_upload_in_tiny_pieces_that_nobody_reads_arrives_and_harms_nobody() {
 async fn an_answer_in_tiny_or_empty_pieces_arrives_and_harms_nobody() {
     let cluster = started().await;
     let bystanders = Bystanders::wait(&cluster, 6_000).await;
-    // A list in small pieces, which its reader leaves alone for a while.
+    // A response in small chunks, which the client leaves unread for a while.
     let lines = begin(&cluster, "GET /lines?50000", "Connection: close\r\n").await;
     for _ in 0..250 {
         let answer = get(&cluster, "/empty").await;
@@ -168,10 +168,10 @@ async fn headers_pass_as_large_as_they_may_be_and_larger_ones_are_refused_alone(
     let long = format!("Connection: close\r\nX-Long: {}\r\n", "v".repeat(60_000));
     let answer = rest(begin(&cluster, "GET /", &long).await).await;
     assert_answered(&answer, "Hello, world!");
-    // Two megabytes, as HTTP/2 counts.
+    // Two megabytes by HTTP/2's header size accounting.
     let answer = get(&cluster, "/names?500").await;
     assert!(answer.starts_with("HTTP/1.1 500 "), "{answer}");
-    // Strangers are told where the operator finds the reason.
+    // External clients get a trace ID, which the operator uses to find the reason in the log.
     let body = answer.rsplit("\r\n").next().unwrap_or_default();
     let body: serde_json::Value = serde_json::from_str(body).expect("errors are JSON");
     let id = body["error"]["id"].as_str().expect("it names the trace");

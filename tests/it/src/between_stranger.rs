@@ -1,4 +1,4 @@
-//! Somebody at the peer port who is not the host it claims to be: any certificate, any bytes.
+//! A fake peer that connects to the peer port with any certificate and sends any bytes.
 
 use bookshop_host::client::RemoteFunction;
 use bookshop_host::os::Os;
@@ -23,18 +23,18 @@ use tokio::task::JoinHandle;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// What every HTTP/2 client sends first (RFC 9113, section 3.4), and empty settings.
+/// The HTTP/2 client preface (RFC 9113, section 3.4), followed by an empty SETTINGS frame.
 pub const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00";
-/// Longer than a host keeps anybody waiting for the end of a connection.
+/// Longer than a host takes to close any of these connections.
 const PATIENCE: Duration = Duration::from_secs(45);
 
-/// The folder with the certificates of a cluster, beside its file.
+/// Returns the cluster's certificate directory, next to its cluster file.
 pub fn certificates(cluster_file: &Path) -> PathBuf {
     let folder = cluster_file.parent().expect("a file is in a folder");
     folder.join("data/certs")
 }
 
-/// The folder of another authority, made here, which signs for hosts of a cluster of this name.
+/// Creates a second CA, issues host certificates for the named cluster, and returns the directory.
 pub fn other_authority(cluster_file: &Path, cluster: &str, hosts: &[&str]) -> PathBuf {
     let folder = cluster_file.with_file_name(format!("certs-of-{cluster}"));
     let cluster = cluster.parse().expect("a name");
@@ -47,7 +47,7 @@ pub fn other_authority(cluster_file: &Path, cluster: &str, hosts: &[&str]) -> Pa
     folder
 }
 
-/// Signs with the authority of a folder for whoever it is; what is written lies beside the others.
+/// Issues a certificate for any identity with the CA in `folder`, and writes it there.
 pub fn sign(folder: &Path, cluster: &str, name: &str, role: Role) {
     let parsed = cluster.parse().expect("a name");
     let registrar = Registrar::open(folder, &parsed, &Os::real()).expect("the folder is there");
@@ -59,14 +59,14 @@ pub fn sign(folder: &Path, cluster: &str, name: &str, role: Role) {
     registrar.issue(&who, 1).expect("the name is free");
 }
 
-/// A certificate with its key.
+/// A certificate and its private key.
 pub struct Papers {
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 }
 
 impl Papers {
-    /// Those in a folder under a name, `clients/NAME` for a client.
+    /// Reads the certificate and key called `name` from `folder`. Use `clients/NAME` for a client.
     pub fn read(folder: &Path, name: &str) -> Self {
         let file = |ending: &str| folder.join(format!("{name}{ending}"));
         let chain = CertificateDer::pem_file_iter(file(".pem")).expect("the file is there");
@@ -77,7 +77,7 @@ impl Papers {
     }
 }
 
-/// Trusts whoever answers, so that it is the host that has to refuse.
+/// Trusts any server, so that any rejection comes from the host.
 #[derive(Debug)]
 struct Credulous;
 
@@ -119,7 +119,7 @@ impl ServerCertVerifier for Credulous {
     }
 }
 
-/// Connects and shakes hands. That the host refuses the papers is only seen when reading afterwards.
+/// Connects and performs the TLS handshake. A rejected certificate only shows on a later read.
 pub async fn shake_hands(
     address: SocketAddr,
     papers: Option<Papers>,
@@ -143,7 +143,7 @@ pub async fn shake_hands(
         .await
 }
 
-/// The certificate that a host shows at an address.
+/// Returns the certificate that the host at `address` presents.
 pub async fn shown(address: SocketAddr, papers: Papers) -> CertificateDer<'static> {
     let stream = shake_hands(address, Some(papers))
         .await
@@ -155,25 +155,25 @@ pub async fn shown(address: SocketAddr, papers: Papers) -> CertificateDer<'stati
     chain[0].clone().into_owned()
 }
 
-/// Waits until the other end closes a connection; what it says before is read and forgotten.
+/// Waits until the other end closes the connection, and discards everything received.
 pub async fn until_closed<S: AsyncReadExt + Unpin>(stream: &mut S) {
     let mut buffer = [0; 4096];
     let closed = async {
-        // An end, a reset and a refusal are all the same here.
+        // Treat end of stream, a reset and a rejection alike.
         while stream.read(&mut buffer).await.is_ok_and(|count| count > 0) {}
     };
     let closed = tokio::time::timeout(PATIENCE, closed).await;
     closed.unwrap_or_else(|_| panic!("the host kept the connection for {PATIENCE:?}"));
 }
 
-/// Sends bytes that nobody wants, as far as the other end takes them.
+/// Sends as much of `bytes` as the other end accepts.
 pub async fn throw<S: AsyncWriteExt + Unpin>(stream: &mut S, bytes: &[u8]) {
-    // The other end may close at any byte.
+    // The other end may close at any point.
     let _ = stream.write_all(bytes).await;
     let _ = stream.flush().await;
 }
 
-/// Bytes without any meaning, the same in every run.
+/// Returns deterministic pseudo-random bytes.
 pub fn noise(length: usize) -> Vec<u8> {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let byte = |_| {
@@ -185,7 +185,7 @@ pub fn noise(length: usize) -> Vec<u8> {
     (0..length).map(byte).collect()
 }
 
-/// Somebody who speaks HTTP/2 with a host, with good papers.
+/// A raw HTTP/2 client of a host, with a valid certificate if it needs one.
 pub struct Visitor {
     pub sender: SendRequest<Bytes>,
     driver: JoinHandle<()>,
@@ -202,7 +202,7 @@ impl Visitor {
         .await
     }
 
-    /// Connects without any, as programs on this machine do to the api.
+    /// Connects without TLS, as local API clients do.
     pub async fn in_the_clear(address: SocketAddr) -> Self {
         Self::over(TcpStream::connect(address).await.expect("a host listens")).await
     }
@@ -214,7 +214,7 @@ impl Visitor {
         Self { sender, driver }
     }
 
-    /// Sends a request, and its body as far as the host takes it; returns its answer.
+    /// Sends a request and as much of its body as the host accepts, and returns the response.
     pub async fn ask(
         &mut self,
         request: Request<()>,
@@ -222,7 +222,7 @@ impl Visitor {
     ) -> Result<(StatusCode, HeaderMap, String), h2::Error> {
         let mut sender = self.sender.clone().ready().await?;
         let (response, mut stream) = sender.send_request(request, false)?;
-        // A host that refuses resets the stream; its answer counts.
+        // A host that refuses the request resets the stream. Only its response matters.
         if let Some(body) = body {
             let _ = stream.send_data(body, true);
         }
@@ -249,13 +249,13 @@ impl Drop for Visitor {
     }
 }
 
-/// The hashes of a function's types, as hosts tell one another.
+/// Returns a function's type hashes in the format that hosts exchange.
 pub fn types_hash(function: &RemoteFunction) -> String {
     let (arguments, results) = (function.arguments(), function.results());
     format!("{}{}", arguments.hash(), results.hash())
 }
 
-/// A call between hosts with a good envelope.
+/// Builds a cross-host call with a valid envelope.
 pub fn call_request(path: &str, type_hash: &str) -> Request<()> {
     let mut request = Request::post(format!("https://peer/call/{path}"))
         .body(())

@@ -1,6 +1,7 @@
-//! A gigabyte in a million keys, and 100,000 queued orders, through a lost disk, a restart, a backup and a restore, within the bounds of docs/performance.md.
+//! Takes a gigabyte in a million keys, and 100,000 queued orders, through disk loss, restart,
+//! backup and restore, within the bounds of docs/performance.md.
 //!
-//! That size takes six minutes and is for `--all`; other runs have a hundredth of it.
+//! The full size takes six minutes and only runs with `--all`. Other runs use a hundredth of it.
 
 use crate::between_cluster::resident_bytes;
 use crate::cluster::{is_everything_tried, until, until_within};
@@ -16,7 +17,7 @@ use std::time::{Duration, Instant};
 
 const VALUE_BYTES: u64 = 1074;
 const KEYS_PER_CALL: u64 = 500;
-/// What a host's disk has beyond twice its data.
+/// Disk space that a host may use in addition to twice its data size.
 const DISK_BASE_BYTES: u64 = 512 << 20;
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
 const FETCH_PATIENCE: Duration = Duration::from_secs(600);
@@ -25,7 +26,7 @@ fn key(number: u64) -> String {
     format!("key-{number:07}")
 }
 
-/// Makes `count` calls, each of which may be repeated, by several clients.
+/// Makes `count` idempotent calls from several clients.
 async fn fill(
     hosts: &Hosts,
     function: [&'static str; 2],
@@ -72,7 +73,7 @@ fn disk_bytes(path: &Path) -> u64 {
     }
 }
 
-/// Waits for three copies, which have everything, within the bounds.
+/// Waits for three complete copies, and checks the disk and memory bounds.
 async fn assert_whole(hosts: &Hosts, keys: u64, what: &str, began: Instant) {
     for host in HOSTS {
         hosts.serves(host).await;

@@ -1,4 +1,5 @@
-//! Who may call what: the cluster's own state answers hosts only, and other services whoever their section names.
+//! Caller restrictions: only hosts may call the control service, and other services accept the
+//! callers that their section names.
 
 use crate::api::{get, value};
 use crate::hostile_host::{
@@ -9,14 +10,14 @@ use crate::test_host::{TestHost, cluster_file, service, written};
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 
-/// Imports what only hosts may call.
+/// A component that imports an interface reserved for hosts.
 const CURIOUS: &str = r#"
 (component
   (import "bookshop:control/registry@0.1.0" (instance
     (export "current-turn" (func (result u32))))))
 "#;
 
-/// Every function of the service, with arguments that it takes.
+/// Every function of the control service, with valid arguments.
 const CONTROL: [(&str, &[&str]); 9] = [
     ("current", &[]),
     ("history", &["50"]),
@@ -26,7 +27,7 @@ const CONTROL: [(&str, &[&str]); 9] = [
     ("apply", &["1", "\"\"", "[]", "\"me\"", "\"\""]),
     ("take-turn", &["\"alpha\"", "1"]),
     ("report", &["\"alpha\"", "1", "running"]),
-    // Found by its interface as well as by its name.
+    // Addressed by interface instead of by service name.
     ("registry", &[]),
 ];
 
@@ -73,7 +74,7 @@ async fn the_clusters_own_state_answers_hosts_only() {
     let functions = value(&get(&host, "/functions").await).to_string();
     assert!(!functions.contains("bookshop:control"), "{functions}");
 
-    // Operators are answered, by the host in their place.
+    // Operators get a response because the host makes the call on their behalf.
     let shown = host.admin("/v1/control", None).await;
     assert!(shown.expect("it is answered")["history"].is_array());
     host.stop().await;
@@ -116,7 +117,7 @@ async fn a_service_with_callers_answers_them_and_nobody_else() {
     );
     host.stop().await;
 
-    // As the refusals say.
+    // Follow the advice in the errors.
     let host = TestHost::start(&(closed("[\"caller\", \"stranger\", \"api\"]") + &callers)).await;
     assert_eq!(host.service("stranger").await["state"], "running");
     assert_neighbour_serves(&host).await;

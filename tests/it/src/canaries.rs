@@ -1,4 +1,5 @@
-//! Components that get a share of the calls first: shares that grow by themselves, whoever dies, and canaries that are withdrawn because they are worse.
+//! Canary rollouts: shares that grow automatically even if a host dies, and canaries that are
+//! withdrawn because they perform worse.
 
 use crate::between_cluster::placed;
 use crate::cluster::{Cluster, kill, until};
@@ -15,7 +16,8 @@ use tokio::task::JoinSet;
 
 const SERVICE: &str = "fraud-detection";
 
-/// Customers at all hosts. At their end, what was approved and what failed.
+/// Customers that check out continuously on the given hosts and count approved and failed
+/// checkouts.
 pub struct Customers {
     is_over: Arc<AtomicBool>,
     tasks: JoinSet<(u32, u32)>,
@@ -53,7 +55,7 @@ impl Customers {
     }
 }
 
-/// What `status` says of the canary.
+/// Returns the canary's entry in `status`.
 async fn canary(cluster: &Cluster, host: &str) -> Option<Value> {
     let status = cluster.admin(host, "/v1/status", None).await?;
     let services = status["services"].as_array()?;
@@ -61,10 +63,12 @@ async fn canary(cluster: &Cluster, host: &str) -> Option<Value> {
     Some(service["canary"].clone()).filter(|it| !it.is_null())
 }
 
-/// Calls of both sides after which their shares say something. Those of one request go the same way.
+/// Minimum number of calls, across both versions, for the shares to be meaningful. All calls of one
+/// request go to the same version.
 const CALLS_MIN: u64 = 150;
 
-/// Waits until a canary has this share, and both it and what is beside it got calls.
+/// Waits until the canary has this share and enough calls have been counted for it and the stable
+/// version.
 async fn until_share(cluster: &Cluster, host: &str, percent: u64) -> Value {
     until(&format!("a canary has {percent} %"), async || {
         let canary = canary(cluster, host).await?;
@@ -136,7 +140,7 @@ async fn a_canary_that_is_worse_is_withdrawn_from_all_hosts() {
         "a bad canary at 20 %: {failed} of {} checkouts failed before it was withdrawn",
         approved + failed
     ));
-    // Three on one host are enough; others may have seen as many at the same time.
+    // Three failures on one host are enough. Other hosts may have seen as many at the same time.
     assert!((3..=12).contains(&failed), "{failed} of {approved}");
     let (_, said) = command(&cluster, "beta", &["versions", SERVICE]).await;
     assert!(said.contains("canary withdrawn by "), "{said}");
@@ -149,7 +153,8 @@ async fn a_rollout_goes_on_when_the_host_dies_that_was_told() {
     let cluster = start("50ms").await;
     let customers = Customers::come(&cluster, &["alpha", "gamma"]);
     let shares = ["--canary", "20%,60%,100%", "--every", "5s", "--no-wait"];
-    // A busy machine may be at the next share by the time the command has ended.
+    // Watch concurrently: on a busy machine, the rollout may reach the next share before the
+    // command exits.
     let ((code, said), _) = tokio::join!(
         rollout(&cluster, "beta", "fraud-detection-v2", &shares),
         until_share(&cluster, "alpha", 20),
@@ -197,7 +202,7 @@ async fn a_canary_may_stay_at_its_share_and_be_taken_back_by_hand() {
         said.contains("CANARY OF") && said.contains("30 %"),
         "{said}"
     );
-    // It is given its share again by a process that begins.
+    // A restarted process restores the canary's share.
     let alpha = cluster.until_state("alpha", "running").await;
     visitors.until_answers(5).await;
     visitors.end().await;

@@ -1,4 +1,4 @@
-//! The command line against a running cluster, and on files.
+//! CLI commands against a running cluster and on files.
 
 use crate::cluster::{Cluster, KEEPER, shop, until};
 use crate::paths;
@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Output;
 use tokio::process::Command;
 
-/// The services of [`shop`] whose state lasts, in the order of `status`.
+/// The services of [`shop`] with persistent state, in the order of `status`.
 const KEEPING: [&str; 5] = ["database", "fulfilment", "order-queue", "orders", "payment"];
 
 async fn run(arguments: &[&str]) -> Output {

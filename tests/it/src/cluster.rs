@@ -1,4 +1,4 @@
-//! The shipped program running a cluster of child processes on free ports, as a user starts it.
+//! Runs the binary as a user would: a cluster of child processes on free ports.
 
 use crate::{paths, ports};
 use bookshop_host::admin::client;
@@ -15,17 +15,18 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-/// Longest that anything a test waits for may take, on a machine that is busy with other tests.
+/// Default timeout for anything a test waits for. Allows for a machine that is busy with other
+/// tests.
 pub const PATIENCE: Duration = Duration::from_secs(180);
-/// A first build fetches toolchains and compiles interpreters, beside other tests.
+/// A first build fetches toolchains and compiles interpreters while other tests run.
 const BUILD_PATIENCE: Duration = Duration::from_secs(600);
-/// How often a condition is looked at.
+/// Polling interval for conditions.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
-/// Lines of each host that a test which fails shows.
+/// Number of log lines per host that a failing test prints.
 pub const LINES_SHOWN: usize = 40;
 
-/// How the hosts of most tests are set up.
+/// Cluster keys that most tests use.
 pub const KEYS: &str = "workers = 1\ndrain-timeout = \"5s\"\n";
 
 /// Addresses of one host.
@@ -48,23 +49,23 @@ pub struct Cluster {
     reading: tokio::task::JoinHandle<()>,
 }
 
-/// How a cluster ended.
+/// Exit status and output of a cluster.
 pub struct Ended {
     pub status: std::process::ExitStatus,
     pub lines: Vec<String>,
 }
 
-/// Free ports, which no other test gets.
+/// Reserves free ports that no other test gets.
 pub fn free_ports(count: usize) -> Vec<u16> {
     ports::free_ports(&paths::data().join("next-port"), count)
 }
 
-/// Writes a cluster file with these hosts and sections; returns its path.
+/// Writes a cluster file with these hosts and sections. Returns its path and the hosts' addresses.
 pub fn write_config(hosts: &[&'static str], sections: &str) -> (PathBuf, Vec<Addresses>) {
     write_config_with(hosts, KEYS, sections)
 }
 
-/// The same with other keys of the cluster than [`KEYS`].
+/// Like `write_config`, with custom cluster keys instead of [`KEYS`].
 pub fn write_config_with(
     hosts: &[&'static str],
     keys: &str,
@@ -73,7 +74,7 @@ pub fn write_config_with(
     let folder = paths::data()
         .join("clusters")
         .join(paths::unique("cluster"));
-    // An earlier run may have had a process of the same number.
+    // An earlier run may have had the same process ID.
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(folder.join("data")).expect("the folder can be made");
     share_compiled(&folder.join("data"));
@@ -103,7 +104,8 @@ pub fn write_config_with(
     (file, addresses)
 }
 
-/// Has a data folder use the compiled code of all tests: the same components are not compiled once for each cluster.
+/// Links a data directory to the compilation cache that all tests share, so that components are not
+/// recompiled for each cluster.
 pub fn share_compiled(data: &Path) {
     let shared = paths::data().join(COMPILED_FOLDER);
     std::fs::create_dir_all(&shared).expect("the folder can be made");
@@ -111,15 +113,16 @@ pub fn share_compiled(data: &Path) {
     std::os::unix::fs::symlink(shared, link).expect("the folder is new");
 }
 
-/// Whether `cargo xtask test --all` runs, and not a sample.
+/// Returns whether this is a full run (`cargo xtask test --all`) rather than a sample.
 pub fn is_everything_tried() -> bool {
     std::env::var_os("BOOKSHOP_TEST_ALL").is_some()
 }
 
-/// The host that keeps what the shop's replicated services keep, in clusters of [`shop`].
+/// The host that stores the state of the replicated services in clusters that use [`shop`].
 pub const KEEPER: &str = "alpha";
 
-/// The sections of the shop's services, from the components the build left: everything on every host, except what lasts, which is on [`KEEPER`].
+/// Returns the sections of the shop's services, using the built components. Services with
+/// persistent state run on [`KEEPER`], and all others on every host.
 pub fn shop() -> String {
     let mut sections = String::new();
     for name in [
@@ -151,7 +154,7 @@ pub fn shop() -> String {
         + &order_queue(KEEPER, "")
 }
 
-/// The sections of those that charge and ship what was ordered, on one host.
+/// Returns the sections of the payment and fulfilment services, on one host.
 pub fn participants(host: &str) -> String {
     let payment = ["get", "totals"].map(|name| format!("bookshop:shop/payment.{name}"));
     let fulfilment = ["bookshop:shop/fulfilment.track"];
@@ -159,27 +162,27 @@ pub fn participants(host: &str) -> String {
         + &replicated("fulfilment", "fulfilment", host, &fulfilment, "")
 }
 
-/// The section of the shop's database, on one host.
+/// Returns the section of the shop's database, on one host.
 pub fn database(host: &str) -> String {
     let queries = ["get", "scan", "changes", "status"];
     let queries = queries.map(|name| format!("bookshop:shop/database.{name}"));
     replicated("database", "database", host, &queries, "")
 }
 
-/// The section of what keeps the shop's decisions, on one host.
+/// Returns the section of the orders service, which stores the shop's decisions, on one host.
 pub fn orders(host: &str) -> String {
     let queries = ["bookshop:shop/orders.get", "bookshop:shop/orders.list"];
     replicated("orders", "orders", host, &queries, "")
 }
 
-/// The section of the shop's queue, on one host; `more` has further keys.
+/// Returns the section of the shop's queue, on one host. `more` holds extra keys.
 pub fn order_queue(host: &str, more: &str) -> String {
     let queries = ["depth", "oldest-age", "in-flight", "dead", "peek", "find"];
     let queries = queries.map(|name| format!("bookshop:shop/order-queue.{name}"));
     replicated("order-queue", "order-queue", host, &queries, more)
 }
 
-/// The section of a service whose state lasts, on one host; `more` has further keys.
+/// Returns the section of a replicated service, on one host. `more` holds extra keys.
 pub fn replicated(
     name: &str,
     guest: &str,
@@ -205,17 +208,17 @@ impl Cluster {
         cluster
     }
 
-    /// Starts a cluster and does not wait.
+    /// Starts a cluster without waiting for it.
     pub fn spawn(file: &Path, hosts: Vec<Addresses>, flags: &[&str]) -> Self {
         Self::spawn_by("run", file, hosts, flags)
     }
 
-    /// The same by another command than `run`.
+    /// Like `spawn`, with a command other than `run`.
     pub fn spawn_by(command: &str, file: &Path, hosts: Vec<Addresses>, flags: &[&str]) -> Self {
         Self::spawn_program(Command::new(paths::program()), command, file, hosts, flags)
     }
 
-    /// A cluster whose hosts may open so many files and no more.
+    /// Starts a cluster whose hosts are limited to `open_files` file descriptors.
     pub fn spawn_with_open_files(open_files: u32, file: &Path, hosts: Vec<Addresses>) -> Self {
         let mut shell = Command::new("sh");
         let limited = format!("ulimit -n {open_files}; exec \"$0\" \"$@\"");
@@ -223,7 +226,7 @@ impl Cluster {
         Self::spawn_program(shell, "run", file, hosts, &[])
     }
 
-    /// A cluster whose hosts also trust the authorities of a file.
+    /// Starts a cluster whose hosts also trust the CAs in a file.
     pub fn spawn_trusting(authorities: &Path, file: &Path, hosts: Vec<Addresses>) -> Self {
         let mut program = Command::new(paths::program());
         program.env("SSL_CERT_FILE", authorities);
@@ -239,7 +242,8 @@ impl Cluster {
         flags: &[&str],
     ) -> Self {
         let mut process = program
-            // `dev` builds what its test edits, and must not leave that where all tests look for components.
+            // `dev` builds the sources that its test edits, and must not overwrite the components
+            // that all tests share.
             .env_remove("CARGO_TARGET_DIR")
             .arg(command)
             .arg(file)
@@ -268,7 +272,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until `run` or `dev` has built its components and the cluster is up; fails at once if it gives up.
+    /// Waits until `run` or `dev` has built its components and the cluster is up. Fails immediately
+    /// if the process exits.
     pub async fn until_built(&self) {
         until_within(BUILD_PATIENCE, "all is built", async || {
             assert!(!self.reading.is_finished(), "the program has ended");
@@ -278,7 +283,7 @@ impl Cluster {
         self.until_said("is up").await;
     }
 
-    /// Waits until it has said this.
+    /// Waits until the process has printed `text`.
     pub async fn until_said(&self, text: &str) {
         until(&format!("{text:?} is said"), async || {
             let lines = self.lines.lock().expect("nobody panicked");
@@ -287,7 +292,7 @@ impl Cluster {
         .await;
     }
 
-    /// The addresses of a host.
+    /// Returns a host's addresses.
     pub fn host(&self, name: &str) -> &Addresses {
         self.hosts
             .iter()
@@ -295,20 +300,20 @@ impl Cluster {
             .expect("the host is in the file")
     }
 
-    /// One request to a host's admin interface; `None` if it does not answer.
+    /// Sends one request to a host's admin interface. Returns `None` if the host does not respond.
     pub async fn admin(&self, host: &str, path: &str, body: Option<&Value>) -> Option<Value> {
         let address = self.host(host).admin;
         let answer = client::request(&self.os, address, path, body, PATIENCE).await;
         answer.ok().map(|(_, value)| value)
     }
 
-    /// A connection to a host's api.
+    /// Connects to a host's API.
     pub async fn client(&self, host: &str) -> Client {
         let client = Client::connect(self.host(host).api, &self.os).await;
         client.expect("the host listens")
     }
 
-    /// What the cluster says of a host, by whichever other host or itself answers.
+    /// Returns a host's entry in the cluster status, from the first host that responds.
     pub async fn status_of(&self, name: &str) -> Option<Value> {
         for asked in &self.hosts {
             if let Some(status) = self.admin(asked.name, "/v1/status", None).await {
@@ -319,7 +324,7 @@ impl Cluster {
         None
     }
 
-    /// Waits until a host is in a state; returns what `status` says of it.
+    /// Waits until a host is in `state`, and returns its entry in `status`.
     pub async fn until_state(&self, name: &str, state: &str) -> Value {
         let what = format!("host {name} is {state}");
         until(&what, async || {
@@ -330,14 +335,16 @@ impl Cluster {
         .await
     }
 
-    /// Checks out the order in the shop's shape; returns the HTTP status and the answer.
+    /// Checks out an order in the shop's JSON format. Returns the HTTP status and the response
+    /// body.
     pub async fn checkout(&self, host: &str, order: &Value) -> Option<(u16, Value)> {
         let address = self.host(host).http;
         let answer = client::request(&self.os, address, "/checkout", Some(order), PATIENCE).await;
         answer.ok().map(|(status, value)| (status.as_u16(), value))
     }
 
-    /// Sends SIGTERM and waits for the end. What the hosts kept is gone then.
+    /// Sends SIGTERM and waits for the process to exit. Deletes the hosts' stored data after a
+    /// clean exit.
     pub async fn terminate(self) -> Ended {
         let pid = self.process.id().expect("it runs");
         kill(pid, "TERM").await;
@@ -350,7 +357,7 @@ impl Cluster {
         ended
     }
 
-    /// Waits for the end.
+    /// Waits for the process to exit.
     pub async fn ended(mut self) -> Ended {
         let ended = tokio::time::timeout(PATIENCE, self.process.wait()).await;
         let status = ended
@@ -362,7 +369,7 @@ impl Cluster {
     }
 }
 
-/// What the hosts said belongs to a test that failed.
+/// Prints the hosts' output if the test failed.
 impl Drop for Cluster {
     fn drop(&mut self) {
         if std::thread::panicking()
@@ -387,18 +394,18 @@ pub async fn kill(pid: u32, signal: &str) {
     );
 }
 
-/// Whether a process is there (and not merely waiting to be reaped).
+/// Returns whether a process exists and is not a zombie.
 pub fn is_alive(pid: u32) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"));
     status.is_ok_and(|status| !status.contains("State:\tZ"))
 }
 
-/// Looks until there is an answer.
+/// Polls `look` until it returns a value.
 pub async fn until<T>(what: &str, look: impl AsyncFnMut() -> Option<T>) -> T {
     until_within(PATIENCE, what, look).await
 }
 
-/// The same for what may take longer than anything else.
+/// Like `until`, with a custom timeout.
 pub async fn until_within<T>(
     patience: Duration,
     what: &str,

@@ -1,4 +1,5 @@
-//! Hosts that cannot start: the message names the place and what to change, and a host that runs is not disturbed.
+//! Hosts that cannot start: the error gives the location and the fix, and a running host is not
+//! affected.
 
 use crate::hostile_host::{assert_neighbour_serves, assert_parts, neighbour};
 use crate::paths::{data, program, unique};
@@ -95,7 +96,8 @@ fn a_missing_file_is_named_with_what_to_give_instead() {
     assert_parts(&String::from_utf8_lossy(&output.stderr), &parts);
 }
 
-/// What the program says about a cluster file that ends with these sections, which begin on line 14.
+/// Returns the error output for a cluster file that ends with these sections, which start on
+/// line 14.
 fn refused(name: &str, sections: &str) -> String {
     let folder = data().join("mistakes");
     std::fs::create_dir_all(&folder).expect("the folder can be made");

@@ -1,4 +1,4 @@
-//! The console of a host: who gets its page, who gets what it shows, and how many can look.
+//! The web console: access to its page and its data, and the limit on concurrent consoles.
 
 use crate::cluster::until;
 use crate::hostile_host::neighbour;
@@ -10,9 +10,9 @@ use bookshop_host::admin::client::{TOKEN_FILE, read_token};
 use bookshop_host::os::network::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Consoles that a host serves at the same time.
+/// Maximum number of concurrent consoles per host.
 const CONSOLES_MAX: usize = 32;
-/// A user that is neither root nor runs tests.
+/// A user ID that is neither root nor the user running the tests.
 const SOMEBODY: u32 = 4242;
 const EVENTS: &str = "GET /v1/console/events";
 
@@ -32,7 +32,7 @@ async fn send(host: &TestHost, request: &str, headers: &[&str]) -> TcpStream {
     stream
 }
 
-/// Reads until `part` has come, and returns all that did.
+/// Reads until `part` arrives, and returns everything received.
 async fn read_to(stream: &mut TcpStream, part: &str) -> String {
     let mut read = Vec::new();
     loop {
@@ -45,7 +45,7 @@ async fn read_to(stream: &mut TcpStream, part: &str) -> String {
     }
 }
 
-/// The status of an answer.
+/// Sends a request and returns the response status.
 async fn status(host: &TestHost, request: &str, headers: &[&str]) -> u16 {
     let mut stream = send(host, request, headers).await;
     let head = read_to(&mut stream, "\r\n\r\n").await;
@@ -97,7 +97,7 @@ async fn the_page_gets_what_it_shows_and_other_pages_do_not() {
             "{elsewhere}"
         );
     }
-    // What a page may send to another origin without asking it first.
+    // Content types that a page may send cross-origin without a CORS preflight.
     for simple in ["text/plain", "application/x-www-form-urlencoded"] {
         let simple = format!("content-type: {simple}");
         assert_eq!(status(&host, stop, &[&simple, body]).await, 400);
@@ -214,7 +214,7 @@ async fn one_console_too_many_is_told_so_and_the_others_go_on() {
     for stream in &mut open {
         read_to(stream, "event: cluster").await;
     }
-    // Who leaves makes room.
+    // Closing a console frees a slot.
     open.pop();
     until("there is room again", async || {
         (status(&host, EVENTS, &[]).await == 200).then_some(())

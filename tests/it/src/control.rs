@@ -1,4 +1,5 @@
-//! Three hosts that keep the state of their cluster themselves: files are applied through any of them, and survive all of them.
+//! Three hosts that replicate the cluster's control state. Cluster files can be applied through any
+//! host and survive a restart of all hosts.
 
 use crate::cluster::{PATIENCE, until};
 use crate::groups_scene::{operate, run};
@@ -13,10 +14,10 @@ use tokio::task::JoinSet;
 
 mod incomplete;
 
-/// The service that has the state.
+/// The service that holds the control state.
 const CONTROL: &str = "control";
 
-/// Three hosts that run what they were started with, which is the first value.
+/// Starts three hosts. Their initial cluster file becomes the first revision.
 pub async fn start() -> Trio {
     let mut trio = Trio::prepare_with("control = true\n");
     trio.launch_all();
@@ -25,7 +26,7 @@ pub async fn start() -> Trio {
     trio
 }
 
-/// Waits until all hosts say that they run a revision.
+/// Waits until all hosts report that they run `revision`.
 pub async fn until_all_run(trio: &Trio, revision: u64) {
     until(&format!("all run revision {revision}"), async || {
         let (code, stdout, _) = control(trio, "alpha").await;
@@ -46,7 +47,7 @@ async fn control(trio: &Trio, at: &str) -> (i32, String, String) {
     run(&["control", "--json", "--admin", &admin]).await
 }
 
-/// The one of these hosts that leads the service.
+/// Waits until one of these hosts leads the control service, and returns it.
 async fn leader(trio: &Trio, among: &[&'static str]) -> &'static str {
     until(&format!("one of {among:?} leads {CONTROL}"), async || {
         for host in among {
@@ -60,18 +61,18 @@ async fn leader(trio: &Trio, among: &[&'static str]) -> &'static str {
     .await
 }
 
-/// `bookshop-host control` at a host.
+/// Runs `bookshop-host control` against a host.
 pub async fn shown(trio: &Trio, at: &str) -> Value {
     operate(trio, at, &["control"]).await
 }
 
-/// `bookshop-host apply` of a file at a host, without asking.
+/// Runs `bookshop-host apply` against a host, without confirmation.
 pub async fn apply(trio: &Trio, at: &str, file: &Path) -> Value {
     let file = file.display().to_string();
     operate(trio, at, &["apply", &file, "--yes"]).await
 }
 
-/// Another file beside that of the hosts, which they were not started with.
+/// Writes an edited copy of the hosts' cluster file next to the original, and returns its path.
 pub fn edited(trio: &Trio, from: &str, to: &str) -> std::path::PathBuf {
     let text = std::fs::read_to_string(&trio.file).expect("it was written");
     assert!(text.contains(from), "{from} in {text}");
@@ -80,7 +81,7 @@ pub fn edited(trio: &Trio, from: &str, to: &str) -> std::path::PathBuf {
     file
 }
 
-/// What `apply` sends for a file.
+/// Builds the request body that `apply` sends for a file.
 fn application(trio: &Trio, base: u64, file: &Path) -> Value {
     let text = std::fs::read_to_string(file).expect("it was written");
     let config = Config::parse(file, &text).expect("a good file");
@@ -88,7 +89,8 @@ fn application(trio: &Trio, base: u64, file: &Path) -> Value {
     json!({ "base": base, "config": text, "components": components, "by": "test", "summary": "a test" })
 }
 
-/// Has a host apply it; the status and the answer, or why not.
+/// Sends an apply request to a host. Returns the status, and the error message or the response
+/// body.
 async fn post(trio: &Trio, at: &str, body: &Value) -> (u16, String) {
     let (os, admin) = (&trio.os, trio.address(at).admin);
     let answer = client::request(os, admin, "/v1/control/apply", Some(body), PATIENCE).await;
@@ -120,13 +122,13 @@ async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
     assert_eq!(shown(&trio, "alpha").await["current"]["revision"], 1);
     assert_eq!(apply(&trio, "beta", &file).await["revision"], 2);
 
-    // Whoever compared with the first file must look again.
+    // An apply based on the first revision is now stale.
     let late = edited(&trio, "storage = \"512MiB\"", "storage = \"128MiB\"");
     let (status, said) = post(&trio, "gamma", &application(&trio, 1, &late)).await;
     assert_eq!(status, 409);
     assert!(said.contains("revision 2 was applied first"), "{said}");
 
-    // The host that leads is killed: the others go on.
+    // Kill the leader. The other hosts continue.
     let killed = leader(&trio, &HOSTS).await;
     trio.kill(killed).await;
     let others = Trio::others(killed);
@@ -137,7 +139,7 @@ async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
     assert_eq!(code, 1, "{said}");
     let expected = format!("revision 3 is active, but {killed} did not switch to it");
     assert!(said.contains(&expected), "{said}");
-    // Back again, it takes up what it missed.
+    // After a restart, the host catches up.
     trio.launch(killed);
     until_all_run(&trio, 3).await;
 
@@ -183,26 +185,26 @@ async fn the_same_file_applied_by_many_at_once_is_one_revision_and_no_error() {
 async fn what_cannot_be_applied_is_refused_with_what_to_do() {
     let trio = start().await;
 
-    // By the command, with the place in the file.
+    // The CLI rejects it, with the location in the file.
     let renamed = edited(&trio, "name = \"test\"", "name = \"other\"");
     let admin = trio.address("beta").admin.to_string();
     let path = renamed.display().to_string();
     let (code, _, said) = run(&["apply", &path, "--yes", "--admin", &admin]).await;
     assert_eq!(code, 2, "{said}");
     assert!(said.contains("edited.toml:2:1: cluster.name: "), "{said}");
-    // And by the host, whoever asks it.
+    // The host also rejects it, for any client.
     let (status, said) = post(&trio, "beta", &application(&trio, 1, &renamed)).await;
     assert_eq!(status, 409);
     assert!(said.contains("keeps its name"), "{said}");
 
-    // Nobody is there to ask.
+    // There is no terminal to confirm on.
     let changed = edited(&trio, "storage = \"512MiB\"", "storage = \"256MiB\"");
     let path = changed.display().to_string();
     let (code, _, said) = run(&["apply", &path, "--admin", &admin]).await;
     assert_eq!(code, 2, "{said}");
     assert!(said.contains("--yes"), "{said}");
 
-    // Code that no host has could be lost with the one that has it.
+    // A component that no host has is rejected, because its only copy could be lost.
     let mut unknown = application(&trio, 1, &changed);
     let bytes = b"\0asm of another component";
     let digest = component::digest(bytes);
@@ -215,7 +217,7 @@ async fn what_cannot_be_applied_is_refused_with_what_to_do() {
     );
     assert_eq!(said, expected);
 
-    // Programs outside neither change anything nor look, wherever the state is led.
+    // External clients can neither change nor read the state, whichever host is the leader.
     for (function, arguments) in [
         ("current", json!([])),
         ("apply", json!([1, "", [], "somebody", ""])),

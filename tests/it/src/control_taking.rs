@@ -1,4 +1,5 @@
-//! Hosts take up what is in force, one after another, while clients go on; what cannot be run stops nobody.
+//! Hosts switch to the active revision one at a time while clients keep running. A revision that
+//! cannot run causes no outage.
 
 use crate::cluster::{Cluster, PATIENCE, until, write_config_with};
 use crate::control::{apply, edited, shown, start, until_all_run};
@@ -14,7 +15,8 @@ use serde_json::{Value, json};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
-/// The component of the database with a section that means nothing: other bytes, which do the same.
+/// Writes the database component with an extra custom section: a different digest with the same
+/// behaviour.
 fn another_database(folder: &Path) -> (PathBuf, String) {
     /// A custom section called `v2` (WebAssembly, Binary Format, 5.5.3).
     const SECTION: &[u8] = &[0, 3, 2, b'v', b'2'];
@@ -25,13 +27,13 @@ fn another_database(folder: &Path) -> (PathBuf, String) {
     (file, component::digest(&bytes))
 }
 
-/// A file beside that of the hosts whose database is this component.
+/// Writes a copy of the cluster file that uses `component` as the database.
 fn with_database(trio: &Trio, component: &Path) -> PathBuf {
     let before = paths::guest("database").display().to_string();
     edited(trio, &before, &component.display().to_string())
 }
 
-/// The component that runs as the database on a host.
+/// Returns the digest of the database component that runs on a host.
 async fn database(trio: &Trio, host: &str) -> Option<String> {
     let status = trio.status(host).await?;
     let services = status["services"].as_array()?;
@@ -40,7 +42,7 @@ async fn database(trio: &Trio, host: &str) -> Option<String> {
     Some(service["version"]["digest"].as_str()?.to_owned())
 }
 
-/// `apply` of a file that some host cannot run; what it said.
+/// Applies a file that some host cannot run, and returns the error output.
 async fn refused(trio: &Trio, at: &str, file: &Path) -> String {
     let (admin, file) = (
         trio.address(at).admin.to_string(),
@@ -62,7 +64,7 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     load.until_answers(100).await;
     let applied = apply(&trio, "beta", &file).await;
     assert_eq!(applied["revision"], 2, "{applied}");
-    // It waited until all hosts run it.
+    // `apply` waited until all hosts run the new version.
     for host in HOSTS {
         assert_eq!(
             database(&trio, host).await.as_ref(),
@@ -78,14 +80,15 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
         "three hosts took up a new database: {said}; slowest write {} ms",
         slowest.as_millis()
     ));
-    // A connection that was open is told to go, and a call that its client makes at that moment finds it closed. Nobody is turned away.
+    // Open connections are asked to close, so a call made at that moment may be lost. No call may
+    // be refused.
     let refused: Vec<_> = failures
         .iter()
         .filter(|(code, _)| *code != "lost")
         .collect();
     assert!(refused.is_empty(), "{refused:?}");
 
-    // The hosts have it by themselves, whatever becomes of the file and of them.
+    // The hosts store the component, so it survives deleting the file and restarting them.
     std::fs::remove_file(&component).expect("it was written");
     for host in HOSTS {
         trio.kill(host).await;
@@ -100,7 +103,7 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
         );
     }
 
-    // One that lost it gets it from the others.
+    // A host whose copy is corrupt fetches it from its peers.
     trio.kill("gamma").await;
     let kept = trio.folder("gamma").join("components");
     std::fs::write(kept.join(format!("{digest}.wasm")), b"\0asm damaged")
@@ -111,7 +114,7 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     })
     .await;
 
-    // And back to what was before, whose file is long gone.
+    // Roll back to the first revision, whose file no longer exists.
     let back = operate(&trio, "alpha", &["apply", "--revision", "1", "--yes"]).await;
     assert_eq!(back["revision"], 3, "{back}");
     let first = component::digest(&std::fs::read(paths::guest("database")).expect("built"));
@@ -138,7 +141,7 @@ async fn what_cannot_be_run_stops_nobody() {
         }
     };
 
-    // It begins as a component does, and is none.
+    // A component header followed by garbage.
     let garbage = folder.join("garbage.wasm");
     std::fs::write(&garbage, b"\0asm\x0d\0\x01\0and something else").expect("it can be written");
     let said = refused(&trio, "alpha", &with_database(&trio, &garbage)).await;
@@ -148,7 +151,8 @@ async fn what_cannot_be_run_stops_nobody() {
     );
     goes_on(&mut load).await;
 
-    // It is one, but imports what nobody has: only a host that tries it finds out.
+    // A valid component with an import that no service provides. This is only detected when a host
+    // loads it.
     let stranger = paths::guest("orchestrator");
     let said = refused(&trio, "beta", &with_database(&trio, &stranger)).await;
     assert!(
@@ -157,7 +161,7 @@ async fn what_cannot_be_run_stops_nobody() {
     );
     goes_on(&mut load).await;
 
-    // A port that somebody else has.
+    // A port that is already in use.
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let (port, old) = (
         taken.local_addr().expect("it listens").to_string(),
@@ -169,14 +173,14 @@ async fn what_cannot_be_run_stops_nobody() {
         "{said}"
     );
     goes_on(&mut load).await;
-    // Another host may have begun with it before gamma found out; it can run it.
+    // Another host, which can run the revision, may have started switching before gamma failed.
     until("nobody takes anything up", async || {
         let state = shown(&trio, "alpha").await;
         state["turn"].is_null().then_some(())
     })
     .await;
 
-    // What they run is in force again, and what can be run is taken up.
+    // Make the running configuration active again, then apply a valid change.
     let back = apply(&trio, "alpha", &trio.file).await;
     assert_eq!(back["revision"], 5);
     until_all_run(&trio, 5).await;
@@ -222,7 +226,8 @@ async fn a_host_that_does_not_start_with_it_goes_back() {
     trio.0.stop_all().await;
 }
 
-/// Waits until the hosts say what came of revision 2 on this one, and of revision 1 on the others.
+/// Waits until `tried` reports that revision 2 failed and the other hosts report that they run
+/// revision 1.
 async fn until_all_run_except(trio: &Trio, tried: &str) {
     until("all say what they run", async || {
         let state = shown(trio, "alpha").await;
@@ -245,7 +250,7 @@ async fn a_host_that_is_killed_while_it_takes_something_up_ends_with_it() {
     let admin = trio.address("alpha").admin.to_string();
     let (code, _, said) = run(&["apply", &file, "--yes", "--no-wait", "--admin", &admin]).await;
     assert_eq!(code, 0, "{said}");
-    // Each is killed as soon as it has written down that it tries the new one.
+    // Kill each host as soon as it has recorded that it is trying the new revision.
     for _ in HOSTS {
         let trying = until("a host tries it", async || {
             HOSTS.into_iter().find(|host| {
@@ -260,7 +265,7 @@ async fn a_host_that_is_killed_while_it_takes_something_up_ends_with_it() {
         });
         let Ok(host) = tokio::time::timeout(std::time::Duration::from_secs(10), trying).await
         else {
-            // It was too quick to be seen.
+            // The switch was too fast to observe.
             break;
         };
         trio.kill(host).await;
@@ -317,13 +322,13 @@ async fn run_puts_a_file_that_was_edited_in_force() {
         "{said}"
     );
 
-    // An old one is not put in force only because somebody starts hosts with it.
+    // Starting the hosts with an old file does not make it active again.
     std::fs::write(&file, &before).expect("it can be written");
     let cluster = spawn();
     cluster.until_said("is revision 1; revision 2, by ").await;
     end(cluster).await;
 
-    // What would lose something is not put in force, and the hosts run on with what is.
+    // A file that would lose data is not applied, and the hosts keep running the active revision.
     let (without, _) = before
         .split_once("\n[service.order-queue]")
         .expect("it has one");
@@ -384,7 +389,7 @@ async fn replicas_move_to_another_host_with_the_file() {
     })
     .await;
     assert_ne!(members["leader"], Value::Null, "{members}");
-    // What was kept is there without gamma.
+    // The data is available without gamma.
     hosts.stop("gamma").await;
     enqueue(&hosts, "delta", "two").await;
     for id in ["one", "two"] {
@@ -414,7 +419,7 @@ async fn a_file_with_more_replicas_is_applied_once_all_of_them_have_the_state() 
     let (code, _, said) = run(&["apply", &file, "--yes", "--admin", &admin]).await;
     assert_eq!(code, 0, "{said}");
     assert!(said.contains("order-queue has its 3 copies"), "{said}");
-    // Without another look: it is so when the command ends.
+    // No polling: the copies must exist by the time the command exits.
     let group = members(&trio, "alpha").await.expect("the host answers");
     assert_eq!(group["copies"], 3, "{group}");
     assert_eq!(group["copies_wanted"], 3, "{group}");
@@ -454,7 +459,7 @@ async fn hosts_leave_the_file_while_one_of_them_leads() {
     )
     .await;
     until_voters(&hosts, "alpha", &HOSTS).await;
-    // Two would be no majority of five.
+    // The two remaining hosts would not be a majority of five.
     for host in &ALL[2..] {
         hosts.stop(host).await;
     }

@@ -1,6 +1,8 @@
-//! What checkouts cost beside time: counted, so that it is the same on every machine, busy or not.
+//! The cost of a checkout in counted operations, which unlike time does not depend on the machine
+//! or its load.
 //!
-//! `costs.toml` has the counts. This test fails if there are more, and says which line to change.
+//! `costs.toml` holds the baseline. This test fails if a count exceeds it, and prints the line to
+//! change.
 
 use crate::cluster::{Cluster, KEEPER, shop, until};
 use crate::handlers::join_all;
@@ -10,11 +12,13 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops::Sub;
 
-/// Checkouts of each kind. Beside them timers go off, on a busy machine more of them: too few to change what one checkout costs on the mean.
+/// Number of checkouts of each kind. Timers also fire, more of them on a busy machine, but too few
+/// to change the mean cost of a checkout.
 const CHECKOUTS: u64 = 100;
 const FILE: &str = "tests/it/costs.toml";
 
-/// Where the checkouts come at once, so that their entries share these. How many do depends on the machine: there may be fewer than are kept.
+/// Costs that concurrent checkouts share through batching. Batch sizes depend on the machine, so
+/// these may be below the baseline.
 const SHARED: [&str; 3] = ["log-syncs", "log-kib", "consensus-steps"];
 const AT_ONCE: &str = "at-once";
 
@@ -55,16 +59,17 @@ impl Sub for &Counted {
 
 #[tokio::test]
 async fn a_checkout_costs_no_more_than_it_did() {
-    // On a busy machine a hundred at once take their time.
+    // A hundred concurrent checkouts are slow on a busy machine.
     let limits = "\nlimits = { time = \"55s\", cpu = \"20s\" }\nwasm = ";
     let sections = shop().replace("\nwasm = ", limits);
     let cluster = Cluster::start(&[KEEPER], &sections, &[]).await;
-    // The first one finds an empty shop.
+    // Exclude the first checkout, which runs against an empty shop.
     buy(&cluster).await;
     let before = settled(&cluster).await;
     for _ in 0..CHECKOUTS {
         buy(&cluster).await;
-        // What one leaves behind is no company for the next: how much is, would depend on the machine.
+        // Let the follow-up work finish. Otherwise it would be batched with the next checkout, to a
+        // degree that depends on the machine.
         settled(&cluster).await;
     }
     let one_by_one = settled(&cluster).await;
@@ -90,7 +95,7 @@ async fn buy(cluster: &Cluster) {
     assert_eq!(answer["status"], "Order Approved", "{status} {answer}");
 }
 
-/// The counts once everything that followed from the checkouts is done.
+/// Waits until all follow-up work of the checkouts is done, and returns the counts.
 async fn settled(cluster: &Cluster) -> Counted {
     let mut last = None;
     until("no message is on its way", async || {
@@ -106,7 +111,8 @@ async fn settled(cluster: &Cluster) -> Counted {
     .await
 }
 
-/// How one checkout differs from the counts that are kept in a section of the file, with the line to change.
+/// Compares the cost of one checkout with a section of the baseline. Returns the differences, each
+/// with the line to change.
 fn compare(kept: &str, section: &str, counted: &Counted) -> Vec<String> {
     let header = format!("[{section}]");
     let begin = kept.lines().position(|line| line == header);

@@ -1,22 +1,25 @@
-//! What one command costs three replicas, counted over their hosts. A number may only grow with a reason beside it.
+//! The cost of one command on three replicas, summed over their hosts. Any increase needs a comment
+//! that justifies it.
 
 use crate::cluster::{KEYS, until};
 use crate::durable_hosts::Hosts;
 use crate::groups_scene::{HOSTS, enqueue, leader, queue, until_voters};
 
-/// Where `status` has a count, and how much one command adds.
+/// The path of each counter in `status`, and how much one command adds to it.
 const KEPT: [(&str, u64); 5] = [
-    // Only the leader runs it.
+    // Only the leader runs the command.
     ("/services/0/counters/instances", 1),
-    // The entry to each follower, and their answers. The commit travels with the next entry.
+    // The entry to each follower, and their responses. The commit index is sent with the next
+    // entry.
     ("/services/0/counters/consensus_messages", 4),
-    // Each replica takes the entry and hears that it is synced; the leader also hears two answers.
+    // Each replica handles the entry and its fsync completion. The leader also handles two
+    // responses.
     ("/services/0/counters/consensus_steps", 8),
     ("/log/entries", 3),
     ("/log/syncs", 3),
 ];
 const COMMANDS: u64 = 20;
-/// Heartbeats are counted too, so they are rare and the cheapest round counts.
+/// Heartbeats are counted too, so make them rare and use the cheapest round.
 const RARE_HEARTBEATS: &str = "heartbeat-interval = \"1s\"\nelection-timeout = \"5s\"\n";
 const ROUNDS: u64 = 10;
 
@@ -43,7 +46,7 @@ async fn a_command_costs_no_more_than_it_did() {
             .map(|(before, after)| after[place] - before[place]);
         let each = (added.min().expect("there are rounds") + COMMANDS / 2) / COMMANDS;
         println!("{path}: {each}");
-        // A follower that lags takes several entries at once, so there may be fewer.
+        // A lagging follower receives several entries in one batch, so the count may be lower.
         assert!(
             (1..=kept).contains(&each),
             "{path}: {each}, {kept} are kept"

@@ -1,4 +1,5 @@
-//! The applications of docs/courses.md: a request that needs three services of which some are down, and TCP servers with ordinary clients.
+//! The applications in docs/courses.md: a request that needs three services, some of which are
+//! down, and TCP servers with ordinary clients.
 
 use crate::cluster::{Cluster, PATIENCE, free_ports, until};
 use crate::groups_scene::run;
@@ -13,14 +14,15 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// More than it takes to find out that a service is stopped: for one with replicas up to its `limits.time`, in which another one might lead. Less than the
-/// api may take.
+/// Longer than it takes to detect a stopped service, and shorter than the API's time limit. For a
+/// replicated service, detection can take its whole `limits.time`, because another replica might
+/// become leader.
 const QUICKLY: Duration = Duration::from_secs(3);
 
-/// Clients of a server at once.
+/// Number of concurrent clients of a server.
 const CROWD: usize = 1000;
 
-/// The application lab1, whose worker takes 50 ms.
+/// Starts the lab1 application with a worker that takes 50 ms.
 async fn lab1() -> Cluster {
     let db = r#"replicated = { replicas = 3, queries = ["bookshop:courses/requests.latest"] }
 limits = { time = "1s" }
@@ -37,7 +39,7 @@ limits = { time = "1s" }
     cluster
 }
 
-/// What the api answers to `GET /process`.
+/// Returns the API's response to `GET /process`.
 async fn process(cluster: &Cluster) -> (u16, Value) {
     let address = cluster.host("alpha").http;
     let answer = client::request(&cluster.os, address, "/process", None, PATIENCE).await;
@@ -53,7 +55,7 @@ async fn until_processed(cluster: &Cluster) -> Value {
     .await
 }
 
-/// The number of the last request that is kept.
+/// Returns the number of the last stored request.
 async fn last_kept(cluster: &Cluster) -> u64 {
     let options = CallOptions::default();
     let client = cluster.client("beta").await;
@@ -63,14 +65,14 @@ async fn last_kept(cluster: &Cluster) -> u64 {
     kept["ok"][0]["number"].as_u64().expect("a request is kept")
 }
 
-/// Stops or starts a service everywhere, as people do.
+/// Stops or starts a service on all hosts through the CLI.
 async fn control(cluster: &Cluster, verb: &str, service: &str) {
     let admin = cluster.host("alpha").admin.to_string();
     let (code, _, said) = run(&[verb, service, "--admin", &admin]).await;
     assert_eq!(code, 0, "{verb} {service}: {said}");
 }
 
-/// That a request fails at once, and that the message has this part.
+/// Asserts that a request fails promptly with a message that contains `part`.
 async fn assert_down(cluster: &Cluster, part: &str) {
     let began = Instant::now();
     let (status, answer) = process(cluster).await;
@@ -123,9 +125,9 @@ async fn without_its_database_a_request_is_refused_and_the_worker_lives() {
     assert!(cluster.terminate().await.status.success());
 }
 
-/// One TCP server in a cluster of its own, and where it listens.
+/// Starts a cluster that runs one TCP server, and returns it with the server's address.
 async fn server(name: &str) -> (Cluster, SocketAddr) {
-    // For the crowd, whose ends are in this process.
+    // The client sockets are in this process.
     let _ = raise_open_files();
     let address = SocketAddr::from(([127, 0, 0, 1], free_ports(1)[0]));
     let more = format!("config = {{ listen = \"{address}\" }}\ngrants = [\"listen:{address}\"]\n");
@@ -147,7 +149,7 @@ async fn say(stream: &mut TcpStream, text: &str) {
     said.expect("the server reads");
 }
 
-/// What comes until the server closes.
+/// Reads until the server closes the connection.
 async fn read_all(stream: &mut TcpStream) -> String {
     let mut text = String::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_string(&mut text)).await;
@@ -155,7 +157,7 @@ async fn read_all(stream: &mut TcpStream) -> String {
     text
 }
 
-/// As much as was expected.
+/// Reads `expected.len()` bytes and asserts that they match.
 async fn assert_hears(stream: &mut TcpStream, expected: &str) {
     let mut bytes = vec![0; expected.len()];
     let read = tokio::time::timeout(PATIENCE, stream.read_exact(&mut bytes)).await;
@@ -166,7 +168,7 @@ async fn assert_hears(stream: &mut TcpStream, expected: &str) {
 #[tokio::test]
 async fn the_echo_server_answers_once_and_closes() {
     let (cluster, address) = server("echo-server").await;
-    // Connected, and silent for as long as the test takes.
+    // This client stays connected and idle for the whole test.
     let silent = connect(address).await;
     let mut crowd = Vec::new();
     for _ in 0..CROWD {
@@ -179,7 +181,7 @@ async fn the_echo_server_answers_once_and_closes() {
         let expected = format!("Acknowledged: client {number}");
         assert_eq!(read_all(client).await, expected);
     }
-    // Whatever is not read does not cost the answer.
+    // Unread input does not cause the response to be lost.
     let mut talkative = connect(address).await;
     say(&mut talkative, &"a".repeat(5000)).await;
     let answer = read_all(&mut talkative).await;
@@ -226,6 +228,6 @@ async fn the_transcriptor_answers_each_line_of_a_thousand_clients() {
         read_all(&mut slow).await,
         "Server received: half a line\nServer received: exit\n"
     );
-    // Those that are still connected do not keep the host from ending.
+    // Open connections do not prevent the host from exiting.
     assert!(cluster.terminate().await.status.success());
 }

@@ -1,4 +1,5 @@
-//! Daemons: components that run for as long as their host, start again when they fail, and finish when they are told to.
+//! Daemons: components that run as long as their host, restart after a failure, and finish on
+//! request.
 
 use crate::between_cluster::{AT_ONCE, assert_says, timed};
 use crate::cluster::until;
@@ -9,16 +10,17 @@ use bookshop_host::telemetry::Log;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// Longer than any daemon of these tests takes to finish, and shorter than any test waits.
+/// Longer than any daemon in these tests takes to finish, and shorter than any test timeout.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A daemon in a mode of the fixture's.
+/// Returns the config of the daemon fixture in the given mode.
 fn daemon(mode: &str) -> String {
     let more = format!("storage = \"volatile\"\nconfig = {{ mode = \"{mode}\" }}\n");
     service("daemon", &guest("fixture-daemon"), &more)
 }
 
-/// What it beats on, and another one that nobody does.
+/// Returns the config of the service that receives the daemon's heartbeats, and of a second one
+/// that receives none.
 fn shelf() -> String {
     let queries = r#"replicated = { replicas = 1, queries = ["fixture:state/shelf.get"] }"#;
     let links = "\n[service.daemon.links]\n\"fixture:state/shelf\" = { to = \"shelf\" }\n";
@@ -34,7 +36,7 @@ async fn started(mode: &str) -> TestHost {
     TestHost::start(&(daemon(mode) + &shelf())).await
 }
 
-/// A value that the daemon left on the shelf.
+/// Returns a value that the daemon stored on the shelf.
 async fn get(host: &TestHost, bucket: &str, name: &str) -> Option<String> {
     let options = CallOptions::default();
     let arguments = json!([bucket, name]);
@@ -47,7 +49,7 @@ async fn get(host: &TestHost, bucket: &str, name: &str) -> Option<String> {
         .map(str::to_owned)
 }
 
-/// How often the daemon beat on a name.
+/// Returns how many heartbeats the daemon has recorded under `name`.
 async fn beats(host: &TestHost, name: &str) -> u64 {
     let beats = get(host, "beats", name).await;
     beats.map_or(0, |beats| beats.parse().expect("a number"))
@@ -60,7 +62,7 @@ async fn until_beats(host: &TestHost, at_least: u64) {
     .await;
 }
 
-/// What `status` says of the daemon.
+/// Returns the daemon's entry in `status`.
 async fn condition(host: &TestHost) -> Value {
     host.service("daemon").await["daemons"][0].clone()
 }
@@ -78,7 +80,7 @@ async fn control(host: &TestHost, verb: &str) {
     done.unwrap_or_else(|failure| panic!("{verb}: {failure:?}"));
 }
 
-/// Whether the log of the daemon has a line with this text.
+/// Returns whether a line of the daemon's log contains `text`.
 async fn has_said(host: &TestHost, text: &str) -> bool {
     host.log("daemon")
         .await
@@ -86,7 +88,7 @@ async fn has_said(host: &TestHost, text: &str) -> bool {
         .any(|line| line.contains(text))
 }
 
-/// How often a host said something, which may have ended since.
+/// Counts the log lines that contain `text`. Works after the host has stopped.
 fn said(log: &Log, text: &str) -> usize {
     log.lock()
         .last(usize::MAX, |line| line.message.contains(text))
@@ -144,7 +146,7 @@ async fn each_call_of_a_daemon_is_a_request_of_its_own() {
     let second = caller(Some(part(&first, 1))).await;
     for caller in [&first, &second] {
         assert_eq!(part(caller, 0), "daemon");
-        // The time of its service, 5 s unless set, counted from each call.
+        // Each call gets the service's time limit (5 s by default) from when it starts.
         let left_ms: u64 = part(caller, 2).parse().expect("a number");
         assert!((3_000..=5_000).contains(&left_ms), "{caller}");
     }
@@ -167,7 +169,7 @@ async fn a_daemon_that_fails_runs_again_after_ever_longer_pauses() {
         .await;
         let error = daemon["last_error"].as_str().expect("a reason");
         assert!(error.contains(reason), "{error}");
-        // 0.1 and 0.2 and 0.4 s of pauses.
+        // Backoff of 0.1, 0.2 and 0.4 s.
         assert!(took > Duration::from_millis(500), "{took:?}");
         assert!(beats(&host, "round").await >= 4);
         for pause in [100, 200, 400] {
@@ -195,7 +197,7 @@ async fn a_daemon_that_returns_is_finished_until_its_service_is_started_again() 
         assert_eq!(beats(&host, "round").await, 1);
         assert_eq!(host.service("daemon").await["state"], "running");
         assert!(has_said(&host, "the daemon has finished").await);
-        // Started while it runs, and after a stop.
+        // Start the service while it is running, then again after a stop.
         control(&host, "start").await;
         until_beats(&host, 2).await;
         until_condition(&host, "finished").await;
@@ -272,7 +274,7 @@ async fn a_daemon_that_does_not_listen_is_ended_after_the_drain_timeout() {
         control(&host, "start").await;
         until_beats(&host, rounds + 1).await;
         let log = host.host.log.clone();
-        // It may be in the middle of a call.
+        // The daemon may be in the middle of a call.
         let (_cut_off, took) = timed(host.end()).await;
         assert!(
             took >= DRAIN_TIMEOUT && took < AT_ONCE + DRAIN_TIMEOUT,
@@ -285,7 +287,7 @@ async fn a_daemon_that_does_not_listen_is_ended_after_the_drain_timeout() {
 #[tokio::test]
 async fn a_daemon_that_computes_without_end_has_no_budget_and_the_others_are_served() {
     let host = started("spin").await;
-    // Twice the processor time that a call may use, and the shelf is asked all the while.
+    // Run for twice a call's CPU limit, querying the shelf throughout.
     until("it has run for two seconds", async || {
         assert!(beats(&host, "round").await <= 1);
         (condition(&host).await["since_s"].as_u64()? >= 2).then_some(())

@@ -1,21 +1,23 @@
-//! The first day of a course: nodes that fail and recover, and a network that loses messages, as `config/day1.toml` runs them.
+//! The first-day course exercise in `config/day1.toml`: nodes that fail and recover, and a network
+//! that drops messages.
 
 use crate::paths;
 use crate::test_host::TestHost;
 use bookshop_host::client::CallOptions;
 use std::time::{Duration, Instant};
 
-/// What the demonstration says with three nodes and the seed 7. Its unit tests and the manual have the same.
+/// The demo's output with three nodes and seed 7. Its unit tests and the manual use the same
+/// output.
 const SEED_7: &str = include_str!("../../../components/day1-demo/src/play/seed-7.txt");
 
-/// A host with the services of the shipped file.
+/// Starts a host with the services of the shipped cluster file.
 async fn start() -> TestHost {
     let file = paths::repository().join("config/day1.toml");
     let text = std::fs::read_to_string(file).expect("it is there");
     let (_, services) = text.split_once("[service.nodes]").expect("it has them");
     let mut sections = format!("[service.nodes]{services}");
     for guest in ["day1-node", "day1-demo"] {
-        // Built before, as all guests of these tests are.
+        // Use the prebuilt component, as for all guests in these tests.
         let built = format!("build = {{ cargo = \"{guest}\" }}\n");
         let wasm = format!("\"{}.wasm\"", guest.replace('-', "_"));
         assert!(sections.contains(&built) && sections.contains(&wasm));
@@ -25,7 +27,7 @@ async fn start() -> TestHost {
     TestHost::start(&sections).await
 }
 
-/// The result of a function, as WAVE text.
+/// Calls a function and returns its result as WAVE.
 async fn call(host: &TestHost, function: &str, arguments: &[&str]) -> String {
     let options = CallOptions {
         timeout: Some(Duration::from_secs(30)),

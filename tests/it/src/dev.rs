@@ -1,4 +1,5 @@
-//! `bookshop-host dev`: what is saved is built and takes its place while hosts serve; what does not build changes nothing.
+//! `bookshop-host dev` builds saved changes and hot swaps them while the hosts serve. A failed
+//! build changes nothing.
 
 use crate::between_cluster::call_with;
 use crate::cluster::{Cluster, until, until_within, write_config_with};
@@ -12,10 +13,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const HOSTS: [&str; 2] = ["alpha", "beta"];
-/// A first build compiles all that a component depends on, beside other tests.
+/// A first build compiles all of a component's dependencies while other tests run.
 const BUILD_PATIENCE: Duration = Duration::from_secs(300);
 
-/// A workspace with one component, a shelf that counts rows from 1, and the cluster file for it.
+/// Creates a workspace with a cluster file and one component: a shelf that numbers rows from 1.
 fn workspace(text: &str, file: &Path) -> (PathBuf, PathBuf) {
     let folder = file.with_file_name("workspace");
     let (source, repository) = (folder.join("shelf"), paths::repository());
@@ -26,7 +27,7 @@ fn workspace(text: &str, file: &Path) -> (PathBuf, PathBuf) {
         let from = repository.join("tests/fixtures/shelf").join(copied);
         std::fs::copy(from, source.join(copied)).expect("it can be copied");
     }
-    // The same versions as everywhere, so that nothing new is fetched.
+    // Use the repository's locked versions, so that nothing is fetched.
     std::fs::copy(repository.join("Cargo.lock"), folder.join("Cargo.lock")).expect("it is there");
     std::fs::copy(
         repository.join("rust-toolchain.toml"),
@@ -48,7 +49,7 @@ fn workspace(text: &str, file: &Path) -> (PathBuf, PathBuf) {
     (file, source.join("src/lib.rs"))
 }
 
-/// What the service `hostile` reads in the file `page`.
+/// Returns the contents of the file `page`, as read by the service `hostile`.
 async fn page(cluster: &Cluster) -> Option<Value> {
     let (path, options) = (json!(["page"]), CallOptions::default());
     let read = call_with(cluster, "alpha", "hostile.read-file", &path, &options);
@@ -126,7 +127,7 @@ async fn what_is_saved_takes_its_place_and_what_does_not_build_changes_nothing()
         (page(&cluster).await? == "second").then_some(())
     })
     .await;
-    // The same process all the time.
+    // The host never restarted.
     assert_eq!(cluster.until_state("alpha", "running").await["pid"], pid);
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));

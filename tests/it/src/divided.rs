@@ -1,4 +1,5 @@
-//! A service with partitions on three hosts, as processes: calls find theirs, and a host that dies takes nothing with it.
+//! A partitioned service on three host processes. Calls reach the right partition, and no data is
+//! lost when a host dies.
 
 use crate::cluster::until;
 use crate::durable_hosts::{Hosts, KEYS, with_key};
@@ -12,15 +13,15 @@ mod spreading;
 mod swapping;
 
 const PARTITIONS: usize = 8;
-/// What is said where the file has another number.
+/// The advice that is printed when the file has a different partition count.
 const REMEDY: &str = "write partitions = 8";
 const ACCOUNTS: usize = 40;
-/// Writers that go on while a host is killed.
+/// Number of writers that keep running while a host is killed.
 const WRITERS: usize = 4;
-/// What each of them books before the kill, and after it.
+/// Bookings per writer in each round, before and after the kill.
 const BOOKINGS: usize = 25;
 
-/// The ledger, divided into so many partitions; 0: not divided.
+/// Returns the ledger's config with this many partitions. 0 means unpartitioned.
 pub fn ledger(partitions: usize) -> String {
     let wasm = paths::guest("fixture-ledger");
     let divided = match partitions {
@@ -43,7 +44,8 @@ pub fn booking(account: &str) -> Value {
     json!([{ "text": "a test", "account": account, "amount": 1 }])
 }
 
-/// The groups of the ledger with their leaders, as a host shows them, once all have one and not the same.
+/// Waits until all of the ledger's groups have leaders, on more than one host. Returns the leader
+/// of each group, as reported by `at`.
 async fn leaders(hosts: &Hosts, at: &str) -> BTreeMap<String, String> {
     let admin = hosts.address(at).admin.to_string();
     until(
@@ -64,7 +66,7 @@ async fn leaders(hosts: &Hosts, at: &str) -> BTreeMap<String, String> {
     .await
 }
 
-/// Books until it is answered: with a key, so that it takes effect once.
+/// Retries a booking until it succeeds. The idempotency key ensures that it takes effect once.
 async fn book(hosts: &Hosts, at: &[&str], account: &str, key: &str) {
     let mut turn = 0;
     until(&format!("{account} takes a booking"), async || {
@@ -91,7 +93,7 @@ pub async fn balances(hosts: &Hosts, at: &str) -> BTreeMap<String, u64> {
 
 #[tokio::test]
 async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
-    // Several threads, however few cores there are.
+    // Use several threads regardless of the core count.
     let keys = format!("{KEYS}state-threads = 3\n");
     let mut hosts = Hosts::prepare(&HOSTS, &keys, &ledger(PARTITIONS));
     for host in HOSTS {
@@ -106,7 +108,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
     let threads: BTreeSet<u64> = groups.filter_map(|it| it["thread"].as_u64()).collect();
     assert_eq!(threads, BTreeSet::from([0, 1, 2]));
 
-    // Two rounds of bookings by several writers, with a host that dies amid the first.
+    // Two rounds of bookings by several writers. A host dies during the first.
     let dies = *HOSTS
         .iter()
         .find(|host| led.values().any(|it| it == *host))
@@ -151,13 +153,13 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
     }
     assert_eq!(expected.values().sum::<u64>(), booked);
 
-    // The host comes back, and has everything.
+    // The host restarts and has all the data.
     hosts.kill(dies).await;
     hosts.launch(dies);
     hosts.serves(dies).await;
     assert_eq!(balances(&hosts, dies).await, expected);
 
-    // Timers and messages belong to a partition, and messages find another one.
+    // Timers and messages belong to a partition, and messages can reach another partition.
     let (from, to) = (account(1), account(2));
     let later = json!([from, 10]);
     hosts
@@ -173,7 +175,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
     })
     .await;
 
-    // The same call with the same key takes effect once, whoever is asked.
+    // A call with the same key takes effect once, whichever host receives it.
     let key = with_key("once");
     for host in HOSTS {
         let booked = hosts
@@ -185,7 +187,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
     backed_up(hosts, &expected).await;
 }
 
-/// All partitions are in a backup, and come back from it.
+/// Checks that a backup includes all partitions and that they can be restored.
 async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
     let admin = hosts.address("beta").admin.to_string();
     let backup = hosts.file.with_file_name("ledger.backup");
@@ -204,7 +206,7 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
         hosts.stop(host).await;
     }
 
-    // With fewer partitions nothing would be found.
+    // A lower partition count is refused, because the stored keys would not be found.
     write(&hosts.file, 4);
     let (code, said, _) = run(&["check", hosts.file.to_str().expect("text")]).await;
     assert_eq!(code, 1, "{said}");
@@ -215,7 +217,7 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
         let last = hosts.ended("alpha").await;
         assert!(last.contains(REMEDY), "{last}");
     }
-    // A backup fits more of them.
+    // A backup can be restored into more partitions.
     write(&hosts.file, PARTITIONS + 1);
 
     for host in HOSTS {
@@ -248,7 +250,7 @@ async fn a_transfer_succeeds_where_its_host_leads_already() {
     let led = leaders(&hosts, "alpha").await;
     let to = led.values().next().expect("it has partitions");
     let admin = hosts.address("alpha").admin.to_string();
-    // It is refused while a partition goes back to its first leader.
+    // The transfer is refused while a partition is moving back to its preferred leader.
     let said = until("every partition is handed over", async || {
         let transfer = ["group", "transfer", "ledger", "--to", to, "--admin", &admin];
         let (code, said, reason) = run(&transfer).await;

@@ -1,4 +1,5 @@
-//! A service gets more partitions while it serves: no call fails, and its keys, timers and kept answers go with their slices.
+//! Adds partitions to a running service. No call fails, and keys, timers and stored results move
+//! with their slices.
 
 use crate::cluster::until;
 use crate::divided::{account, balances, booking, ledger};
@@ -10,10 +11,10 @@ use serde_json::{Value, json};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-/// The last one has no replica, and only guesses where a slice is.
+/// The last host has no replica, so it can only guess where a slice is.
 const HOSTS: [&str; 4] = ["alpha", "beta", "gamma", "delta"];
 const ACCOUNTS: usize = 200;
-/// What a migration from another version adds to each account.
+/// The amount that a migration from another version adds to each account.
 const BONUS: u64 = 1_000_000;
 
 async fn command(hosts: &Hosts, arguments: &[&str]) -> (bool, String) {
@@ -37,7 +38,7 @@ async fn apply(hosts: &Hosts, from: usize, to: usize) -> (bool, String) {
     .await
 }
 
-/// How many slices each partition serves, and what all of them store.
+/// Returns the number of slices in each partition, and the total bytes stored.
 async fn shares(hosts: &Hosts) -> Option<(Vec<u64>, u64)> {
     let status: Value =
         serde_json::from_str(&command(hosts, &["status", "--json"]).await.1).ok()?;
@@ -51,7 +52,8 @@ async fn shares(hosts: &Hosts) -> Option<(Vec<u64>, u64)> {
     Some((slices, bytes))
 }
 
-/// Asks again only where the connection closed, as when its host restarts: an error of the service fails the test.
+/// Retries only after a connection failure, such as a host restart. An error from the service fails
+/// the test.
 async fn call(hosts: &Hosts, at: &str, function: &str, arguments: Value, key: &str) -> Value {
     let answer = async || match hosts
         .try_call(at, function, &arguments, &with_key(key))
@@ -78,7 +80,7 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
         call(&hosts, "alpha", "ledger.book", booking(&name), &name).await;
         expected.borrow_mut().insert(name, 1);
     }
-    // A value that fills an entry, and a slice that takes many. Both move.
+    // One value that fills a log entry, and one slice that needs many entries. Both move.
     let notes = [(1, 1, 1_000_000), (5, 4_000, 200)];
     for (number, count, bytes) in notes {
         let arguments = json!([account(number), 0, count, bytes]);
@@ -95,7 +97,7 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
             let other = HOSTS[(writer + 1) % HOSTS.len()];
             let read = call(&hosts, other, "ledger.balance", json!([name]), &key).await;
             assert_eq!([booked, read], [balance; 2], "{name}");
-            // Timers of all ages, so that some are set while their slice moves.
+            // Set timers throughout, so that some are pending while their slice moves.
             let timed = format!("timed-{number}");
             if number % 25 == 0 {
                 call(
@@ -147,7 +149,7 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
     )
     .await;
 
-    // Another version migrates each slice once, wherever it is now.
+    // A new version migrates each slice once, in whichever partition now owns it.
     let mut component = std::fs::read(paths::guest("fixture-ledger")).expect("it was built");
     component.extend(b"\x00\x03\x02v2");
     let next = hosts.file.with_file_name("next.wasm");
@@ -191,7 +193,7 @@ async fn hosts_that_restart_one_by_one_with_the_most_partitions_are_ready_meanwh
         !is_written && said.contains("63 of its 64 slices"),
         "{said}"
     );
-    // The last kill may meet slices on their way.
+    // The last kill may happen while slices are moving.
     for host in ["beta", "gamma", "alpha"] {
         assert_eq!(balances(&hosts, host).await, expected);
         hosts.restart(host).await;

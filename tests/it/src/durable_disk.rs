@@ -1,4 +1,5 @@
-//! A disk that gets full: a whole host on real files, on a disk that can be told to have no more room.
+//! Full-disk behaviour of a whole host on real files, with a disk that can simulate running out of
+//! space.
 
 use crate::cluster::{KEEPER, replicated, until};
 use crate::faulty_disk::FaultyDisk;
@@ -58,7 +59,7 @@ async fn length(client: &Client, number: u32) -> Value {
     length.expect("queries go on")
 }
 
-/// More calls than fit into the log's segment and its spare.
+/// More calls than fit in the log's current and spare segments.
 const CALLS_MAX: u32 = 400;
 
 #[tokio::test]
@@ -88,7 +89,8 @@ async fn a_full_disk_refuses_commands_and_answers_queries_until_there_is_room() 
         message.contains("the disk of its host is full"),
         "{message}"
     );
-    // The call that met the full disk waits for room, and takes effect then; those after it are refused.
+    // The call that hit the full disk takes effect once space is available. Later calls are
+    // refused.
     assert!(maybe_executed, "{message}");
     assert_eq!(length(&client, kept).await, Value::Null);
     let refused = fill(&client, kept + 1).await;

@@ -1,4 +1,4 @@
-//! What is on a host's disk, as the operator sees it: whole, in use, damaged, or missing.
+//! A host's on-disk data as the operator sees it: intact, in use, corrupt or missing.
 
 use crate::cluster::{replicated, until};
 use crate::durable_hosts::Hosts;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 use tokio::process::Command;
 
-/// A host that has counted to three, with a timer that will not go off soon.
+/// Starts a host, counts to three, and sets a timer that will not fire during the test.
 async fn counted() -> Hosts {
     let queries = ["fixture:hostile/keeper.counted"];
     let wasm = paths::guest("fixture-neighbour");
@@ -52,7 +52,7 @@ fn log_file(hosts: &Hosts) -> PathBuf {
     paths.remove(0)
 }
 
-/// Has the host run until something is in its state store, and stops it.
+/// Runs the host until a checkpoint has reached its state store, then stops it.
 async fn until_checkpoint(hosts: &mut Hosts) {
     let store = hosts.folder("alpha").join("state/state.redb");
     let changed = || {
@@ -172,7 +172,7 @@ async fn a_damaged_log_is_named_with_its_place_by_the_check_and_by_the_host_that
     let mut hosts = counted().await;
     hosts.stop("alpha").await;
     let log = log_file(&hosts);
-    // In the second sector: a batch with others behind it.
+    // In the second sector: a batch that other batches follow.
     flip(&log, 700);
     let check = storage_json(&hosts, &["check"], 1).await;
     let problem = &check["hosts"][0]["problems"][0];
@@ -210,7 +210,7 @@ async fn a_damaged_state_store_is_named_by_the_check_and_by_the_host_that_refuse
     hosts.stop("alpha").await;
     let store = hosts.folder("alpha").join("state/state.redb");
     let whole = std::fs::read(&store).expect("there is a store");
-    // Every page in it, the first bytes of ours excepted.
+    // Corrupt every page after the first 4096 bytes, which hold the host's own header.
     let mut damaged = whole.clone();
     for byte in damaged.iter_mut().skip(4096).step_by(1001) {
         *byte ^= 1;

@@ -1,4 +1,5 @@
-//! Hosts as processes of this test's own, without one that starts them again: killed and started when the test says so.
+//! Hosts that run as child processes of the test, without a supervisor. The test decides when to
+//! kill and restart them.
 
 use crate::cluster::{Addresses, LINES_SHOWN, PATIENCE, kill, until_within, write_config_with};
 use crate::paths;
@@ -16,10 +17,11 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::{Child, Command};
 
-/// What the first start of the largest component, an interpreter, takes on a busy machine.
+/// Time for the first start of the largest component, an interpreter, on a busy machine.
 const COMPILED_WITHIN: Duration = Duration::from_secs(900);
 
-/// Found again at once, also after a kill; and a checkpoint every second, so that kills meet some.
+/// Frequent probes, so that hosts reconnect quickly after a kill. A checkpoint every second, so
+/// that some kills hit one.
 pub const KEYS: &str = "workers = 1\ndrain-timeout = \"5s\"\nprobe-interval = \"50ms\"\nprobe-timeout = \"2s\"\ncheckpoint-interval = \"1s\"\n";
 
 /// The hosts of a cluster file.
@@ -28,11 +30,11 @@ pub struct Hosts {
     pub addresses: Vec<Addresses>,
     pub os: Os,
     processes: BTreeMap<&'static str, Child>,
-    /// How often a host was killed.
+    /// Number of kills so far.
     pub kills: u32,
 }
 
-/// What the hosts said belongs to a test that failed.
+/// Prints the hosts' logs if the test failed.
 impl Drop for Hosts {
     fn drop(&mut self) {
         if !std::thread::panicking() {
@@ -60,7 +62,8 @@ impl Hosts {
         hosts
     }
 
-    /// Everything that hosts with these names, keys and services need to be started.
+    /// Writes the cluster file and certificates for these hosts, keys and services, without
+    /// starting any host.
     pub fn prepare(names: &[&'static str], keys: &str, sections: &str) -> Self {
         let (file, addresses) = write_config_with(names, keys, sections);
         let hosts = Self {
@@ -76,12 +79,12 @@ impl Hosts {
         hosts
     }
 
-    /// Starts a host, and does not wait.
+    /// Starts a host without waiting for it.
     pub fn launch(&mut self, name: &'static str) {
         self.launch_with(name, &[]);
     }
 
-    /// The same with flags.
+    /// Like `launch`, with extra flags.
     pub fn launch_with(&mut self, name: &'static str, flags: &[&str]) {
         let log = File::options()
             .create(true)
@@ -114,7 +117,7 @@ impl Hosts {
         .await;
     }
 
-    /// What a host says of itself; none if it does not answer.
+    /// Returns a host's own status, or `None` if it does not respond.
     pub async fn status(&self, name: &str) -> Option<Value> {
         let admin = self.address(name).admin;
         let path = "/v1/status?scope=host";
@@ -122,20 +125,20 @@ impl Hosts {
         answer.ok().map(|(_, status)| status)
     }
 
-    /// Ends a host as a loss of power would end it, as far as its process goes.
+    /// Kills a host with SIGKILL. For the process, this is equivalent to a power loss.
     pub async fn kill(&mut self, name: &str) {
         let mut process = self.processes.remove(name).expect("the host runs");
         process.kill().await.expect("it can be killed");
         self.kills += 1;
     }
 
-    /// The process of a host.
+    /// Returns a host's process ID.
     pub fn pid(&self, name: &str) -> u32 {
         let process = self.processes.get(name).and_then(Child::id);
         process.expect("the host runs")
     }
 
-    /// Whether a host was started here, and neither killed nor stopped since.
+    /// Returns whether a host was launched and has not been killed or stopped since.
     pub fn runs(&self, name: &str) -> bool {
         self.processes.contains_key(name)
     }
@@ -147,7 +150,7 @@ impl Hosts {
         self.serves(name).await;
     }
 
-    /// Lets a host finish what it does, and end.
+    /// Stops a host gracefully and waits for it to exit.
     pub async fn stop(&mut self, name: &str) {
         let mut process = self.processes.remove(name).expect("the host runs");
         kill(process.id().expect("the host runs"), "TERM").await;
@@ -158,7 +161,7 @@ impl Hosts {
         assert!(status.success(), "{name}: {status}: {}", self.log(name));
     }
 
-    /// Stops all that run, and removes what hosts kept.
+    /// Stops all running hosts and deletes their stored data.
     pub async fn stop_all(mut self) {
         let running: Vec<&str> = self.processes.keys().copied().collect();
         for name in running {
@@ -169,7 +172,7 @@ impl Hosts {
         }
     }
 
-    /// Waits for a host that ends by itself; what it said last.
+    /// Waits for a host to exit with an error, and returns its last log line.
     pub async fn ended(&mut self, name: &str) -> String {
         let mut process = self.processes.remove(name).expect("the host was started");
         let ended = tokio::time::timeout(PATIENCE, process.wait()).await;
@@ -179,18 +182,18 @@ impl Hosts {
         log.lines().last().unwrap_or_default().to_owned()
     }
 
-    /// The addresses of a host.
+    /// Returns a host's addresses.
     pub fn address(&self, name: &str) -> &Addresses {
         let found = self.addresses.iter().find(|host| host.name == name);
         found.expect("the host is in the file")
     }
 
-    /// The folder with what a host keeps.
+    /// Returns a host's data directory.
     pub fn folder(&self, name: &str) -> PathBuf {
         self.file.with_file_name("data").join(name)
     }
 
-    /// Everything that the processes of a host said.
+    /// Returns a host's log across all its restarts.
     pub fn log(&self, name: &str) -> String {
         std::fs::read_to_string(self.log_file(name)).unwrap_or_default()
     }
@@ -199,7 +202,7 @@ impl Hosts {
         self.file.with_file_name(format!("{name}.txt"))
     }
 
-    /// Calls `SERVICE.FUNCTION` at a host, which answers.
+    /// Calls `SERVICE.FUNCTION` on a host that must respond.
     pub async fn call(
         &self,
         at: &str,
@@ -210,7 +213,7 @@ impl Hosts {
             .await
     }
 
-    /// The same with options.
+    /// Like `call`, with options.
     pub async fn call_with(
         &self,
         at: &str,
@@ -225,7 +228,7 @@ impl Hosts {
         }
     }
 
-    /// The same at a host that may not be there.
+    /// Like `call_with`, for a host that may be down.
     pub async fn try_call(
         &self,
         at: &str,
@@ -241,7 +244,7 @@ impl Hosts {
     }
 }
 
-/// Options of a call that has an idempotency key.
+/// Returns call options with an idempotency key.
 pub fn with_key(key: &str) -> CallOptions {
     CallOptions {
         idempotency_key: Some(key.into()),

@@ -1,4 +1,5 @@
-//! Hosts that are killed with -9 under load, again and again: whatever was acknowledged is there, once.
+//! Repeatedly kills hosts with SIGKILL under load. Every acknowledged write must exist exactly
+//! once.
 
 use crate::cluster::{database, order_queue, orders, participants, replicated, until};
 use crate::durable_hosts::Hosts;
@@ -12,19 +13,19 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Instant;
 
-/// Alpha takes the customers and records what was decided; beta has the queue, and a counter.
+/// Alpha serves customers and records decisions. Beta runs the queue and a counter.
 const HOSTS: [&str; 2] = ["alpha", "beta"];
 
-/// Rounds, unless the environment says otherwise: one kill each or two, so about 60 in all.
+/// Default number of rounds. Each has one or two kills, about 60 in total.
 const ROUNDS: u32 = 40;
-/// Rounds if every case is to be tried.
+/// Number of rounds in a full run.
 const ROUNDS_ALL: u32 = 100;
-/// The variable with another number.
+/// Environment variable that overrides the number of rounds.
 const ROUNDS_VARIABLE: &str = "BOOKSHOP_KILL_ROUNDS";
-/// The variable with the seed of what is killed when.
+/// Environment variable with the seed of the kill schedule.
 const SEED_VARIABLE: &str = "BOOKSHOP_KILL_SEED";
 
-/// Answers that clients get before the next kill, at most.
+/// Maximum number of acknowledgements to wait for before the next kill.
 const ANSWERS_MAX: u64 = 40;
 
 fn number(variable: &str) -> Option<u64> {
@@ -65,7 +66,7 @@ fn sections() -> String {
         + &replicated("keeper", "fixture-keeper", "beta", &counted, "")
 }
 
-/// SplitMix64: which host when, from a seed that is printed.
+/// SplitMix64 generator for the kill schedule. The test prints its seed.
 struct Random(u64);
 
 impl Random {
@@ -121,7 +122,8 @@ async fn whatever_was_acknowledged_survives_every_kill_and_is_there_once() {
     hosts.stop_all().await;
 }
 
-/// Lets the clients work, kills one host or both, starts them again, and looks for what was acknowledged since the last time.
+/// Lets the clients run, kills and restarts one or both hosts, and checks the writes acknowledged
+/// since the previous round.
 async fn round(
     hosts: &mut Hosts,
     told: &Told,
@@ -141,7 +143,7 @@ async fn round(
     for victim in victims {
         hosts.kill(victim).await;
     }
-    // What was acknowledged by now is from before the kill.
+    // Everything acknowledged so far predates the kill.
     let acknowledged: Vec<String> = {
         let (enqueued, approved) = (told.enqueued.borrow(), told.approved.borrow());
         enqueued.union(&approved).cloned().collect()
@@ -172,7 +174,7 @@ async fn until_queued(hosts: &Hosts, order: &str) {
     .await;
 }
 
-/// Compares everything that is there with everything that clients did.
+/// Compares the stored state with everything that the clients did.
 async fn compare(hosts: &Hosts, told: &Told) {
     let approved = approved_orders(hosts).await;
     for order in &approved {
@@ -205,7 +207,7 @@ async fn compare(hosts: &Hosts, told: &Told) {
     assert_eq!(counted, Ok(json!(told.counted.get())));
 }
 
-/// All orders that were ever approved, by the service that keeps them.
+/// Returns every order that the orders service has recorded as approved.
 async fn approved_orders(hosts: &Hosts) -> BTreeSet<String> {
     let mut approved = BTreeSet::new();
     let mut before = Value::Null;

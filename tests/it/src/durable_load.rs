@@ -1,4 +1,4 @@
-//! Clients that write without pause while hosts are killed, and remember what they were told.
+//! Clients that write continuously while hosts are killed, and record their acknowledgements.
 
 use crate::cluster::{PATIENCE, until};
 use crate::durable_hosts::with_key;
@@ -12,28 +12,28 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// A client that finds nobody looks again after this long: a host is back within a few hundred milliseconds.
+/// Retry delay when a host is unavailable. A host restarts within a few hundred milliseconds.
 const AGAIN_AFTER: std::time::Duration = std::time::Duration::from_millis(10);
 
-/// What clients were told, shared by all of them.
+/// Acknowledgements received, shared by all clients.
 #[derive(Default)]
 pub struct Told {
-    /// Orders that the queue has accepted from a client of its own.
+    /// Orders that the queue accepted from direct clients.
     pub enqueued: RefCell<BTreeSet<String>>,
-    /// All that clients of its own ever offered it.
+    /// All orders that direct clients sent to the queue.
     pub offered: RefCell<BTreeSet<String>>,
     /// Orders whose checkout was approved.
     pub approved: RefCell<BTreeSet<String>>,
-    /// What the counter was raised by in calls that were answered.
+    /// Number of acknowledged counter increments.
     pub counted: Cell<u64>,
-    /// Answers of any kind.
+    /// Acknowledgements of any kind.
     pub answers: Cell<u64>,
     next: Cell<u64>,
     is_enough: Cell<bool>,
 }
 
 impl Told {
-    /// Has the clients finish what they do, and end.
+    /// Signals the clients to finish their current call and exit.
     pub fn enough(&self) {
         self.is_enough.set(true);
     }
@@ -48,7 +48,7 @@ impl Told {
     }
 }
 
-/// A connection that is made again when it breaks.
+/// A client that reconnects when its connection breaks.
 pub struct Caller {
     address: SocketAddr,
     os: Os,
@@ -64,7 +64,8 @@ impl Caller {
         }
     }
 
-    /// One attempt. `None`: there was no answer, or one that says that it may or may not have been executed, or not now.
+    /// Makes one attempt. Returns `None` if there was no response, the outcome is unknown, or the
+    /// error is transient.
     async fn attempt(
         &mut self,
         (service, function): (&str, &str),
@@ -99,7 +100,7 @@ impl Caller {
         }
     }
 
-    /// The same call with the same idempotency key until it is answered.
+    /// Retries a call with the same idempotency key until it succeeds.
     async fn insist(&mut self, function: (&str, &str), arguments: &Value, key: &str) -> Value {
         until(
             &format!("{}.{} is answered", function.0, function.1),
@@ -109,7 +110,8 @@ impl Caller {
     }
 }
 
-/// Between two orders of one client. Nobody takes orders out of the queue, and a fast machine would fill it before the last kill.
+/// Delay between a client's orders. Nothing dequeues them, so a fast machine would otherwise fill
+/// the queue before the last kill.
 const PAUSE: std::time::Duration = std::time::Duration::from_millis(4);
 
 fn queued(order: &str) -> Value {
@@ -117,7 +119,7 @@ fn queued(order: &str) -> Value {
     json!([{ "order-id": order, "items": items, "shipping-method": "express" }, order])
 }
 
-/// Offers orders to the queue; each once, whatever comes of it.
+/// Sends each order to the queue once, regardless of the outcome.
 pub async fn enqueue_once(told: &Told, mut caller: Caller) {
     while !told.is_enough.get() {
         let order = format!("once-{}", told.number());
@@ -133,7 +135,7 @@ pub async fn enqueue_once(told: &Told, mut caller: Caller) {
     }
 }
 
-/// Offers orders to the queue; each, with its key, until there is an answer.
+/// Sends each order to the queue with an idempotency key, and retries until it succeeds.
 pub async fn enqueue_with_key(told: &Told, mut caller: Caller) {
     while !told.is_enough.get() {
         let order = format!("key-{}", told.number());
@@ -147,7 +149,8 @@ pub async fn enqueue_with_key(told: &Told, mut caller: Caller) {
     }
 }
 
-/// Raises a counter: a call that has no key of its own, so that only the host's can keep it from having two effects.
+/// Increments a counter. The function is not idempotent, so only the host's idempotency key
+/// prevents duplicate effects.
 pub async fn count_with_key(told: &Told, mut caller: Caller) {
     while !told.is_enough.get() {
         let key = format!("count-{}", told.number());
@@ -155,13 +158,13 @@ pub async fn count_with_key(told: &Told, mut caller: Caller) {
         let count = caller.insist(("keeper", "count"), &arguments, &key).await;
         let count = count.as_u64().expect("a count");
         told.counted.set(told.counted.get() + 1);
-        // Nobody else raises it, so nothing but a lost or a doubled effect makes a difference.
+        // This is the only writer, so a mismatch means a lost or duplicated effect.
         assert_eq!(count, told.counted.get(), "{key}");
         told.answered();
     }
 }
 
-/// Buys books; every other time with a key, until there is an answer.
+/// Buys books. Alternate checkouts use an idempotency key and are retried until they succeed.
 pub async fn check_out(told: &Told, address: SocketAddr) {
     while !told.is_enough.get() {
         let number = told.number();
@@ -170,7 +173,7 @@ pub async fn check_out(told: &Told, address: SocketAddr) {
             .then(|| format!("checkout-{number}"));
         let bought = async || {
             let (status, answer) = post(address, key.as_deref()).await?;
-            // Nothing else is said of an order that may be bought while hosts come and go.
+            // These are the only statuses that a valid order may get while hosts restart.
             assert!(
                 matches!(status, 200 | 503 | 504),
                 "{key:?}: {status} {answer}"
@@ -190,7 +193,7 @@ pub async fn check_out(told: &Told, address: SocketAddr) {
     }
 }
 
-/// One checkout; none if there was no whole answer.
+/// Sends one checkout. Returns `None` without a complete response.
 pub async fn post(address: SocketAddr, key: Option<&str>) -> Option<(u16, Value)> {
     let answer = exchange(address, "/checkout", key, &good_order()).await;
     if answer.is_none() {
@@ -199,7 +202,7 @@ pub async fn post(address: SocketAddr, key: Option<&str>) -> Option<(u16, Value)
     answer
 }
 
-/// Posts JSON, with an idempotency key; none if there was no whole answer.
+/// Posts JSON with an optional idempotency key. Returns `None` without a complete response.
 pub async fn exchange(
     address: SocketAddr,
     path: &str,

@@ -1,11 +1,12 @@
-//! Mistakes of services whose state lasts, and their bounds: each ends its own call, with the way out, and loses nothing.
+//! Mistakes and limit violations of replicated services. Each fails only its own call, explains the
+//! fix, and loses no data.
 
 use crate::cluster::{KEEPER, replicated};
 use crate::hostile_host::{assert_failure, assert_neighbour_serves, assert_refused, neighbour};
 use crate::paths::guest;
 use crate::test_host::{TestHost, service, text_guest};
 
-/// A host with the keeper, some of whose functions are queries.
+/// Starts a host with the keeper fixture. The functions in `queries` are declared as queries.
 async fn keeper(queries: &[&str], more: &str) -> TestHost {
     let queries: Vec<String> = queries
         .iter()

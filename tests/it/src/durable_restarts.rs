@@ -1,4 +1,5 @@
-//! What survives the end of a host, and what happens once: timers, messages, answers to idempotency keys, state whose service is gone for a while.
+//! Durability and exactly-once effects across restarts: timers, messages, results of idempotent
+//! calls, and the state of a temporarily removed service.
 
 use crate::cluster::{order_queue, orders, replicated, until};
 use crate::durable_hosts::{Hosts, with_key};
@@ -8,7 +9,7 @@ use bookshop_host::call::call_error::CallError;
 use bookshop_host::os::clock::{Clock, RealClock};
 use serde_json::{Value, json};
 
-/// The counter, on alpha.
+/// Returns the config of the counter service, on alpha.
 fn keeper() -> String {
     let counted = ["fixture:hostile/keeper.counted"];
     replicated("keeper", "fixture-keeper", "alpha", &counted, "") + &neighbour()
@@ -100,7 +101,7 @@ async fn a_timer_goes_off_once_however_often_the_host_is_killed() {
 
 fn shop() -> String {
     let mut sections = crate::cluster::shop();
-    // Both keep state; the queue is on the other host.
+    // Both services are replicated. Put the queue on the other host.
     let all = sections
         .find("\n[service.orders]")
         .expect("the shop has orders");
@@ -123,7 +124,7 @@ async fn an_order_recorded_while_the_queue_is_down_arrives_once_it_is_up() {
         let record = hosts.call("alpha", "orders.get", &json!([order])).await;
         record.expect("orders answers")["ok"]["history"].take()
     };
-    // What was to be sent is kept by alpha, whatever becomes of its process.
+    // Alpha's outbox survives a restart.
     hosts.restart("alpha").await;
     assert_eq!(history(&hosts).await.as_array().map(Vec::len), Some(1));
     hosts.launch("beta");

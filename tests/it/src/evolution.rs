@@ -1,5 +1,5 @@
-//! Services that are replaced by ones of another version of their interface, while callers that know the first one go on calling: in process, across hosts,
-//! and where an answer was kept for a call that is repeated.
+//! Swaps services to a different version of their interface while callers of the first version keep
+//! running. Covers in-process calls, cross-host calls, and stored results of retried calls.
 
 use crate::between_cluster::{call_with, placed};
 use crate::cluster::Cluster;
@@ -13,11 +13,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// What the first version answers to its readers, and what is left of the answer of the next one.
+/// The first version's result as its readers see it, and the next version's result after
+/// conversion.
 const FIRST: &str = "1 Some(\"Emma\") Kind::Novel";
 const NEXT: &str = "2 None Kind::Novel";
 
-/// A reader on alpha and beta with a shelf on beta and gamma, and a clerk on alpha with an archive of three replicas.
+/// Returns a config with a reader on alpha and beta that calls a shelf on beta and gamma, and a
+/// clerk on alpha that calls an archive with three replicas.
 fn sections() -> String {
     let link = |to: &str| format!("links = {{ \"fixture:evolution/shelf\" = {{ to = {to:?} }} }}");
     placed(
@@ -89,7 +91,7 @@ async fn callers_of_another_version_of_the_interface_are_served_on_all_hosts_mea
         let answers = answers.expect("no call failed");
         assert!(answers[1] > 0, "{answers:?}");
     }
-    // Who asks now sees the version that runs now, with all that it has.
+    // A new caller sees the running version with all its functions.
     let options = CallOptions::default();
     let rows = call_with(&cluster, "alpha", "shelf.rows", &json!([]), &options).await;
     assert_eq!(rows, Ok(json!(2)));

@@ -1,4 +1,5 @@
-//! `bookshop-host exec`: programs that others made, run once, with the streams and the exit code of any other.
+//! `bookshop-host exec` runs a third-party program once, with standard streams and an exit code
+//! like any other process.
 
 use crate::hostile_host::assert_parts;
 use crate::paths;
@@ -6,7 +7,7 @@ use std::process::{Output, Stdio};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
-/// Runs a guest with these options and arguments, and this input.
+/// Runs a guest with these options, arguments and stdin.
 async fn exec(options: &[&str], guest: &str, arguments: &[&str], input: &str) -> Output {
     let mut child = Command::new(paths::program())
         .arg("exec")
@@ -21,7 +22,7 @@ async fn exec(options: &[&str], guest: &str, arguments: &[&str], input: &str) ->
         .spawn()
         .expect("the program starts");
     let mut stdin = child.stdin.take().expect("it is piped");
-    // A program that does not read ends before it is told everything.
+    // A program that does not read stdin may exit before the write completes.
     let _ = stdin.write_all(input.as_bytes()).await;
     drop(stdin);
     child.wait_with_output().await.expect("it ends")
@@ -43,7 +44,7 @@ async fn a_program_has_the_streams_and_the_exit_code_of_the_command() {
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert_eq!(output.stdout, b"TWO\nLINES");
     assert_eq!(output.stderr, b"");
-    // WASI 0.2 tells only whether it went well.
+    // WASI 0.2 only reports success or failure.
     for (said, code) in [("0", 0), ("1", 1), ("7", 1)] {
         let ended = program(&[], &["exit", said]).await;
         assert_eq!(
@@ -111,7 +112,7 @@ async fn a_program_that_takes_too_much_is_ended_with_the_option_to_raise() {
     assert_eq!((code, said.as_str()), (Some(0), "104857600\n"));
 }
 
-/// One that is refused says what to add, and with that it works.
+/// The refusal names the grant to add, and adding it fixes the problem.
 #[tokio::test]
 async fn a_program_uses_udp_where_it_is_granted() {
     let server = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");

@@ -1,4 +1,5 @@
-//! Approved orders are carried out once, while the hosts that do so are killed: what customers paid, what is gone from the shelves and what was shipped agree.
+//! Approved orders are executed exactly once while the executors' hosts are killed. Payments, stock
+//! levels and shipments must agree.
 
 use crate::cluster::{KEEPER, order_queue, orders, replicated, until};
 use crate::durable_hosts::{Hosts, with_key};
@@ -6,15 +7,16 @@ use crate::paths::guest;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The hosts that carry orders out.
+/// The hosts that execute orders.
 const EXECUTORS: [&str; 2] = ["beta", "gamma"];
 
 const ORDERS: u64 = 200;
 
-/// What they are about. The stock has more than enough of each.
+/// The ordered titles and quantities. There is more than enough stock of each.
 const BOOKS: [(&str, u64); 3] = [("Book A", 1), ("Book B", 2), ("Emma", 3)];
 
-/// What every order needs, on the host that stays; the executors on the others. Leases are short, so that the orders of a dead worker come back soon.
+/// Places the services that every order needs on the host that stays up, and the executors on the
+/// others. Leases are short, so that a dead worker's orders are soon redelivered.
 fn sections(payment: &str, fulfilment: &str) -> String {
     let database =
         ["get", "scan", "changes", "status"].map(|it| format!("bookshop:shop/database.{it}"));
@@ -42,7 +44,7 @@ fn id(number: u64) -> String {
     format!("order-{number:03}")
 }
 
-/// An order as the orchestrator has it recorded once it is approved.
+/// Returns an approved order as the orchestrator records it.
 fn approved(number: u64) -> Value {
     let clock = json!({ "orchestrator": 1, "transaction-verification": 1, "fraud-detection": 1, "suggestions": 1 });
     let (name, quantity) = BOOKS[number as usize % BOOKS.len()];
@@ -61,7 +63,7 @@ async fn ask(hosts: &Hosts, function: &str, arguments: Value) -> Value {
     answer["ok"].take()
 }
 
-/// Copies that can be ordered, by title.
+/// Returns the available copies of each title.
 async fn levels(hosts: &Hosts) -> BTreeMap<String, u64> {
     let levels = ask(hosts, "inventory.levels", json!([])).await;
     let levels = levels.as_array().expect("a list").iter();
@@ -72,7 +74,7 @@ async fn levels(hosts: &Hosts) -> BTreeMap<String, u64> {
     levels.filter_map(level).collect()
 }
 
-/// The last status of an order, once it is `completed` or `failed`.
+/// Waits until an order is `completed` or `failed`, and returns that status.
 async fn end(hosts: &Hosts, number: u64) -> String {
     until(&format!("{} has an end", id(number)), async || {
         let record = ask(hosts, "orders.get", json!([id(number)])).await;
@@ -96,7 +98,7 @@ async fn orders_are_carried_out_once_while_those_who_do_so_are_killed() {
         let (order, once) = (approved(number), with_key(&id(number)));
         let recorded = hosts.call_with(KEEPER, "orders.record-decision", &order, &once);
         assert_eq!(recorded.await, Ok(json!({ "ok": null })));
-        // Every host dies twice, while the other one has its hands full.
+        // Each executor host dies twice while the other is busy.
         if number % 50 == 40 {
             let victim = EXECUTORS[(number / 50) as usize % 2];
             hosts.kill(victim).await;

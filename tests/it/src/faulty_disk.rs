@@ -1,4 +1,4 @@
-//! A disk that gets full or slow when it is told to.
+//! A disk that tests can make full or slow.
 
 use bookshop_host::os::block::RealBlockDisk;
 use bookshop_host::os::{BlockDisk, BlockFile};
@@ -8,11 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The machine's disk, on which no file is made and none gets longer while it is full, and which takes its time while it is slow.
+/// Wraps the real disk. While it is full, files cannot be created or grown. While it is slow, syncs
+/// are delayed.
 #[derive(Clone, Default)]
 pub struct FaultyDisk {
     is_full: Arc<AtomicBool>,
-    /// How much longer a sync takes.
+    /// Extra delay of each sync.
     delay_ms: Arc<AtomicU64>,
 }
 
@@ -22,17 +23,17 @@ struct FaultyFile {
 }
 
 impl FaultyDisk {
-    /// There is no room from now on.
+    /// Makes the disk full.
     pub fn fill(&self) {
         self.is_full.store(true, Ordering::SeqCst);
     }
 
-    /// There is room again.
+    /// Makes space available again.
     pub fn make_room(&self) {
         self.is_full.store(false, Ordering::SeqCst);
     }
 
-    /// Has each sync take so much longer.
+    /// Delays each sync by `by`.
     pub fn slow_down(&self, by: Duration) {
         let by = u64::try_from(by.as_millis()).expect("a moment");
         self.delay_ms.store(by, Ordering::SeqCst);

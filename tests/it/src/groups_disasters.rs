@@ -1,4 +1,4 @@
-//! A lost majority, a state that is not that of the others, a backup that is needed.
+//! Disaster recovery: a lost majority, a diverged replica, and a restore from backup.
 
 use crate::cluster::until;
 use crate::groups_scene::{
@@ -50,7 +50,8 @@ async fn one_replica_goes_on_alone_when_the_others_are_gone_and_they_join_it() {
     assert_eq!(code, 0, "{said}");
     let done: Value = serde_json::from_str(&done).expect("JSON");
     assert_eq!(done["replica"], 1_000_001, "{done}");
-    // The old majority comes back, both at once: it does not go on by itself, since whoever did without it tells them.
+    // The old majority restarts together. It does not continue on its own, because the recovered
+    // replica notifies both hosts.
     hosts.launch("gamma");
     hosts.serves("gamma").await;
     for host in ["alpha", "beta"] {
@@ -98,7 +99,7 @@ async fn a_state_that_is_not_that_of_the_others_is_noticed_and_fetched_anew() {
         hosts.log("beta").contains("DIVERGED").then_some(())
     })
     .await;
-    // What it was has a vote until the others have taken it out.
+    // The old replica remains a voter until the others remove it.
     until("beta is no member any more, or a new one", async || {
         let group = members(&hosts, "alpha").await?;
         let replicas = group["replicas"].as_array()?.iter();
@@ -176,7 +177,7 @@ async fn a_backup_under_load_is_restored_as_it_was() {
     hosts.stop_all().await;
 }
 
-/// No byte of a backup can change, and none be missing, without its being noticed before anything is written.
+/// Checks that any changed or missing byte in a backup is detected before anything is written.
 async fn damaged_backups_are_refused(backup: &str, file: &str) {
     let whole = std::fs::read(backup).expect("it was written");
     let damaged = format!("{backup}.damaged");

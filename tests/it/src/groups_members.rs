@@ -1,4 +1,4 @@
-//! Who belongs to a group: as an operator changes it, and as the file does.
+//! Group membership changes, made by an operator or through the cluster file.
 
 use crate::cluster::until;
 use crate::durable_hosts::Hosts;
@@ -13,7 +13,7 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
     let mut hosts = three().await;
     enqueue(&hosts, "alpha", "one").await;
     until_voters(&hosts, "beta", &HOSTS).await;
-    // The others can commit without it, so it may hear of all this last.
+    // The others can commit without gamma, so it may lag behind.
     until("gamma follows", async || {
         let group = members(&hosts, "beta").await?;
         let gamma = replica(&group, "gamma");
@@ -25,7 +25,7 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
         .into_iter()
         .find(|host| *host != leads)
         .expect("there are three");
-    // The one that leads, typed elsewhere.
+    // Remove the leader, with the command sent to another host.
     operate(&hosts, other, &["group", "remove", QUEUE, &leads]).await;
     let stay: Vec<&str> = HOSTS.into_iter().filter(|host| *host != leads).collect();
     let group = until_voters(&hosts, other, &stay).await;
@@ -35,10 +35,10 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
         (replica(&group, &leads)["role"] == "removed").then_some(())
     })
     .await;
-    // It still serves calls, by way of the others.
+    // The removed host still serves calls by forwarding them.
     enqueue(&hosts, &leads, "two").await;
     assert_eq!(depth(&hosts, &leads).await, 2);
-    // It stays away also after a start.
+    // It stays out of the group after a restart.
     let name = HOSTS
         .into_iter()
         .find(|host| *host == leads)
@@ -105,7 +105,7 @@ async fn a_group_grows_and_shrinks_with_the_file_as_hosts_are_started_again() {
     until_voters(&hosts, "beta", &["alpha"]).await;
     enqueue(&hosts, "beta", "three").await;
     assert_eq!(depth(&hosts, "gamma").await, 3);
-    // What was taken away by the file comes back with it.
+    // Replicas that were removed through the file can be added back through it.
     place(&hosts, &HOSTS);
     for host in ["gamma", "beta", "alpha"] {
         hosts.stop(host).await;

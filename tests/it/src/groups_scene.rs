@@ -1,4 +1,4 @@
-//! Hosts with a replicated queue, and the commands with which an operator looks after it.
+//! Hosts with a replicated queue, and the operator commands that manage it.
 
 use crate::cluster::until;
 use crate::durable_hosts::{Hosts, with_key};
@@ -10,7 +10,7 @@ use tokio::process::Command;
 pub const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
 pub const QUEUE: &str = "order-queue";
 
-/// The section of the queue on these hosts.
+/// Returns the queue's section for these hosts.
 pub fn queue(hosts: &[&str]) -> String {
     let queries = ["depth", "oldest-age", "in-flight", "dead", "peek", "find"];
     let queries = queries.map(|name| format!("bookshop:shop/order-queue.{name}"));
@@ -21,14 +21,14 @@ pub fn queue(hosts: &[&str]) -> String {
     )
 }
 
-/// Three hosts with the queue on all of them, once it has a leader.
+/// Starts three hosts with a queue replica on each, and waits for a leader.
 pub async fn three() -> Hosts {
     let hosts = Hosts::start(&HOSTS, &queue(&HOSTS)).await;
     leader(&hosts, &HOSTS).await;
     hosts
 }
 
-/// Runs the program; its code, and what it printed.
+/// Runs the binary and returns its exit code, stdout and stderr.
 pub async fn run(arguments: &[&str]) -> (i32, String, String) {
     let output = Command::new(paths::program())
         .args(arguments)
@@ -43,7 +43,7 @@ pub async fn run(arguments: &[&str]) -> (i32, String, String) {
     (status.code().expect("it ends"), text(stdout), text(stderr))
 }
 
-/// Runs it with `--json` and the admin address of a host, and expects it to succeed.
+/// Runs the binary with `--json` against a host's admin address, and asserts success.
 pub async fn operate(hosts: &Hosts, at: &str, arguments: &[&str]) -> Value {
     let admin = hosts.address(at).admin.to_string();
     let all = [arguments, &["--json", "--admin", &admin]].concat();
@@ -52,14 +52,14 @@ pub async fn operate(hosts: &Hosts, at: &str, arguments: &[&str]) -> Value {
     serde_json::from_str(&stdout).expect("JSON")
 }
 
-/// The group as `group members` at a host shows it.
+/// Returns the output of `group members` on a host.
 pub async fn members(hosts: &Hosts, at: &str) -> Option<Value> {
     let admin = hosts.address(at).admin.to_string();
     let (code, stdout, _) = run(&["group", "members", QUEUE, "--json", "--admin", &admin]).await;
     (code == 0).then(|| serde_json::from_str(&stdout).expect("JSON"))
 }
 
-/// The host that leads, once one does.
+/// Waits for a leader and returns its host.
 pub async fn leader(hosts: &Hosts, asked: &[&str]) -> String {
     until("the queue has a leader", async || {
         for host in asked {
@@ -75,7 +75,7 @@ pub async fn leader(hosts: &Hosts, asked: &[&str]) -> String {
     .await
 }
 
-/// Waits until the voters are those on these hosts, and nobody listens or leaves.
+/// Waits until exactly these hosts are voters, with no learners or outgoing members.
 pub async fn until_voters(hosts: &Hosts, at: &str, voters: &[&str]) -> Value {
     until(&format!("{voters:?} vote"), async || {
         let group = members(hosts, at).await?;
@@ -96,14 +96,14 @@ pub async fn until_voters(hosts: &Hosts, at: &str, voters: &[&str]) -> Value {
     .await
 }
 
-/// The replica of a host in what `members` said.
+/// Returns a host's replica from the output of `members`.
 pub fn replica<'a>(group: &'a Value, host: &str) -> &'a Value {
     let replicas = group["replicas"].as_array().expect("replicas");
     let found = replicas.iter().find(|replica| replica["host"] == host);
     found.expect("the host has one")
 }
 
-/// Offers the queue an order, which it accepts.
+/// Enqueues an order, and retries until the queue accepts it.
 pub async fn enqueue(hosts: &Hosts, at: &str, id: &str) {
     let order = json!({ "order-id": id, "items": [], "shipping-method": "express" });
     let arguments = json!([order, id]);
@@ -116,7 +116,7 @@ pub async fn enqueue(hosts: &Hosts, at: &str, id: &str) {
     .await;
 }
 
-/// How many orders it has.
+/// Returns the number of orders in the queue.
 pub async fn depth(hosts: &Hosts, at: &str) -> u64 {
     until("the queue says how deep it is", async || {
         let depth = hosts.call(at, "order-queue.depth", &json!([])).await.ok()?;
@@ -125,7 +125,7 @@ pub async fn depth(hosts: &Hosts, at: &str) -> u64 {
     .await
 }
 
-/// Waits until all these hosts have the same state as of the same entry; its hash.
+/// Waits until these hosts have the same state at the same log entry, and returns the state hash.
 pub async fn until_equal(hosts: &Hosts, of: &[&str]) -> String {
     until("replicas have the same state", async || {
         let mut found: Vec<(Value, Value)> = Vec::new();
@@ -145,7 +145,7 @@ pub async fn until_equal(hosts: &Hosts, of: &[&str]) -> String {
     .await
 }
 
-/// Writes the file with the queue on other hosts.
+/// Rewrites the cluster file to place the queue on the hosts in `on`.
 pub fn place(hosts: &Hosts, on: &[&str]) {
     let text = std::fs::read_to_string(&hosts.file).expect("it was written");
     let services = text.find("\n[service.").expect("it has services");

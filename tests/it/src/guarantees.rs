@@ -9,7 +9,7 @@ mod overload;
 use crate::paths::guest;
 use crate::test_host::service;
 
-/// The section of a replicated service `bounds`; `more` has further keys.
+/// Returns the section of the replicated service `bounds`. `more` holds extra keys.
 fn replicated_bounds(replicas: usize, more: &str) -> String {
     let queries = ["query-time", "time-left", "kept"];
     let queries = queries.map(|name| format!("fixture:bounds/bounds.{name}"));

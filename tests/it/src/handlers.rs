@@ -1,4 +1,5 @@
-//! What HTTP handlers do before, during and after their answers takes effect, or the answer or the log says that it did not.
+//! An HTTP handler's writes before, during and after its response either take effect, or the
+//! response or the log reports that they did not.
 
 use crate::cluster::until;
 use crate::hostile_host::assert_parts;
@@ -8,10 +9,10 @@ use std::future::poll_fn;
 use std::task::Poll;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Visits at the same time. Each may be overtaken by all others.
+/// Number of concurrent visits. Each may conflict with all the others.
 const VISITS: usize = 16;
 
-/// The results of futures that run at the same time.
+/// Runs futures concurrently and returns their results.
 pub async fn join_all<F: Future>(futures: impl Iterator<Item = F>) -> Vec<F::Output> {
     let mut running: Vec<_> = futures.map(|future| (Box::pin(future), None)).collect();
     poll_fn(|context| {
@@ -135,7 +136,7 @@ async fn a_host_that_stops_waits_for_nobody_who_listens_to_events() {
         let bytes = listener.read_buf(&mut read).await;
         assert_ne!(bytes.expect("the host writes"), 0);
     }
-    // It goes on reading, as a browser does.
+    // Keep reading, as a browser does.
     let listening = tokio::spawn(async move {
         let mut rest = Vec::new();
         listener.read_to_end(&mut rest).await.map(|_| rest)
@@ -145,7 +146,8 @@ async fn a_host_that_stops_waits_for_nobody_who_listens_to_events() {
     assert!(rest.ends_with(b"0\r\n\r\n"), "the answer is whole");
 }
 
-/// The client has the beginning already, so all that can be said is that the answer is not whole.
+/// The client has already received the start of the response, so truncation is the only way to
+/// signal a failure.
 #[tokio::test]
 async fn an_answer_ends_only_if_what_the_handler_did_until_then_took_effect() {
     let host = visits("").await;
@@ -196,7 +198,8 @@ async fn a_handler_that_does_not_finish_after_its_answer_is_ended_and_the_log_sa
     host.stop().await;
 }
 
-/// The first run reads its request and is overtaken; the second one has to get the same request.
+/// The first attempt reads its request and then loses a conflict. The retry must get the same
+/// request.
 #[tokio::test]
 async fn a_call_that_runs_again_gets_its_request_again() {
     let host = visits("").await;

@@ -1,4 +1,5 @@
-//! Handlers of WASI 0.3, which return their answer and go on writing it: the same limits, streams and effects as those of 0.2.
+//! WASI 0.3 handlers, which return their response and then keep writing it. They have the same
+//! limits, streaming and effects as 0.2 handlers.
 
 use crate::cluster::until;
 use crate::hostile_host::assert_parts;
@@ -6,7 +7,7 @@ use crate::paths::guest;
 use crate::test_host::{Reply, TestHost, service};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// A host with the handler, and these keys.
+/// Starts a host with the handler and these extra keys.
 async fn next(more: &str) -> TestHost {
     let keys = format!("http = {{ path = \"/\" }}\nstorage = \"volatile\"\n{more}");
     TestHost::start(&service("next", &guest("fixture-http-next"), &keys)).await
@@ -33,7 +34,7 @@ async fn a_handler_gets_requests_as_they_came_and_its_answers_leave_as_it_writes
     assert!(reply.body.ends_with("0\r\n\r\n"), "it is whole");
     let reply = send(&host, "HEAD", "/lines?3", "").await;
     assert_eq!((reply.status, reply.body.as_str()), (200, ""));
-    // More than is kept anywhere on the way.
+    // Larger than any buffer on the path.
     let large = "x".repeat(4 << 20);
     let reply = send(&host, "POST", "/echo", &large).await;
     assert_eq!(reply.body.matches('x').count(), large.len());
@@ -97,7 +98,7 @@ async fn a_client_that_leaves_cancels_the_handler_before_and_in_the_middle_of_it
     drop(client);
     host.until_under_way("next", 0, 0).await;
 
-    // More than the sockets hold.
+    // Larger than the socket buffers.
     let mut client = host.connect().await;
     let request = b"GET /download?64 HTTP/1.1\r\nHost: test\r\n\r\n";
     client.write_all(request).await.expect("the host reads");
@@ -110,7 +111,7 @@ async fn a_client_that_leaves_cancels_the_handler_before_and_in_the_middle_of_it
     host.stop().await;
 }
 
-/// As for handlers of 0.2: see `handlers`.
+/// The same rule as for 0.2 handlers: see `handlers`.
 #[tokio::test]
 async fn what_a_handler_wrote_takes_effect_in_step_with_its_answer() {
     let host = next("").await;

@@ -1,4 +1,5 @@
-//! Guests that do what guests should not: each call ends with a clear error, the host stays up and its other services do not notice.
+//! Misbehaving guests. Each call fails with a clear error, the host stays up, and other services
+//! are not affected.
 
 use crate::hostile_host::{assert_failure, assert_parts, attack, hostile, neighbour};
 use crate::paths::{guest, unique};
@@ -48,7 +49,7 @@ async fn a_guest_that_exits_ends_its_own_call_and_not_the_host() {
     host.stop().await;
 }
 
-/// The guest may have the memory for it, so what stops it is the limit of the result.
+/// The memory limit is high enough, so the result limit is what stops the guest.
 #[tokio::test]
 async fn a_result_of_a_hundred_megabytes_is_not_let_out() {
     let host = hostile(r#"limits = { memory = "512MiB" }"#).await;
@@ -109,7 +110,7 @@ async fn a_cycle_of_calls_ends_with_the_hop_limit_as_a_value() {
     let answer = crate::hostile_host::while_neighbour_serves(&host, call)
         .await
         .expect("an answer");
-    // Sixteen calls deep: the last one that is made is cycle-b's, and it may not call cycle-a.
+    // At a depth of sixteen, the last call runs in cycle-b, which may not call cycle-a.
     assert_parts(
         &answer[0],
         &[
@@ -126,7 +127,8 @@ async fn a_cycle_of_calls_ends_with_the_hop_limit_as_a_value() {
     host.stop().await;
 }
 
-/// Imports the function that it exports, and its answer has no room for a failed call.
+/// A component that imports the function it exports. Its result type cannot represent a failed
+/// call.
 const SELF_CALLER: &str = r#"
 (component
   (import "fixture:hostile/relay@0.1.0" (instance $self

@@ -1,11 +1,12 @@
-//! Files that are no components: the service says what is wrong with its file, the others run, and a file that is put right is picked up.
+//! Invalid component files. The service reports what is wrong, other services run, and a corrected
+//! file is picked up.
 
 use crate::hostile_host::{assert_refused, neighbour};
 use crate::paths::{data, guest, unique};
 use crate::test_host::{TestHost, service, written};
 use std::path::Path;
 
-/// A host with a service of this file, and the neighbour.
+/// Starts a host with the neighbour and a service that uses this file.
 async fn broken(wasm: &Path) -> TestHost {
     TestHost::start(&(service("broken", wasm, "") + &neighbour())).await
 }
@@ -73,7 +74,7 @@ async fn a_missing_file_is_named_and_loaded_by_itself_when_it_appears() {
         ],
     )
     .await;
-    // Renamed into place, as a builder does: half a file would be another mistake.
+    // Rename into place, as a build tool does. A partial file would cause a different error.
     let made = written(
         "made.wasm",
         &std::fs::read(guest("fixture-hostile")).expect("the fixture can be read"),

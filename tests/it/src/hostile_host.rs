@@ -1,27 +1,28 @@
-//! A host with a hostile guest and a well-behaved neighbour, and what must hold whatever the guest does.
+//! A host with a hostile guest and a well-behaved neighbour, and assertions that must hold whatever
+//! the guest does.
 
 use crate::paths::guest;
 use crate::test_host::{Failure, TestHost, service};
 use std::io::Write;
 
-/// The section of the neighbour.
+/// Returns the neighbour's section.
 pub fn neighbour() -> String {
     service("neighbour", &guest("fixture-neighbour"), "")
 }
 
-/// A host with the hostile guest, which has these further keys, and its neighbour.
+/// Starts a host with the hostile guest and its neighbour. `more` holds extra keys for the guest.
 pub async fn hostile(more: &str) -> TestHost {
     TestHost::start(&(service("hostile", &guest("fixture-hostile"), more) + &neighbour())).await
 }
 
-/// The failure has this code, and its message has all these parts.
+/// Asserts that the failure has this code and that its message contains all `parts`.
 #[track_caller]
 pub fn assert_failure(failure: &Failure, code: &str, parts: &[&str]) {
     assert_eq!(failure.code, code, "{failure:?}");
     assert_parts(&failure.message, parts);
 }
 
-/// A text has all these parts.
+/// Asserts that `text` contains all `parts`.
 #[track_caller]
 pub fn assert_parts(text: &str, parts: &[&str]) {
     for part in parts {
@@ -29,7 +30,7 @@ pub fn assert_parts(text: &str, parts: &[&str]) {
     }
 }
 
-/// The neighbour answers a call.
+/// Asserts that a call to the neighbour succeeds.
 pub async fn assert_neighbour_serves(host: &TestHost) {
     assert_eq!(
         host.call("neighbour.ping", &["41"]).await,
@@ -37,7 +38,8 @@ pub async fn assert_neighbour_serves(host: &TestHost) {
     );
 }
 
-/// Waits for what a guest does to end, while the neighbour is called without pause and has to answer every time, and once more after it.
+/// Awaits `attack` while calling the neighbour continuously, and once more afterwards. Every call
+/// must succeed.
 pub async fn while_neighbour_serves<T>(host: &TestHost, attack: impl Future<Output = T>) -> T {
     let calls = async {
         loop {
@@ -52,7 +54,7 @@ pub async fn while_neighbour_serves<T>(host: &TestHost, attack: impl Future<Outp
     outcome
 }
 
-/// A call of the hostile guest that has to fail, with the neighbour serving all the while.
+/// Makes a call that must fail, while checking that the neighbour keeps serving.
 pub async fn attack(host: &TestHost, function: &str, arguments: &[&str]) -> Failure {
     let call = host.call(function, arguments);
     while_neighbour_serves(host, call)
@@ -60,7 +62,7 @@ pub async fn attack(host: &TestHost, function: &str, arguments: &[&str]) -> Fail
         .expect_err("the call fails")
 }
 
-/// A call that has to succeed, with the neighbour serving all the while.
+/// Makes a call that must succeed, while checking that the neighbour keeps serving.
 pub async fn endure(host: &TestHost, function: &str, arguments: &[&str]) -> Vec<String> {
     let call = host.call(function, arguments);
     while_neighbour_serves(host, call)
@@ -68,7 +70,8 @@ pub async fn endure(host: &TestHost, function: &str, arguments: &[&str]) -> Vec<
         .expect("the call succeeds")
 }
 
-/// The service was not loaded, `status` and the log say why, in these words, and the neighbour serves. Returns the reason.
+/// Asserts that the service failed to load, that `status` and the log give a reason with all
+/// `parts`, and that the neighbour serves. Returns the reason.
 pub async fn assert_refused(host: &TestHost, name: &str, parts: &[&str]) -> String {
     let status = host.service(name).await;
     assert_eq!(status["state"], "failed", "{status}");
@@ -84,7 +87,8 @@ pub async fn assert_refused(host: &TestHost, name: &str, parts: &[&str]) -> Stri
     reason
 }
 
-/// Puts a measured figure into the test's output, also when the test passes: the test runner keeps back only what `println!` writes.
+/// Prints a measurement even if the test passes. Writes to stderr directly, because the test runner
+/// only captures the print macros.
 pub fn report(figure: &str) {
     let _ = std::io::stderr().write_all(format!("{figure}\n").as_bytes());
 }

@@ -1,4 +1,4 @@
-//! The HTTP side, with clients and handlers that misbehave.
+//! The HTTP front end with misbehaving clients and handlers.
 
 use crate::cluster::until;
 use crate::hostile_host::{
@@ -9,19 +9,20 @@ use crate::test_host::{Reply, TestHost, service};
 use bookshop_host::os::network::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// What the host takes as request line and headers together.
+/// The host's limit on the request line and headers combined.
 const HEADER_BYTES_MAX: usize = 64 << 10;
 
-/// More than the sockets of both sides hold.
+/// Larger than the socket buffers of both sides.
 const MUCH: usize = 32 << 20;
 
-/// A host that serves HTTP below a path, with further keys, and the neighbour.
+/// Starts a host with the neighbour and an HTTP handler at `path`. `more` holds extra keys.
 async fn hello(path: &str, more: &str) -> TestHost {
     let keys = format!("http = {{ path = \"{path}\" }}\n{more}");
     TestHost::start(&(service("hello", &guest("fixture-http-hello"), &keys) + &neighbour())).await
 }
 
-/// An internal error says nothing to strangers but where the operator finds the reason, which has these parts.
+/// Asserts that an internal error reveals only a trace ID to the client, and that the log line with
+/// that ID contains all `parts`.
 async fn assert_inside(host: &TestHost, reply: &Reply, parts: &[&str]) {
     let (code, message) = reply.error();
     assert_eq!(code, "INTERNAL");
@@ -58,7 +59,7 @@ async fn a_body_that_comes_slowly_holds_up_nobody_else() {
         assert_parts(&reply.body, &["Hello, world!"]);
     }
     assert_neighbour_serves(&host).await;
-    // Nobody is called before the request is whole.
+    // The handler is not called until the request is complete.
     assert_eq!(host.under_way("hello").await, (0, 0));
     slow.write_all(b"67890").await.expect("the host reads");
     let reply = Reply::read(&mut slow).await;
@@ -95,7 +96,8 @@ async fn a_client_that_leaves_before_the_answer_cancels_the_call() {
     host.stop().await;
 }
 
-/// The answer is larger than what sockets hold, so the guest is in the middle of it when the client leaves.
+/// The response is larger than the socket buffers, so the guest is still writing when the client
+/// disconnects.
 #[tokio::test]
 async fn a_client_that_leaves_in_the_middle_of_the_answer_cancels_the_call() {
     let host = hello(
@@ -116,14 +118,15 @@ async fn a_client_that_leaves_in_the_middle_of_the_answer_cancels_the_call() {
     host.stop().await;
 }
 
-/// The guest waits with the rest of its answer and the host keeps little of it, so the call lasts as long as a body may stand still.
+/// The host buffers little of the response and the guest blocks on the rest, so the call lasts
+/// until the stall limit.
 #[tokio::test]
 async fn a_client_that_does_not_read_its_answer_is_not_waited_for_for_ever() {
     let host = hello("/", r#"limits = { stall = "2s", memory = "256MiB" }"#).await;
     let mut client = send_much(&host).await;
     while_neighbour_serves(&host, host.until_under_way("hello", 0, 0)).await;
     let mut answer = Vec::new();
-    // A reset is as good an end as any other.
+    // A reset also counts as closing.
     let _ = client.read_to_end(&mut answer).await;
     assert!(
         answer.len() < MUCH,
@@ -140,7 +143,7 @@ async fn a_client_that_does_not_read_its_answer_is_not_waited_for_for_ever() {
     host.stop().await;
 }
 
-/// Asks for an answer that is larger than what sockets hold; returns when it has begun.
+/// Requests a response that is larger than the socket buffers, and returns once it has started.
 async fn send_much(host: &TestHost) -> TcpStream {
     let mut client = host.connect().await;
     let head = format!("POST /echo HTTP/1.1\r\nHost: test\r\nContent-Length: {MUCH}\r\n\r\n");
@@ -158,7 +161,8 @@ async fn send_much(host: &TestHost) -> TcpStream {
 #[tokio::test]
 async fn a_malformed_request_is_a_bad_request() {
     let host = hello("/", "").await;
-    // As much as the host reads, and no end of it: bytes that it has not read would make its closing a reset, which discards its answer.
+    // Send an unterminated head of exactly the size that the host reads. Unread bytes would turn
+    // its close into a reset, which discards the response.
     let mut long = b"GET / HTTP/1.1\r\nHost: test\r\nX-Long: ".to_vec();
     long.resize(HEADER_BYTES_MAX, b'x');
     for (request, status) in [
@@ -179,7 +183,7 @@ async fn a_malformed_request_is_a_bad_request() {
         );
     }
     assert_eq!(host.get("/").await.status, 200);
-    // The answer may be here before its place is free again.
+    // The response may arrive before its slot is released.
     host.until_under_way("hello", 0, 0).await;
     host.stop().await;
 }
@@ -202,7 +206,8 @@ async fn a_handler_that_loops_is_an_internal_error() {
     host.stop().await;
 }
 
-/// The status has left the guest already, so all that can be said is that the answer is not whole: its last chunk is missing.
+/// The guest has already sent the status, so truncation is the only way to signal the failure: the
+/// last chunk is missing.
 #[tokio::test]
 async fn a_handler_that_traps_in_the_middle_leaves_an_answer_that_is_visibly_cut_off() {
     let host = hello("/", "").await;

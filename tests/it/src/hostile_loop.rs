@@ -1,18 +1,21 @@
-//! Guests that compute without end: a CPU budget and a deadline end them, and until then they take turns with everyone else on their thread.
+//! Guests in infinite loops. A CPU budget or a deadline ends them, and until then they yield to the
+//! other calls on their thread.
 
 use crate::hostile_host::{assert_failure, attack, hostile, neighbour, report};
 use crate::paths::guest;
 use crate::test_host::{TestHost, service};
 use std::time::{Duration, Instant};
 
-/// What each loop may add to a neighbour's slowest calls. A loop gives way every millisecond, and a request waits for its turn some three times;
-/// the rest is for machines that build something else at the same time.
+/// The p99 latency that each loop may add for a neighbour. A loop yields every millisecond, and a
+/// request waits for its turn about three times. The rest is margin for machines that are running a
+/// build.
 const P99_MAX: Duration = Duration::from_millis(50);
-/// Calls that are measured at a time.
+/// Number of calls per measurement.
 const CALLS: usize = 300;
-/// How often they are measured at most, while p99 is above its limit: what else the machine does can only make it worse.
+/// Maximum number of measurements while p99 is above its limit. Other load on the machine can only
+/// make it worse.
 const ROUNDS: usize = 3;
-/// Loops that run at the same time, all on the thread that serves the neighbour.
+/// Number of concurrent loops, all on the thread that serves the neighbour.
 const LOOPS: usize = 4;
 
 #[tokio::test]
@@ -40,7 +43,8 @@ async fn an_endless_loop_ends_with_its_deadline_if_that_comes_first() {
     host.stop().await;
 }
 
-/// All requests are served by one thread (`workers = 1`), so nothing but the loops' giving way lets the neighbour answer.
+/// One thread serves all requests (`workers = 1`), so the neighbour can only respond if the loops
+/// yield.
 #[tokio::test]
 async fn a_neighbour_on_the_same_thread_answers_in_time_while_guests_loop() {
     let looping = format!(
@@ -75,7 +79,7 @@ async fn a_neighbour_on_the_same_thread_answers_in_time_while_guests_loop() {
     ));
     assert!(beside_one.p99 <= P99_MAX, "{beside_one:?}");
     assert!(beside_all.p99 <= P99_MAX * LOOPS as u32, "{beside_all:?}");
-    // The clients go away, and with them their calls.
+    // Disconnecting the clients cancels their calls.
     drop((one, others));
     host.until_under_way("looping", 0, 0).await;
     host.stop().await;
@@ -83,7 +87,7 @@ async fn a_neighbour_on_the_same_thread_answers_in_time_while_guests_loop() {
 
 type Client = bookshop_host::os::network::TcpStream;
 
-/// Sends requests that are never answered, until so many calls of `looping` run.
+/// Sends requests that never complete, until `running` calls to `looping` are in flight.
 async fn spin(host: &TestHost, running: usize) -> Vec<Client> {
     use tokio::io::AsyncWriteExt;
     let mut clients = Vec::new();
@@ -105,7 +109,7 @@ struct Latency {
     p99: Duration,
 }
 
-/// Whole requests, each on a connection of its own.
+/// Measures the latency of whole requests, each on a new connection.
 async fn measure(host: &TestHost) -> Latency {
     let mut best = measure_once(host).await;
     for _ in 1..ROUNDS {

@@ -1,4 +1,4 @@
-//! Guests that say too much: the log keeps what the limit allows, counts the rest, and says so.
+//! Guests that log too much. The log keeps lines up to the limit and reports how many it dropped.
 
 use crate::cluster::until;
 use crate::hostile_host::{endure, hostile};
@@ -6,7 +6,7 @@ use crate::test_host::TestHost;
 use std::time::Instant;
 
 const LINES: u64 = 1_000_000;
-/// Few, since the kept lines are also on this test's own standard error.
+/// A low rate, because the kept lines also go to this test's stderr.
 const LIMITS: &str = r#"limits = { log-lines-per-second = 20, cpu = "2min", time = "5min" }"#;
 const LINES_PER_SECOND: u64 = 20;
 
@@ -20,13 +20,13 @@ async fn a_million_printed_lines_are_kept_to_the_limit_and_the_rest_is_counted()
     check("hostile.print-lines", "line ").await;
 }
 
-/// Every line is either in the log or in the number of dropped ones that the log gives.
+/// Checks that every line is either in the log or included in its count of dropped lines.
 async fn check(function: &str, start: &str) {
     let host = hostile(LIMITS).await;
     let started = Instant::now();
     endure(&host, function, &[&LINES.to_string()]).await;
     let mut written = LINES;
-    // The number of dropped lines comes with the next line that is allowed.
+    // The count of dropped lines is logged with the next allowed line.
     let (kept, dropped) = until("every line is accounted for", async || {
         host.call(function, &["1"])
             .await
@@ -42,7 +42,7 @@ async fn check(function: &str, start: &str) {
     host.stop().await;
 }
 
-/// Kept lines, and dropped ones by what the log says.
+/// Returns the number of kept lines, and the number of dropped lines that the log reports.
 async fn count(host: &TestHost, start: &str) -> (u64, u64) {
     let log = host.log("hostile").await;
     let kept = log.iter().filter(|line| line.starts_with(start)).count() as u64;

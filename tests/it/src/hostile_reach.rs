@@ -1,4 +1,4 @@
-//! Guests that reach for the outside: what was not granted is not there, what was granted is.
+//! Guest access to the outside world: only granted capabilities are available.
 
 use crate::cluster::free_ports;
 use crate::hostile_host::{
@@ -63,7 +63,7 @@ async fn a_guest_has_no_files() {
 #[tokio::test]
 async fn a_guest_connects_only_where_it_is_granted() {
     let listen = || std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-    // Both listen to the end of the test, so that only the grant decides.
+    // Both listen for the whole test, so that only the grant decides the outcome.
     let listeners = [listen(), listen()];
     let [granted, other] = listeners
         .each_ref()
@@ -106,7 +106,7 @@ async fn time_is_the_hosts() {
     host.stop().await;
 }
 
-/// The log of the hostile guest has a line with all these parts.
+/// Asserts that a line of the hostile guest's log contains all `parts`.
 async fn assert_logged(host: &TestHost, parts: &[&str]) {
     let log = host.log("hostile").await;
     let has = |line: &String| parts.iter().all(|part| line.contains(part));
@@ -124,7 +124,7 @@ async fn a_guest_listens_only_where_it_is_granted() {
         &["refused listening on 127.0.0.1:", "a grant can name"],
     )
     .await;
-    // The port would be another one next time.
+    // No grant is suggested, because the port would be different next time.
     let log = host.log("hostile").await;
     assert!(
         !log.iter().any(|line| line.contains("to allow it")),
@@ -175,7 +175,8 @@ async fn what_a_guest_is_refused_is_in_its_log_with_the_grant() {
     host.stop().await;
 }
 
-/// A host with the hostile guest and its neighbour, where names have addresses of the test's own. `ADMIN` stands for the port of its admin interface.
+/// Starts a host with the hostile guest and its neighbour, using the test's DNS resolver. In
+/// `grants`, `ADMIN` stands for the host's admin port.
 async fn with_resolver(os: bookshop_host::os::Os, grants: &str) -> TestHost {
     let (name, admin) = (unique("host"), free_ports(1)[0].to_string());
     let grants = format!("grants = [{grants}]").replace("ADMIN", &admin);
@@ -231,7 +232,7 @@ async fn a_resolver_that_does_not_answer_keeps_nobody_else_waiting() {
     let address = format!("slow.test:{port}");
     let connecting = ask(&host, "hostile.connect", &address);
     let others = async {
-        // There is one serving thread.
+        // The host has only one serving thread.
         while_neighbour_serves(&host, asked.notified()).await;
         answer.notify_one();
     };

@@ -1,4 +1,4 @@
-//! Hosts that begin anew in the same process, while clients go on.
+//! Hosts that restart in place while clients keep running.
 
 use crate::between_cluster::command;
 use crate::cluster::{Cluster, PATIENCE, is_alive, shop, until};
@@ -16,10 +16,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-/// Clients that each open a connection for each request.
+/// Number of clients. Each opens a new connection for every request.
 const CLIENTS: usize = 4;
 
-/// Clients of one host's HTTP, none of which asks for anything twice.
+/// HTTP clients of one host that never retry a request.
 pub struct Visitors {
     answers: Arc<AtomicU64>,
     is_enough: Arc<AtomicBool>,
@@ -37,7 +37,8 @@ impl Visitors {
             let (answers, is_enough) = (Arc::clone(&answers), Arc::clone(&is_enough));
             clients.spawn(async move {
                 while !is_enough.load(Ordering::SeqCst) {
-                    // Half of them buy something, which lasts; the others only look.
+                    // Half of the clients check out, which writes persistent state. The others only
+                    // read.
                     let said = match number % 2 {
                         0 => visit(address, "GET", "").await,
                         _ => visit(address, "POST", &good_order().to_string()).await,
@@ -55,7 +56,7 @@ impl Visitors {
         }
     }
 
-    /// Waits for so many more answers; fails at once if a request failed.
+    /// Waits for `more` further responses. Fails immediately if a request failed.
     pub async fn until_answers(&mut self, more: u64) {
         let enough = self.answers.load(Ordering::SeqCst) + more;
         until("visitors are answered", async || {
@@ -76,7 +77,7 @@ impl Visitors {
     }
 }
 
-/// One request over a connection of its own; the whole answer.
+/// Sends one request on a new connection and returns the raw response.
 pub async fn visit(address: SocketAddr, method: &str, body: &str) -> std::io::Result<String> {
     let path = if body.is_empty() { "/" } else { "/checkout" };
     let mut stream = TcpStream::connect(address).await?;
@@ -95,9 +96,10 @@ fn uptime(host: &Value) -> Option<u64> {
     host["uptime_s"].as_u64()
 }
 
-/// Restarts a host of `cluster` in place, asked of another or of itself, and waits until it serves again.
+/// Restarts `host` in place through the admin interface of `asked`, and waits until it serves
+/// again.
 async fn restart(cluster: &Cluster, host: &str, asked: &str) {
-    // Uptimes are in seconds: the new one has to be the smaller one.
+    // Uptime is in whole seconds, and the new uptime must be lower than the old one.
     let before = until("it has been up for a while", async || {
         let status = cluster.status_of(host).await?;
         (uptime(&status)? >= 2).then_some(status)
@@ -142,7 +144,7 @@ async fn a_restart_in_place_refuses_no_connection() {
 #[tokio::test]
 async fn a_host_that_restarted_in_place_still_ends_with_its_parent() {
     let mut cluster = Cluster::start(&["alpha", "beta"], &shop(), &[]).await;
-    // Through another host, which passes it on.
+    // Through another host, which forwards the request.
     restart(&cluster, "beta", "alpha").await;
     let mut children = Vec::new();
     for name in ["alpha", "beta"] {
@@ -165,7 +167,7 @@ async fn a_host_that_restarted_in_place_still_ends_with_its_parent() {
     .await;
 }
 
-/// How often a host of these has begun, by its log.
+/// Returns how many times a host has started, according to its log.
 fn beginnings(trio: &Trio, host: &str) -> usize {
     trio.log(host).matches(" serves http://").count()
 }
@@ -195,13 +197,14 @@ async fn three_hosts_restart_in_place_one_after_another_under_writes() {
         "a rolling restart in place: {said}; slowest write {} ms; {failures:?}",
         slowest.as_millis()
     ));
-    // A connection that was open is told to go, and a call that its client makes at that moment finds it closed. Nobody is turned away.
+    // Open connections are asked to close, so a call made at that moment may be lost. No call may
+    // be refused.
     let refused: Vec<_> = failures
         .iter()
         .filter(|(code, _)| code.as_str() != "lost")
         .collect();
     assert!(refused.is_empty(), "{refused:?}");
-    // Each ends well by SIGTERM.
+    // Each host exits cleanly on SIGTERM.
     trio.0.stop_all().await;
 }
 

@@ -1,4 +1,5 @@
-//! `wasi:keyvalue` over state of both lives, and `bookshop:platform/changes` over replicated state.
+//! `wasi:keyvalue` on volatile and replicated state, and `bookshop:platform/changes` on replicated
+//! state.
 
 use crate::between_cluster::{AT_ONCE, call_with, placed, start, timed, until_under_way};
 use crate::cluster::Cluster;
@@ -12,7 +13,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 const VOLATILE: &str = "storage = \"volatile\"\n";
-/// Everything that only reads is a query.
+/// Declares the read-only functions as queries.
 const REPLICATED: &str = r#"replicated = { replicas = 1, queries = ["fixture:state/shelf.get", "fixture:state/shelf.get-many", "fixture:state/shelf.page", "fixture:state/shelf.pages", "fixture:state/shelf.delete"] }
 "#;
 
@@ -20,7 +21,7 @@ fn shelf(more: &str) -> String {
     service("shelf", &guest("fixture-keyvalue"), more)
 }
 
-/// Runs a check on state of either life.
+/// Runs a check on both volatile and replicated state.
 async fn on_both(check: impl AsyncFn(&TestHost)) {
     for more in [VOLATILE, REPLICATED] {
         let host = TestHost::start(&shelf(more)).await;
@@ -29,7 +30,7 @@ async fn on_both(check: impl AsyncFn(&TestHost)) {
     }
 }
 
-/// What a function of the shelf answers.
+/// Calls a function of the shelf and returns its result.
 async fn answer(host: &TestHost, function: &str, arguments: Value) -> Value {
     let called = host
         .client
@@ -186,7 +187,7 @@ async fn what_was_listed_may_be_deleted_before_the_next_page() {
         assert_eq!(listed, 2_500);
         let left = answer(host, "page", json!(["many", null])).await;
         assert_eq!(left, json!({ "ok": [[], null] }));
-        // Whoever has a cursor of an earlier version has the number of keys before the page.
+        // A cursor from an earlier version is the number of keys before the page.
         answer(host, "fill", json!(["many", 1_500])).await;
         let page = answer(host, "page", json!(["many", 1_000])).await;
         assert_eq!(page["ok"][0][0], "01000");
@@ -198,7 +199,7 @@ async fn what_was_listed_may_be_deleted_before_the_next_page() {
 async fn a_query_that_writes_is_denied_and_a_value_that_fits_into_no_entry_is_refused() {
     let host = TestHost::start(&shelf(REPLICATED)).await;
     answer(&host, "set", json!(["a", "k", "1"])).await;
-    // The configuration of these tests says that `delete` only reads.
+    // The test config declares `delete` as a query.
     assert_eq!(
         answer(&host, "delete", json!(["a", "k"])).await,
         json!({ "err": "access-denied" })
@@ -214,7 +215,8 @@ async fn a_query_that_writes_is_denied_and_a_value_that_fits_into_no_entry_is_re
     host.stop().await;
 }
 
-/// A service to wait for, and one that waits. `hosts` are those of the first and of the second.
+/// Returns a config with a service to wait for and a service that waits, on the first and second of
+/// `hosts`.
 fn waiting(hosts: [&str; 2]) -> String {
     let patient = "limits = { time = \"50s\" }\n";
     placed("shelf", "fixture-keyvalue", &hosts[..1], REPLICATED)
@@ -232,7 +234,7 @@ async fn call(cluster: &Cluster, function: &str, arguments: Value) -> Result<Val
         timeout: Some(Duration::from_secs(40)),
         ..CallOptions::default()
     };
-    // Through the host of the waiter, which is the last.
+    // Call through the waiter's host, which is the last one.
     let through = cluster.hosts.last().expect("there are hosts").name;
     call_with(cluster, through, function, &arguments, &options).await
 }
@@ -245,7 +247,7 @@ async fn position(cluster: &Cluster, after: u64, timeout_ms: u64) -> u64 {
         .unwrap_or_else(|| panic!("{waited} is no position"))
 }
 
-/// Waits for all of them at once.
+/// Runs futures concurrently and returns their results.
 async fn join_all<T>(futures: Vec<impl Future<Output = T>>) -> Vec<T> {
     let mut futures: Vec<_> = futures.into_iter().map(Box::pin).collect();
     let mut outputs: Vec<Option<T>> = futures.iter().map(|_| None).collect();
@@ -266,27 +268,27 @@ async fn join_all<T>(futures: Vec<impl Future<Output = T>>) -> Vec<T> {
     outputs.into_iter().flatten().collect()
 }
 
-/// Every way a wait ends.
+/// Checks every way in which a wait can end.
 async fn check_waits(hosts: &[&'static str], placed: [&str; 2]) {
     let cluster = start(hosts, &waiting(placed)).await;
-    // One host alone has nobody to find.
+    // A single host has no peers, so `start` did not wait for it.
     cluster.until_state(hosts[0], "running").await;
     let set = async |value: &str| {
         let set = call(&cluster, "shelf.set", json!(["b", "k", value])).await;
         set.expect("it is set");
     };
     set("1").await;
-    // Whoever is behind is told at once.
+    // A wait on an old position returns immediately.
     let (first, took) = timed(position(&cluster, 0, 30_000)).await;
     assert!(first > 0 && took < AT_ONCE, "{first} after {took:?}");
-    // Nothing changes: the same again, and not before the time.
+    // Without a change, the wait returns the same position after the timeout.
     let (again, took) = timed(position(&cluster, first, 300)).await;
     assert_eq!(again, first);
     assert!(
         took >= Duration::from_millis(300) && took < AT_ONCE,
         "{took:?}"
     );
-    // It changes, long before the time.
+    // A change ends the wait long before the timeout.
     let (waited, took) = timed(async {
         let (waited, ()) = tokio::join!(position(&cluster, first, 30_000), async {
             until_under_way(&cluster, placed[1], "waiter", 1).await;
@@ -296,7 +298,7 @@ async fn check_waits(hosts: &[&'static str], placed: [&str; 2]) {
     })
     .await;
     assert!(waited > first && took < AT_ONCE, "{waited} after {took:?}");
-    // What it waited for can be read.
+    // The change is visible after the wait.
     let read = call(&cluster, "shelf.get", json!(["b", "k"])).await;
     assert_eq!(read.expect("it is answered"), json!({ "ok": "2" }));
     let unknown = call(&cluster, "waiter.wait", json!(["nobody", 0, 1])).await;
@@ -315,12 +317,12 @@ async fn check_waits(hosts: &[&'static str], placed: [&str; 2]) {
     };
     assert_eq!(waited_by("volatile", 0).await, json!({ "ok": waited }));
     assert_eq!(waited_by("volatile", waited).await, json!({ "ok": waited }));
-    // A command would let all others wait with it.
+    // A command may not wait, because it would block all other commands.
     assert_eq!(waited_by("shelf", 0).await, json!({ "err": "not-granted" }));
     cluster.terminate().await;
 }
 
-/// The case of `call-error` in an answer.
+/// Returns the `call-error` case in a result.
 fn code(answer: &Result<Value, CallError>) -> &str {
     match answer {
         Ok(value) => {

@@ -95,7 +95,7 @@ async fn a_revision_that_no_host_can_run_deletes_nothing() {
         code == 1 && said.contains("cannot run revision 2"),
         "{said}"
     );
-    // The state of the hosts counts, not the active file: `never` has nothing to lose.
+    // The hosts' actual state counts, not the active file: `never` has no data to lose.
     let said = operator.apply(&layout, &[]).await;
     assert!(said.contains("continues with the data"), "{said}");
     operator.expect_keys("carts", &["kept"]).await;

@@ -1,4 +1,4 @@
-//! Time, concurrency, and the life of instances.
+//! Time limits, concurrency limits and instance lifetimes.
 
 use crate::hostile_host::{
     assert_failure, assert_neighbour_serves, assert_parts, attack, endure, hostile, neighbour,
@@ -23,7 +23,8 @@ async fn a_call_that_waits_longer_than_it_may_ends_with_its_deadline() {
     host.stop().await;
 }
 
-/// The caller's time is shorter than the callee's, so the call below it ends earlier, and the caller gets that as a value.
+/// The caller's time limit is shorter than the callee's, so the nested call times out first, and
+/// the caller receives that as a value.
 #[tokio::test]
 async fn a_deadline_holds_for_the_calls_below_it() {
     let caller = service(
@@ -32,7 +33,8 @@ async fn a_deadline_holds_for_the_calls_below_it() {
         r#"limits = { time = "200ms" }"#,
     );
     let host = TestHost::start(&(caller + &neighbour())).await;
-    // The caller has 10 ms to pass its callee's lateness on, in which a busy machine may not let it run.
+    // The caller has 10 ms to return the callee's timeout, and a busy machine may not schedule it
+    // in time.
     let answer = crate::cluster::until("the caller answers", async || {
         let called = host.call("caller.fan-out", &["3", "60000"]).await;
         called
@@ -213,7 +215,7 @@ async fn a_pooled_instance_retires_after_about_the_configured_calls() {
     for _ in 0..60 {
         counts.push(count(&host).await);
     }
-    // From half to one and a half times as many.
+    // Each instance serves between half and one and a half times the configured number of calls.
     let lives: Vec<usize> = counts
         .split(|count| *count == 0)
         .map(|rest| rest.len() + 1)
@@ -227,7 +229,7 @@ async fn a_pooled_instance_retires_after_about_the_configured_calls() {
     host.stop().await;
 }
 
-/// Each limit is one of a call: what earlier calls of the same instance used is forgotten.
+/// Limits apply per call. Usage by earlier calls on the same instance does not count.
 #[tokio::test]
 async fn a_pooled_instance_has_its_limits_anew_for_each_call() {
     let host =
@@ -242,7 +244,8 @@ async fn a_pooled_instance_has_its_limits_anew_for_each_call() {
     host.stop().await;
 }
 
-/// What one request leaves in an instance is for its own next call, and for nobody else's.
+/// State that a request leaves in an instance is visible to that request's later calls, and to no
+/// other request.
 #[tokio::test]
 async fn calls_of_one_request_share_an_instance_and_two_requests_never_do() {
     let neighbour = service(
@@ -259,14 +262,15 @@ async fn calls_of_one_request_share_an_instance_and_two_requests_never_do() {
     for _ in 0..3 {
         assert_eq!(ask("3").await, [0, 1, 2]);
     }
-    // Calls from outside are requests of their own.
+    // Each external call is a separate request.
     for _ in 0..3 {
         assert_eq!(endure(&host, "neighbour.served", &[]).await, ["0"]);
     }
-    // An instance that forgets to free something does not serve for ever.
+    // Instances retire, so one that leaks does not serve forever.
     let served = ask("1000").await;
     assert!(served.iter().all(|before| *before < 64), "{served:?}");
-    // What a request keeps ends with it. Otherwise there would soon be as many kept instances as there may be, and no request could keep one.
+    // A request's instances are released when it ends. Otherwise the limit on retained instances
+    // would soon be reached, and no request could retain one.
     for _ in 0..100 {
         assert_eq!(ask("2").await, [0, 1]);
     }

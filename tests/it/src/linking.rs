@@ -1,4 +1,5 @@
-//! What services import and export: every mistake is found when the service is loaded, with the line that puts it right.
+//! Linking imports to exports. Every mistake is detected at load time and reported with the config
+//! line that fixes it.
 
 use crate::cluster::until;
 use crate::hostile_host::{
@@ -7,7 +8,7 @@ use crate::hostile_host::{
 use crate::paths::guest;
 use crate::test_host::{TestHost, service, text_guest, written};
 
-/// The line that an error tells to add to a service's section.
+/// Extracts the line that an error suggests adding to a service's section.
 fn advice<'a>(reason: &'a str, service: &str) -> &'a str {
     let (_, line) = reason
         .split_once(&format!("add to [service.{service}]: "))
@@ -32,7 +33,7 @@ async fn an_import_that_is_not_granted_is_refused_with_the_line_to_add() {
     host.stop().await;
 }
 
-/// Libraries import what sends requests also for components that never do.
+/// Libraries import outgoing HTTP even into components that never send a request.
 #[tokio::test]
 async fn a_request_that_is_not_granted_is_refused_when_it_is_sent_with_the_line_to_add() {
     let hello = service(
@@ -125,7 +126,7 @@ async fn a_resource_in_a_signature_is_refused() {
     host.stop().await;
 }
 
-/// Only the importer is refused: the exporter is right in itself, and others may use it.
+/// Only the importer is refused. The exporter is valid on its own, and other services may use it.
 #[tokio::test]
 async fn an_export_of_the_wrong_type_is_refused_where_it_is_imported() {
     let link = r#"links = { "fixture:hostile/neighbour" = { to = "wrong" } }"#;
@@ -179,7 +180,7 @@ async fn of_two_exporters_the_link_line_from_the_error_chooses_one() {
     );
     assert_eq!(host.service("neighbour").await["calls"], 1);
     assert_eq!(host.service("twin").await["calls"], 0);
-    // By the interface's name nobody can say which of them is meant.
+    // The interface name alone is ambiguous.
     let failure = host
         .call("fixture:hostile/neighbour.ping", &["7"])
         .await
@@ -210,7 +211,8 @@ async fn a_link_to_a_service_that_does_not_export_the_interface_is_refused() {
     host.stop().await;
 }
 
-/// An importer whose exporter cannot be loaded yet is refused with the exporter's name, and runs once the exporter does.
+/// An importer whose exporter cannot be loaded yet fails with the exporter's name, and starts once
+/// the exporter does.
 #[tokio::test]
 async fn an_importer_waits_for_its_exporter() {
     let wasm = crate::paths::data()
@@ -251,7 +253,8 @@ async fn a_synchronous_import_is_served_by_an_asynchronous_export() {
     host.stop().await;
 }
 
-/// Its import and its export are `async`, as in the fixture `sync-imports-async` only the import is.
+/// Both its import and its export are `async`. In the fixture `sync-imports-async`, only the import
+/// is.
 const ASYNC_RELAY: &str = r#"
 (component
   (import "fixture:hostile/neighbour@0.1.0" (instance $neighbour
@@ -266,7 +269,7 @@ const ASYNC_RELAY: &str = r#"
   (export "fixture:hostile/relay@0.1.0" (instance $interface)))
 "#;
 
-/// The neighbour's `ping` without `async`; answers one more, so that it is known by its answers.
+/// The neighbour's `ping` without `async`. It adds one, so that its results identify it.
 const SYNC_NEIGHBOUR: &str = r#"
 (component
   (core module $module

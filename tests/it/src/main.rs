@@ -1,6 +1,7 @@
-//! Integration tests: real components, hosts in this process, and the shipped program.
+//! Integration tests with real components, in-process hosts and the binary.
 //!
-//! They need the program and the guests in the target folder: `cargo xtask test` builds both first.
+//! They need the binary and the guests in the target directory. `cargo xtask test` builds both
+//! first.
 
 mod admin_door;
 mod admin_remote;

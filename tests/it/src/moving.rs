@@ -1,4 +1,4 @@
-//! Services that get other hosts while they serve, and hosts that restart in place with what only they run.
+//! Services that move to other hosts while serving, and in-place restarts of a service's only host.
 
 use crate::between_cluster;
 use crate::between_cluster::{AT_ONCE, call, hostile_on};

@@ -1,4 +1,5 @@
-//! What hosts tell about themselves: metrics, health, logs, the live view. Prometheus itself reads them in `cargo xtask test-metrics`.
+//! Observability: metrics, health checks, logs and the live view. `cargo xtask test-metrics` checks
+//! the metrics with a real Prometheus.
 
 use crate::cluster::{Cluster, PATIENCE, shop, until, write_config};
 use crate::durable_hosts::{Hosts, KEYS};
@@ -15,7 +16,7 @@ use std::process::Stdio;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 
-/// A page of an admin interface, as something that knows no JSON gets it.
+/// Fetches a page from an admin interface as a plain HTTP client.
 pub async fn page(admin: SocketAddr, path: &str) -> Option<Reply> {
     let mut stream = TcpStream::connect(admin).await.ok()?;
     let request = format!("GET {path} HTTP/1.1\r\nhost: {admin}\r\nconnection: close\r\n\r\n");
@@ -23,7 +24,7 @@ pub async fn page(admin: SocketAddr, path: &str) -> Option<Reply> {
     Some(Reply::read(&mut stream).await)
 }
 
-/// The value of a metric; `labels` as they are written.
+/// Returns the value of a metric. `labels` is the metric name and labels, exactly as on the page.
 fn metric(page: &str, labels: &str) -> Option<f64> {
     let line = page.lines().find_map(|line| line.strip_prefix(labels));
     line?.trim().parse().ok()
@@ -37,7 +38,7 @@ async fn metrics_say_what_came_of_an_order() {
     assert_eq!(bought.map(|(status, _)| status), Some(200));
     let admin = cluster.host("alpha").admin;
     let cpu = r#"bookshop_service_cpu_seconds_total{service="orchestrator"}"#;
-    // An answer may be there before the call that gave it is counted as over, and its processor time too.
+    // A response may arrive before its call and CPU time have been counted.
     let page = until("the order is counted", async || {
         let page = page(admin, "/metrics").await?;
         assert!(
@@ -96,7 +97,7 @@ async fn metrics_say_what_came_of_an_order() {
 #[tokio::test]
 async fn services_count_and_time_what_only_they_know() {
     let host = TestHost::start(&service("measured", &paths::guest("fixture-measured"), "")).await;
-    // What it begins is not under way any more.
+    // The failed call's increments of `running` must be undone.
     let failed = host.call("measured.fail", &[]).await;
     failed.expect_err("it traps");
     for outcome in ["\"approved\"", "\"approved\"", "\"ann@example.org\""] {
@@ -173,7 +174,7 @@ async fn a_service_that_counts_wrongly_or_too_much_is_told_so_once() {
     host.stop().await;
 }
 
-/// Whether `text` has `word`, and not as a part of a longer one.
+/// Returns whether `text` contains `word` as a whole word.
 fn has_word(text: &str, word: &str) -> bool {
     let is_part = |it: Option<char>| it.is_some_and(|it| it.is_ascii_alphanumeric());
     text.match_indices(word).any(|(at, _)| {
@@ -195,7 +196,7 @@ async fn nothing_that_identifies_or_pays_for_a_customer_is_told() {
     for order in [&order, &refused, &wrong] {
         assert!(cluster.checkout("alpha", order).await.is_some());
     }
-    // Arguments that do not fit are told to the caller, and only to it.
+    // Invalid arguments are reported to the caller only.
     let client = cluster.client("alpha").await;
     let arguments = [
         "{number: \"4111111111111111\", cvv: \"7391\", contact: \"john.doe@example.com\"}"
@@ -306,7 +307,7 @@ async fn logs_of_all_hosts_are_found_by_time_level_text_and_service() {
         "{all:?}"
     );
     assert!(all.iter().map(|line| line["wall_ms"].as_u64()).is_sorted());
-    // Who changed something is written down, and found by it.
+    // Changes are logged with their author and can be searched.
     let stopped = run(&["stop", "suggestions", "--admin", &admin]).await;
     assert_eq!(stopped.0, 0, "{}", stopped.2);
     let found = lines(&["host", "--grep", "/SERVICES/suggestions/stop"]).await;
@@ -339,7 +340,7 @@ async fn top_shows_the_cluster_and_leaves_the_terminal_as_it_was() {
         paths::program().display(),
         cluster.host("alpha").admin
     );
-    // Gives it a terminal.
+    // `script` provides a pseudo-terminal.
     let mut top = Command::new("script")
         .args(["--quiet", "--command", &command, "/dev/null"])
         .stdin(Stdio::piped())
@@ -371,7 +372,7 @@ async fn top_shows_the_cluster_and_leaves_the_terminal_as_it_was() {
     keys.write_all(b"nq").await.expect("it reads");
     until_seen("\u{1b}[?1049l").await;
     until_seen("code 0").await;
-    // Not `-icanon`: what is typed is a line again.
+    // `icanon` rather than `-icanon`: the terminal is back in line mode.
     until_seen(" icanon").await;
     drop(keys);
     let output = Command::new(paths::program())

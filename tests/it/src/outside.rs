@@ -1,4 +1,5 @@
-//! A network whose names and users are the test's own; its connections are real ones on loopback.
+//! A network with test-defined DNS names and connection owners. Its connections are real ones on
+//! loopback.
 
 use bookshop_host::os::Os;
 use bookshop_host::os::network::{Connecting, Network, Resolving, TcpListener};
@@ -11,13 +12,12 @@ pub mod server;
 type Names = dyn Fn(&str) -> Resolving + Send + Sync;
 type Users = dyn Fn(SocketAddr) -> io::Result<Option<u32>> + Send + Sync;
 
-/// See the module.
 struct Own {
     real: Arc<dyn Network>,
     names: Box<Names>,
-    /// None for those of the machine.
+    /// `None` uses the machine's real connection owners.
     users: Option<Box<Users>>,
-    /// An address that leads here too, as that of another machine would lead there.
+    /// A remote address that is mapped to loopback.
     elsewhere: Option<IpAddr>,
 }
 
@@ -60,7 +60,7 @@ impl Network for Own {
     }
 }
 
-/// An outside where names have the addresses that `names` gives them.
+/// Returns an `Os` that resolves DNS names with `names`.
 pub fn with_names(names: impl Fn(&str) -> Resolving + Send + Sync + 'static) -> Os {
     let os = Os::real();
     let network = Own {
@@ -75,7 +75,7 @@ pub fn with_names(names: impl Fn(&str) -> Resolving + Send + Sync + 'static) -> 
     }
 }
 
-/// An outside where connections from an address belong to the user that `users` names.
+/// Returns an `Os` in which `users` maps a connection's source address to its owner.
 pub fn with_users(
     users: impl Fn(SocketAddr) -> io::Result<Option<u32>> + Send + Sync + 'static,
 ) -> Os {
@@ -92,7 +92,8 @@ pub fn with_users(
     }
 }
 
-/// An outside where `address` leads to this machine as well, and all connections belong to the user `user`.
+/// Returns an `Os` in which `address` also reaches this machine, and all connections belong to
+/// `user`.
 pub fn with_address(address: IpAddr, user: u32) -> Os {
     let os = Os::real();
     let network = Own {
@@ -107,7 +108,7 @@ pub fn with_address(address: IpAddr, user: u32) -> Os {
     }
 }
 
-/// What a resolver found, at once.
+/// Returns an immediately ready resolver result.
 pub fn found(addresses: &[IpAddr]) -> Resolving {
     let found = match addresses.is_empty() {
         true => Err(io::ErrorKind::NotFound.into()),

@@ -1,4 +1,5 @@
-//! Applications in one file: packed where they are developed, and run where nothing else of them is.
+//! Single-file applications: packed on a development machine, then run without any of the original
+//! files.
 
 use crate::cluster::{Addresses, Cluster, free_ports, kill, share_compiled, write_config_with};
 use crate::durable_hosts::KEYS;
@@ -12,10 +13,10 @@ use std::path::{Path, PathBuf};
 mod deployed;
 mod files;
 
-/// An empty folder of a test's own.
+/// Creates an empty directory for one test.
 fn folder() -> PathBuf {
     let folder = paths::data().join("packed").join(paths::unique("here"));
-    // An earlier run may have had a process of the same number.
+    // An earlier run may have had the same process ID.
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).expect("it can be made");
     folder

@@ -1,11 +1,11 @@
-//! Where the build leaves what the tests run.
+//! Paths of the build artifacts that the tests run.
 
 use bookshop_host::component::depot;
 use bookshop_host::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// The target folder: this test runs from its `release/deps`.
+/// Returns the target directory. The test binary runs from its `release/deps`.
 pub fn target() -> PathBuf {
     let test = std::env::current_exe().expect("a running program has a path");
     test.ancestors()
@@ -14,7 +14,7 @@ pub fn target() -> PathBuf {
         .to_path_buf()
 }
 
-/// The shipped program.
+/// Returns the path of the release binary.
 pub fn program() -> PathBuf {
     let program = target().join("release/bookshop-host");
     assert!(
@@ -25,7 +25,7 @@ pub fn program() -> PathBuf {
     program
 }
 
-/// A guest by the name of its crate.
+/// Returns the path of a guest, given its crate name.
 pub fn guest(name: &str) -> PathBuf {
     let guest = target()
         .join("wasm32-wasip2/component")
@@ -38,7 +38,7 @@ pub fn guest(name: &str) -> PathBuf {
     guest
 }
 
-/// The repository.
+/// Returns the repository root.
 pub fn repository() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
@@ -47,7 +47,8 @@ pub fn repository() -> PathBuf {
         .to_path_buf()
 }
 
-/// An empty folder of this test's own. Compiled code is shared by all tests, so a folder is made inside one data root.
+/// Returns a name that is unique to this process and call. Tests use it for directories inside one
+/// data root, so that they share compiled code.
 pub fn unique(name: &str) -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     format!(
@@ -57,16 +58,16 @@ pub fn unique(name: &str) -> String {
     )
 }
 
-/// The data root of all tests.
+/// Returns the data root of all tests.
 pub fn data() -> PathBuf {
     target().join("it-data")
 }
 
-/// Removes what a host kept: its log takes 64 MiB, and there are hundreds of hosts in these tests. Only of hosts that ended as they should, so that of
-/// others it can be looked at.
+/// Deletes a host's stored data: each log takes 64 MiB, and these tests start hundreds of hosts.
+/// Call this only after a clean exit, so that the data of failed hosts can be inspected.
 pub fn remove_kept(host_folder: &Path) {
     for kept in [LOG_FOLDER, STATE_FOLDER, depot::FOLDER] {
-        // A host that never got so far has none.
+        // The directory does not exist if the host never got that far.
         let _ = std::fs::remove_dir_all(host_folder.join(kept));
     }
 }

@@ -1,4 +1,4 @@
-//! Free ports for hosts of tests and measurements, which may run at the same time in many processes.
+//! Allocates free ports for tests and benchmarks, which may run concurrently in many processes.
 
 use std::fs::File;
 use std::io::{Read, Seek, Write};
@@ -6,14 +6,15 @@ use std::net::TcpListener;
 use std::ops::Range;
 use std::path::Path;
 
-/// Where ports are taken from: below those that systems give to connections, of which one might get a port between its choice and its use.
+/// Below the ephemeral range, where an outgoing connection could take a port between its allocation
+/// and its use.
 const PORTS: Range<u16> = 10_000..30_000;
 
-/// Free ports of loopback, given to one after the other: what one has chosen and not yet taken no other one gets, though it be another process. All of
-/// them name the same `file`.
+/// Allocates free loopback ports in sequence. Callers that share `file` do not get the same port,
+/// even across processes and before the port is bound.
 ///
 /// # Panics
-/// The file cannot be written, or there are not so many.
+/// The file cannot be written, or too few ports are free.
 pub fn free_ports(file: &Path, count: usize) -> Vec<u16> {
     let directory = file.parent().expect("the file is in a directory");
     std::fs::create_dir_all(directory).expect("the directory is writable");

@@ -1,4 +1,5 @@
-//! Databases outside: what a component does with `bookshop:platform/postgres`, on a real server, directly and through PgBouncer.
+//! External databases: a component uses `bookshop:platform/postgres` against a real server,
+//! directly and through PgBouncer.
 
 mod addresses;
 mod isolation;
@@ -12,7 +13,7 @@ use bookshop_host::admin::client;
 use serde_json::json;
 use std::time::Duration;
 
-/// Runs a test once on each route to one server, which is emptied in between.
+/// Runs a test once for each route to one server, and empties the server in between.
 async fn on_both_routes(test: impl AsyncFn(&mut Postgres, Route)) {
     let mut server = Postgres::start(None).await;
     for route in [Route::Direct, Route::Pooled] {
@@ -24,9 +25,9 @@ async fn on_both_routes(test: impl AsyncFn(&mut Postgres, Route)) {
     }
 }
 
-/// The keys of a service that may use the database of this server, whose address is in a file.
+/// Returns the keys that give a service access to this server. The address is stored in a file.
 fn uses(server: &Postgres, route: Route, parameters: &str) -> String {
-    // Editors end it with a line.
+    // Editors add a trailing newline.
     let secret = server.file(&format!("{}{parameters}\n", server.address(route)));
     let (secret, port) = (secret.display(), server.port(route));
     format!(
@@ -39,7 +40,7 @@ async fn start(server: &Postgres, route: Route, limits: &str) -> TestHost {
     TestHost::start(&service("sql", &guest("fixture-postgres"), &more)).await
 }
 
-/// What a statement comes to, with its parameters as WAVE has them.
+/// Runs a statement and returns its result. `parameters` is WAVE.
 async fn query(host: &TestHost, statement: &str, parameters: &str) -> String {
     let statement = json!(statement).to_string();
     let arguments = ["\"shop\"", &statement, parameters];
@@ -47,7 +48,7 @@ async fn query(host: &TestHost, statement: &str, parameters: &str) -> String {
     called.expect("the component answers").remove(0)
 }
 
-/// What a statement returns, if it is one value.
+/// Runs a statement that returns a single value, and returns that value.
 async fn value(host: &TestHost, statement: &str) -> String {
     let said = query(host, statement, "[]").await;
     let (_, rest) = said.split_once("rows: [[").expect(&said);
@@ -229,10 +230,10 @@ async fn a_transaction_takes_effect_as_a_whole_or_not_at_all() {
         transact(&[insert(4)], "trap")
             .await
             .expect_err("it trapped");
-        // A server answers such a commit as if all were well.
+        // The server itself reports success for the commit of an aborted transaction.
         let refused = transact(&[insert(5), insert(1)], "commit").await;
         assert_says(&refused.expect("it answers")[0], &["refused", "25P02"]);
-        // What went wrong before a savepoint is gone.
+        // Rolling back to a savepoint discards the statements after it.
         let saved = [
             "(\"SAVEPOINT before\", [])".to_owned(),
             insert(6),
@@ -287,14 +288,14 @@ async fn a_call_whose_time_is_over_leaves_nothing_running() {
             (server.psql(running).await == "0").then_some(())
         })
         .await;
-        // This one survives every cancel request, and ends after its call.
+        // This statement ignores every cancel request and outlives its call.
         let stubborn = "DO $$ BEGIN CREATE TABLE late (); FOR i IN 1..8 LOOP \
         BEGIN PERFORM pg_sleep(0.2); EXCEPTION WHEN query_canceled THEN END; END LOOP; END $$";
         let arguments = ["\"shop\"", &json!(stubborn).to_string(), "[]"];
         host.call("sql.query", &arguments)
             .await
             .expect_err("it is too long");
-        // Waits for its transaction, and fails if that commits.
+        // This blocks on the stubborn transaction, and fails if that transaction commits.
         server.psql("CREATE TABLE late ()").await;
         until("the connection is replaced", async || {
             host.call("sql.query", &["\"shop\"", "\"SELECT 1\"", "[]"])

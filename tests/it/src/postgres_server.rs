@@ -1,4 +1,4 @@
-//! A PostgreSQL server of a test's own with PgBouncer in front of it, both from Debian's packages.
+//! A dedicated PostgreSQL server for one test, behind PgBouncer. Both come from Debian packages.
 
 use crate::cluster::{free_ports, kill, until};
 use crate::paths;
@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use tokio::process::{Child, Command};
 
-/// Who has the database, and the password.
+/// The database owner and password.
 const USER: &str = "shop";
 pub const PASSWORD: &str = "b00ks";
-/// `nobody`: the server refuses to run as root, as tests in containers do.
+/// The unprivileged user. The server refuses to run as root, and tests in containers do run as
+/// root.
 const OTHER_USER: u32 = 65534;
 
-/// Files of a certificate, which the server shows.
+/// The contents of the server's certificate and key files.
 pub struct Certificate {
     pub certificate: String,
     pub key: String,
@@ -27,7 +28,7 @@ pub enum Route {
     Pooled,
 }
 
-/// A running server and its pooler. They end when this is dropped.
+/// A running server and its pooler. Both are killed on drop.
 pub struct Postgres {
     ports: [u16; 2],
     folder: PathBuf,
@@ -36,7 +37,7 @@ pub struct Postgres {
 
 impl Postgres {
     pub async fn start(certificate: Option<&Certificate>) -> Self {
-        // Not below the target folder, into which another user may not see.
+        // Not under the target directory, which another user may be unable to read.
         let folder = std::env::temp_dir().join(paths::unique("bookshop-postgres"));
         std::fs::create_dir(&folder).expect("it can be made");
         write(&folder, "password", PASSWORD);
@@ -77,7 +78,7 @@ impl Postgres {
         server
     }
 
-    /// A file with this text, which is gone when the server is.
+    /// Writes a file with this content, which is deleted along with the server.
     pub fn file(&self, text: &str) -> PathBuf {
         let name = paths::unique("file");
         write(&self.folder, &name, text);
@@ -88,13 +89,13 @@ impl Postgres {
         self.ports[route as usize]
     }
 
-    /// Where a component finds it, with the password.
+    /// Returns the connection URL for a component, including the password.
     pub fn address(&self, route: Route) -> String {
         let port = self.port(route);
         format!("postgres://{USER}:{PASSWORD}@127.0.0.1:{port}/postgres")
     }
 
-    /// Runs SQL in a direct session of its own, and returns what `psql` prints.
+    /// Runs SQL in a new direct session, and returns the output of `psql`.
     pub async fn psql(&self, statements: &str) -> String {
         let printed = self.try_psql(Route::Direct, statements).await;
         printed.unwrap_or_else(|error| panic!("{statements}: {error}"))
@@ -121,7 +122,7 @@ impl Postgres {
         self.reload().await;
     }
 
-    /// Has the server read its configuration files, and waits until new sessions get the result.
+    /// Reloads the server's configuration files, and waits until new sessions use them.
     pub async fn reload(&self) {
         const LOADED: &str = "SELECT pg_conf_load_time()";
         let before = self.psql(LOADED).await;
@@ -133,14 +134,14 @@ impl Postgres {
         .await;
     }
 
-    /// Ends the server and its pooler at once, with all sessions.
+    /// Stops the server and its pooler immediately, ending all sessions.
     pub async fn stop(&mut self) {
         self.processes[1].kill().await.expect("the pooler ends");
         kill(self.processes[0].id().expect("it runs"), "INT").await;
         self.processes[0].wait().await.expect("it ends");
     }
 
-    /// Starts both again, with what the server has stored.
+    /// Restarts both with the server's existing data.
     pub async fn start_again(&mut self) {
         let folder = &self.folder;
         self.processes = [
@@ -200,7 +201,7 @@ fn pool(folder: &Path, [server, port]: [u16; 2]) -> Child {
         .expect("the pooler starts")
 }
 
-/// One of the programs of the server, which Debian keeps apart from others.
+/// Builds a command for one of the server's programs, which Debian installs outside `PATH`.
 fn command(name: &str, folder: &Path) -> Command {
     let versions = std::fs::read_dir("/usr/lib/postgresql").into_iter();
     let installed = versions
@@ -227,7 +228,7 @@ fn is_root() -> bool {
     bookshop_host::os::process::user() == 0
 }
 
-/// A file that the server may read, and nobody else.
+/// Writes a file that only the server's user can read.
 fn write(folder: &Path, name: &str, text: &str) {
     use std::os::unix::fs::PermissionsExt;
     let file = folder.join(name);

@@ -1,11 +1,12 @@
-//! The cluster as processes: kills, restarts, drains, ports and folders, as an operator meets them.
+//! The cluster as processes, from an operator's view: kills, restarts, drains, ports and
+//! directories.
 
 use crate::cluster::{Cluster, KEEPER, is_alive, kill, shop, until, write_config};
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::time::Instant;
 
-/// An order that every rule lets through.
+/// Returns an order that passes every rule.
 pub fn good_order() -> Value {
     json!({
         "user": { "name": "John Doe", "contact": "john.doe@example.com" },
@@ -34,7 +35,7 @@ async fn a_killed_host_comes_back_and_the_others_serve_meanwhile() {
                 .checkout(other.name, &good_order())
                 .await
                 .expect("the others serve");
-            // Decisions are recorded on one host; while that is gone, the others say what they miss.
+            // One host records decisions. While it is down, the others name the missing service.
             if victim == KEEPER && status == 503 {
                 let message = answer["error"]["message"].as_str();
                 assert!(

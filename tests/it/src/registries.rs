@@ -1,4 +1,5 @@
-//! Components and applications in a registry: put there, fetched again, and run from there. The registry is one of this test's own.
+//! Pushes components and applications to a registry, pulls them, and runs them from it. The tests
+//! use a mock registry.
 
 use crate::cluster::{Cluster, write_config_with};
 use crate::durable_hosts::KEYS;
@@ -12,24 +13,24 @@ use tokio::process::Command;
 
 mod answers;
 
-/// Name and password `ann:books`, as the tools that log in write it down.
+/// The credentials `ann:books`, encoded as login tools store them.
 const LOGIN: &str = "YW5uOmJvb2tz";
 const TOKEN: &str = "for-an-hour";
 
-/// What it keeps: bytes by digest, and manifests by tag and digest.
+/// The registry's contents: blobs by digest, and manifests by tag and digest.
 type Kept = Arc<Mutex<BTreeMap<String, Vec<u8>>>>;
 
-/// May answer in place of the registry.
+/// A hook that can override the registry's response.
 type Interceptor = Arc<Mutex<Box<dyn Fn(&Asked) -> Option<Answer> + Send>>>;
 
-/// A registry that wants a token, and keeps its bytes elsewhere, as large ones do.
+/// A registry that requires a token and redirects blob downloads, as large registries do.
 struct Registry {
     server: Server,
     kept: Kept,
     interceptor: Interceptor,
-    /// The working folder and the home of the program.
+    /// Working directory and home directory of the binary.
     folder: PathBuf,
-    /// Added to the program's environment.
+    /// Extra environment variables for the binary.
     variables: Vec<(&'static str, String)>,
 }
 
@@ -60,7 +61,8 @@ impl Registry {
         *self.interceptor.lock().expect("nobody panicked") = Box::new(answer);
     }
 
-    /// The program with this login, and with none of the logins and proxy exemptions of whoever runs the test.
+    /// Builds a command for the binary that uses this login, and none of the current user's logins
+    /// or proxy exemptions.
     fn program(&self) -> Command {
         let mut program = Command::new(paths::program());
         for name in [
@@ -82,7 +84,7 @@ impl Registry {
         program
     }
 
-    /// Runs the program; its code, and what it printed.
+    /// Runs the binary and returns its exit code, stdout and stderr.
     async fn run(&self, arguments: &[&str]) -> (i32, String, String) {
         let output = self
             .program()
@@ -95,7 +97,7 @@ impl Registry {
         (code, text(output.stdout), text(output.stderr))
     }
 
-    /// The same, which succeeds; the name by which what was moved can be had again.
+    /// Runs a push or pull that must succeed, and returns the pinned reference.
     async fn moves(&self, arguments: &[&str]) -> String {
         let (code, said, errors) = self.run(&[arguments, &["--json"]].concat()).await;
         assert_eq!(code, 0, "{arguments:?}: {errors}");
@@ -122,7 +124,7 @@ fn answer(asked: &Asked, kept: &Kept) -> Answer {
         };
     }
     if path.starts_with("/store/") {
-        // Who we are is nobody's business but the registry's.
+        // Credentials go only to the registry's own host.
         assert_eq!(
             authorization,
             format!("Bearer {TOKEN}"),
@@ -139,7 +141,7 @@ fn answer(asked: &Asked, kept: &Kept) -> Answer {
         return (401, wanted, Vec::new());
     }
     match (asked.method.as_str(), kept.get(last)) {
-        // As Google's registries do.
+        // Require a content length, as Google's registries do.
         ("POST" | "PUT", _) if asked.header("content-length").is_empty() => status(411),
         ("POST", _) => (202, "location: /upload?state=1\r\n".into(), Vec::new()),
         ("PUT", _) => {
@@ -183,7 +185,7 @@ async fn a_component_runs_from_a_registry_and_comes_back_as_it_was() {
     let section = format!("\n[service.greeter]\nwasm = \"oci://{name}\"\nstorage = \"volatile\"\n");
     let (file, addresses) = write_config_with(&["alpha"], KEYS, &section);
     let path = file.display().to_string();
-    // Fetched by this, so that the hosts find it and ask nobody.
+    // `check` fetches the component, so the hosts find it without contacting the registry.
     let (code, said, errors) = registry.run(&["check", &path]).await;
     assert_eq!(code, 0, "{said}{errors}");
     assert!(errors.contains("fetched"), "{errors}");
@@ -258,7 +260,7 @@ async fn an_archive_with_private_files_is_not_pushed() {
         let status = tar.args(arguments).current_dir(&layout).status().await;
         assert!(status.expect("tar starts").success());
     };
-    // Only released versions pack such names, so one of the same length is replaced in the manifest.
+    // Only earlier releases pack such names, so replace a name of the same length in the manifest.
     for private in ["admin-token", ".git/config"] {
         registry
             .run(&["pack", &file.display().to_string(), "-o", &archive])

@@ -1,4 +1,5 @@
-//! Three hosts with replicas of the same services, as processes: who leads, what each has applied, and whether they agree.
+//! Three host processes with replicas of the same services, and helpers to check leadership,
+//! applied entries and agreement.
 
 use crate::between_cluster::command;
 use crate::cluster::{kill, until};
@@ -14,21 +15,22 @@ use std::time::Duration;
 /// The hosts. Each has a replica of each replicated service.
 pub const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
 
-/// Elections of half a second at most, also where two processors run all hosts of several tests; and a checkpoint every second, so that failures meet some.
+/// Elections take at most half a second, even when two cores run all hosts of several tests. A
+/// checkpoint every second, so that some failures hit one.
 const KEYS: &str = "workers = 1\ndrain-timeout = \"5s\"\nprobe-interval = \"50ms\"\nprobe-timeout = \"2s\"\ncheckpoint-interval = \"1s\"\n";
 
-/// What takes no time takes no longer than this on a busy machine.
+/// Upper bound for an operation that should be immediate, on a busy machine.
 pub const AT_ONCE: Duration = Duration::from_secs(5);
 
-/// What one replica says of itself.
+/// The status that one replica reports.
 #[derive(Debug, Clone)]
 pub struct Replica {
     pub role: String,
     pub leader: Option<String>,
     pub applied: u64,
-    /// Hash of what it keeps, if it has one as of `applied`.
+    /// Hash of its state, if there is one as of `applied`.
     pub hash: Option<String>,
-    /// Whether its disk has no room for more.
+    /// Whether its disk is full.
     pub is_disk_full: bool,
 }
 
@@ -49,7 +51,7 @@ impl DerefMut for Trio {
     }
 }
 
-/// A service with three replicas; `queries` are functions of `interface`.
+/// Returns the section of a service with three replicas. `queries` are functions of `interface`.
 fn replicated(name: &str, interface: &str, queries: &[&str]) -> String {
     let wasm = paths::guest(name);
     let wasm = wasm.display();
@@ -60,7 +62,7 @@ fn replicated(name: &str, interface: &str, queries: &[&str]) -> String {
     )
 }
 
-/// The sections of the services: the database and the queue.
+/// Returns the sections of the database and the queue.
 pub fn sections() -> String {
     let queue = ["depth", "oldest-age", "in-flight", "dead", "peek", "find"];
     replicated(
@@ -72,12 +74,12 @@ pub fn sections() -> String {
 }
 
 impl Trio {
-    /// Three hosts that are not started yet.
+    /// Prepares three hosts without starting them.
     pub fn prepare() -> Self {
         Self::prepare_with("")
     }
 
-    /// The same with further keys of the cluster.
+    /// Like `prepare`, with extra cluster keys.
     pub fn prepare_with(keys: &str) -> Self {
         Self(Hosts::prepare(
             &HOSTS,
@@ -86,7 +88,7 @@ impl Trio {
         ))
     }
 
-    /// Starts three hosts, and waits until they lead and follow.
+    /// Starts three hosts and waits until they agree on a leader.
     pub async fn start() -> Self {
         let mut trio = Self::prepare();
         trio.launch_all();
@@ -94,7 +96,7 @@ impl Trio {
         trio
     }
 
-    /// Starts all hosts that do not run.
+    /// Starts all hosts that are not running.
     pub fn launch_all(&mut self) {
         for name in HOSTS {
             if !self.runs(name) {
@@ -103,7 +105,7 @@ impl Trio {
         }
     }
 
-    /// What the replica of a service on a host says; none if it is not there.
+    /// Returns the status of a service's replica on a host, or `None` if it is unavailable.
     pub async fn replica(&self, host: &str, service: &str) -> Option<Replica> {
         let status = self.status(host).await?;
         let groups = status["groups"].as_array()?;
@@ -120,7 +122,8 @@ impl Trio {
         })
     }
 
-    /// Waits until one of these hosts leads the database, in its own words, and the others of them follow it; returns which.
+    /// Waits until one of these hosts reports that it leads the database and the others follow it.
+    /// Returns the leader.
     pub async fn until_led(&self, among: &[&'static str]) -> &'static str {
         until(&format!("one of {among:?} leads"), async || {
             let mut leader = None;
@@ -142,7 +145,7 @@ impl Trio {
         .await
     }
 
-    /// Waits until all hosts serve, and all groups have a leader that all know.
+    /// Waits until all hosts serve and agree on the database's leader. Returns the leader.
     pub async fn until_settled(&self) -> &'static str {
         for host in HOSTS {
             self.serves(host).await;
@@ -150,12 +153,12 @@ impl Trio {
         self.until_led(&HOSTS).await
     }
 
-    /// The hosts without one.
+    /// Returns all hosts except `host`.
     pub fn others(host: &str) -> Vec<&'static str> {
         HOSTS.into_iter().filter(|other| *other != host).collect()
     }
 
-    /// Waits until all replicas of these hosts have applied the same and have the same, by the hashes of it.
+    /// Waits until the replicas on these hosts have the same applied index and state hash.
     pub async fn until_equal(&self, among: &[&str]) {
         for service in ["database", "order-queue"] {
             until(
@@ -177,18 +180,18 @@ impl Trio {
         }
     }
 
-    /// `bookshop-host chaos …`, asked of a host.
+    /// Runs `bookshop-host chaos …` against a host.
     pub async fn chaos(&self, asked: &str, arguments: &[&str]) -> String {
         let admin = self.address(asked).admin.to_string();
         command(&[&["chaos"], arguments, &["--admin", &admin]].concat()).await
     }
 
-    /// Sends a signal to the process of a host.
+    /// Sends a signal to a host's process.
     pub async fn signal(&self, host: &str, signal: &str) {
         kill(self.pid(host), signal).await;
     }
 
-    /// Gives a key of the database a value, through a host.
+    /// Sets a database key through a host.
     pub async fn set(&self, at: &str, key: &str, options: &CallOptions) -> Result<u64, CallError> {
         let arguments = json!([key, [1]]);
         let set = self
@@ -198,12 +201,12 @@ impl Trio {
         Ok(revision.unwrap_or_else(|| panic!("{set}")))
     }
 
-    /// The revision of a key's value, as a host has it; none if it has no value.
+    /// Reads a key's revision through a host. Returns `None` if the key has no value.
     pub async fn get(&self, at: &str, key: &str) -> Result<Option<u64>, CallError> {
         self.get_with(at, key, &CallOptions::default()).await
     }
 
-    /// The same with options.
+    /// Like `get`, with options.
     pub async fn get_with(
         &self,
         at: &str,
@@ -217,7 +220,7 @@ impl Trio {
     }
 }
 
-/// Options of a call that may take so long.
+/// Returns call options with this timeout.
 pub fn within(time: Duration) -> CallOptions {
     CallOptions {
         timeout: Some(time),
@@ -225,9 +228,10 @@ pub fn within(time: Duration) -> CallOptions {
     }
 }
 
-/// Writes a large value through a host, with a key: until it is answered, since a machine may be too busy for one of several copies to be written in time.
+/// Writes a large value through a host, with an idempotency key. Retries until it succeeds, because
+/// a busy machine may not write every copy in time.
 pub async fn set_large(trio: &Trio, at: &str, key: &str, bytes: usize) {
-    // Bytes may be typed as a text.
+    // A byte list can be given as a string.
     let arguments = [format!("{key:?}"), format!("{:?}", "7".repeat(bytes))];
     let set = until(&format!("{key} is written through {at}"), async || {
         let client = Client::connect(trio.address(at).api, &trio.os).await.ok()?;

@@ -1,4 +1,4 @@
-//! Three hosts of which one has a disk that is slow, full, damaged or empty.
+//! Three hosts, one of which has a slow, full, corrupt or empty disk.
 
 use crate::cluster::until;
 use crate::faulty_disk::FaultyDisk;
@@ -15,18 +15,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The host that runs in this process, on a disk of ours.
+/// The host that runs in this process, on the test's faulty disk.
 const OURS: &str = "alpha";
-/// Ten times what a sync of a good disk takes, and more than a heartbeat.
+/// Ten times the sync latency of a good disk, and longer than a heartbeat interval.
 const SLOW: Duration = Duration::from_millis(30);
-/// Bytes of a value: a few hundred fill the log's segment and its spare.
+/// Size of a value. A few hundred fill the log's current and spare segments.
 const LARGE_BYTES: usize = 400_000;
 const LARGE_MAX: u32 = 400;
 
-/// What a disk writes at once.
+/// A disk's atomic write size.
 const SECTOR_BYTES: usize = 512;
 
-/// Three hosts, one of them in this process.
+/// Starts three hosts, one of them in this process.
 async fn start(disk: &FaultyDisk) -> (Trio, Host) {
     let mut trio = Trio::prepare();
     for name in Trio::others(OURS) {
@@ -51,7 +51,7 @@ async fn start(disk: &FaultyDisk) -> (Trio, Host) {
     (trio, host)
 }
 
-/// Has a host lead the database.
+/// Makes `host` the leader of the database.
 async fn lead(trio: &Trio, host: &str) {
     until(&format!("{host} leads"), async || {
         let leader = trio.until_led(&HOSTS).await;
@@ -126,7 +126,7 @@ async fn a_full_disk_of_one_host_keeps_nobody_from_writing() {
     }
 }
 
-/// The part of a host's log in which it wrote last, and where that ends.
+/// Returns the log segment that a host wrote last, and the offset of its last non-zero byte.
 fn written(trio: &Trio, host: &str) -> (PathBuf, usize) {
     let folder = trio.folder(host).join("log");
     let files = std::fs::read_dir(folder).expect("there is a log");
@@ -140,7 +140,7 @@ fn written(trio: &Trio, host: &str) -> (PathBuf, usize) {
             .unwrap_or_default();
         (path, end)
     });
-    // A spare has a header.
+    // A spare segment has only a header.
     ends.rfind(|(_, end)| *end > SECTOR_BYTES)
         .expect("something is written")
 }
@@ -151,12 +151,13 @@ fn flip(path: &PathBuf, offset: usize) {
     std::fs::write(path, bytes).expect("the file can be written");
 }
 
-/// The numbers of a group's voters, and those who listen, as a host's status has them.
+/// Deletes a host's data directory, starts the host, and waits until it has rejoined as a voter.
 async fn rejoins(trio: &mut Trio, host: &'static str) {
     std::fs::remove_dir_all(trio.folder(host)).expect("it can be removed");
     trio.launch(host);
     trio.until_settled().await;
-    // In every group: a group in which it has no vote yet would be lost with the next disk.
+    // Wait for every group. One in which it is not yet a voter would be lost with the next disk
+    // failure.
     for service in ["database", "order-queue"] {
         until(&format!("it has a vote in {service} again"), async || {
             let replica = trio.replica(host, service).await?;
@@ -168,7 +169,8 @@ async fn rejoins(trio: &mut Trio, host: &'static str) {
     assert!(log.contains("joins its group as replica"), "{log}");
 }
 
-/// Damages the log of a host that was stopped, at a place, and has it refuse to start while the others go on, and join anew without what it had.
+/// Corrupts a stopped host's log at the offset that `place` picks. Checks that the host refuses to
+/// start while the others continue, and that it rejoins with an empty disk.
 async fn refuses_and_rejoins(place: impl Fn(usize) -> usize) {
     let mut trio = Trio::start().await;
     let mut load = Load::start(&trio);
@@ -186,7 +188,7 @@ async fn refuses_and_rejoins(place: impl Fn(usize) -> usize) {
     load.until_answers(50).await;
     rejoins(&mut trio, victim).await;
     load.until_answers(50).await;
-    // It counts: with it the others can lose one.
+    // The rejoined host counts towards the quorum, so the group survives losing another one.
     let other = Trio::others(victim)[0];
     trio.kill(other).await;
     load.until_answers(50).await;
@@ -203,7 +205,7 @@ async fn a_log_damaged_in_the_middle_is_refused_and_its_host_joins_anew() {
 
 #[tokio::test]
 async fn a_log_damaged_at_its_end_is_refused_and_its_host_joins_anew() {
-    // In the last batch, which is whole.
+    // Inside the last batch, which was written completely.
     refuses_and_rejoins(|end| end - 100).await;
 }
 
@@ -211,7 +213,7 @@ async fn a_log_damaged_at_its_end_is_refused_and_its_host_joins_anew() {
 async fn a_host_that_lost_its_disk_joins_under_a_new_number_and_gets_a_vote() {
     let mut trio = Trio::start().await;
     let mut load = Load::start(&trio);
-    // The one that led as well.
+    // A follower first, then the leader.
     for round in 0..2 {
         load.until_answers(100).await;
         let leader = trio.until_settled().await;
@@ -223,9 +225,10 @@ async fn a_host_that_lost_its_disk_joins_under_a_new_number_and_gets_a_vote() {
         trio.kill(victim).await;
         load.until_answers(50).await;
         rejoins(&mut trio, victim).await;
-        // The leader shows the vote when it knows that it is committed; with the next entries all others know it too.
+        // The leader reports the new voter once the change is committed. The other replicas learn
+        // of it with the next entries.
         load.until_answers(50).await;
-        // Without its vote the next one could not be spared.
+        // Losing another host is only survivable if the rejoined one is a voter.
         let other = Trio::others(victim)[0];
         trio.kill(other).await;
         load.until_answers(50).await;

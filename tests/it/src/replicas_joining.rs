@@ -1,4 +1,4 @@
-//! How three hosts begin together, and how one that comes later gets what the others have.
+//! How three hosts bootstrap together, and how a host that joins later catches up.
 
 use crate::cluster::until;
 use crate::durable_hosts::with_key;
@@ -30,7 +30,7 @@ async fn nobody_serves_before_all_hosts_have_answered() {
     trio.serves("beta").await;
     refused(&trio, "alpha").await;
     refused(&trio, "beta").await;
-    // Also one that is killed on the way.
+    // The same holds if a host is killed during the bootstrap.
     trio.kill("alpha").await;
     trio.launch("gamma");
     trio.serves("gamma").await;
@@ -72,7 +72,8 @@ async fn every_host_shows_what_was_written_through_any_other() {
     trio.0.stop_all().await;
 }
 
-/// Bytes of a value, and how many of them: several times what a leader keeps for those who lag.
+/// Size and number of values. The total is several times what a leader retains for lagging
+/// followers.
 const VALUE_BYTES: usize = 200_000;
 const VALUES: u32 = 150;
 
@@ -88,7 +89,7 @@ async fn a_host_that_is_killed_while_it_fetches_the_state_fetches_it_again() {
     for number in 0..VALUES {
         set_large(&trio, leader, &format!("large-{number}"), VALUE_BYTES).await;
     }
-    // A checkpoint lets go of what the log had.
+    // A checkpoint releases the log entries.
     until(
         "the leader has made a checkpoint of all of it",
         async || {
@@ -124,7 +125,8 @@ async fn a_host_that_is_killed_while_it_fetches_the_state_fetches_it_again() {
     trio.0.stop_all().await;
 }
 
-/// Tiny keys, a thousand at once: together several parts of a state, most of which are lengths and not content.
+/// Tiny keys, loaded a thousand per call. Together they span several snapshot parts, which consist
+/// mostly of length fields rather than content.
 const TINY_KEYS: u64 = 60_000;
 const LOADED_AT_ONCE: u64 = 1_000;
 
@@ -173,7 +175,8 @@ async fn a_host_that_lost_its_disk_gets_a_state_of_many_parts_and_counts_as_a_co
     let log = trio.log(lost);
     assert!(log.contains("it fetches the state"), "{log}");
     assert!(!log.contains("could not be fetched"), "{log}");
-    // It counts: without it the others could not lose one.
+    // The rejoined host counts towards the quorum. Otherwise the group would not survive losing the
+    // leader.
     trio.kill(leader).await;
     let last = format!("{:x}", TINY_KEYS - 1);
     until("the other two go on", async || {

@@ -1,4 +1,4 @@
-//! Three hosts of which some are killed: one, the leader again and again, two, all at once.
+//! Kills among three hosts: one host, the leader repeatedly, two hosts, and all three together.
 
 use crate::cluster::until;
 use crate::durable_hosts::with_key;
@@ -10,11 +10,12 @@ use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-/// The variable with how often the leader is killed.
+/// Environment variable with the number of leader kills.
 const KILLS_VARIABLE: &str = "BOOKSHOP_LEADER_KILLS";
-/// And how often if it is not set.
+/// Default number of leader kills.
 const KILLS: u64 = 10;
-/// Longest that nothing is acknowledged after a leader was killed: ten elections, on a machine that runs other tests.
+/// Longest allowed gap in acknowledgements after a leader is killed: ten elections, on a machine
+/// that runs other tests.
 const OUTAGE_MAX: Duration = Duration::from_secs(2);
 
 fn kills() -> u64 {
@@ -76,7 +77,7 @@ async fn any_one_host_may_be_down() {
     trio.0.stop_all().await;
 }
 
-/// Refused, in words, and in time.
+/// Asserts that the call was refused promptly, with an explanation.
 fn assert_refused<T: std::fmt::Debug>(what: &str, answer: &Result<T, CallError>, took: Duration) {
     let Err(CallError::Unavailable {
         service, message, ..
@@ -97,16 +98,18 @@ async fn one_host_of_three_refuses_until_a_second_is_back() {
     let mut trio = Trio::start().await;
     let before = trio.set("alpha", "before", &CallOptions::default()).await;
     let before = before.expect("all hosts are there");
-    // The one that stays has followed once, and led once.
+    // The survivor is a follower in the first round and the former leader in the second.
     let leader = trio.until_led(&HOSTS).await;
     for stays in [Trio::others(leader)[0], leader] {
         let victims = Trio::others(stays);
-        // Two of three were enough to acknowledge it, and a stale read below asks none of them.
+        // Two of three were enough to acknowledge the write, and the stale read below contacts no
+        // other host. Make sure that the survivor has it.
         assert_eq!(trio.get(stays, "before").await, Ok(Some(before)));
         for victim in &victims {
             trio.kill(victim).await;
         }
-        // A leader without a majority says so within two election timeouts, which a busy machine may take longer for.
+        // A leader without a majority reports that within two election timeouts, or longer on a
+        // busy machine.
         let brief = within(Duration::from_secs(2));
         let started = Instant::now();
         let set = trio.set(stays, "alone", &brief).await;
@@ -166,7 +169,8 @@ async fn a_write_whose_answer_is_lost_with_its_host_has_one_effect() {
         let key = with_key(&format!("enqueue-{number}"));
         let arguments = json!([order(number), format!("once-{number}")]);
         let function = "order-queue.enqueue";
-        // Through a host that does not lead and stays: it takes care of the call. And through the one that leads: the client asks again elsewhere.
+        // Alternate between a surviving follower, which retries the call itself, and the leader, in
+        // which case the client retries on another host.
         let through = if number % 2 == 0 {
             Trio::others(leader)[0]
         } else {

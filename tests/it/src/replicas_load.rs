@@ -1,8 +1,12 @@
-//! Clients that write to and read from all three hosts while these fail, and that remember what they were told.
+//! Clients that read and write through all three hosts during failures, and record their
+//! acknowledgements.
 //!
-//! Three kinds write, each through a host of its own: with an idempotency key until there is an answer; once, whatever comes of it; and in a chain, in which each
-//! link is swapped for the one before it, so that a write that is lost or happens twice breaks it. Others read the chains: what they see may not be older than
-//! what was acknowledged before they asked. Others use a few keys all at once (`replicas_registers`).
+//! Each host has three kinds of writer. One retries with an idempotency key until it gets a
+//! response. One sends each write once, regardless of the outcome. One builds a chain with
+//! compare-and-swap, so that a lost or duplicated write breaks it.
+//!
+//! Readers check the chains: a read must not return anything older than what was acknowledged
+//! before it started. Other clients contend for a few keys (`replicas_registers`).
 
 use crate::cluster::{PATIENCE, until};
 use crate::replicas_cluster::{HOSTS, Trio, scan, within};
@@ -17,38 +21,39 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// A client that is turned away asks again after this long, elsewhere if it can.
+/// Retry delay after a failed attempt. The client switches to another host if it may.
 const AGAIN_AFTER: Duration = Duration::from_millis(5);
-/// Between two writes of one client: hosts that work all the time show less of what happens when they are asked in between.
+/// Delay between a client's writes. Saturated hosts would hide what happens when a request arrives
+/// while they are idle.
 pub const PAUSE: Duration = Duration::from_millis(2);
-/// How long one attempt may take: less than a whole failure, so that some attempts fail.
+/// Timeout of one attempt. Shorter than a whole outage, so that some attempts fail.
 const ATTEMPT: Duration = Duration::from_millis(1_500);
 
-/// A chain, and what is known of it.
+/// The known state of a chain.
 #[derive(Default)]
 struct Chain {
-    /// Its length in the last answer.
+    /// Length at the last acknowledgement.
     acknowledged: AtomicU64,
-    /// Its length if all that was asked for happened.
+    /// Length if every attempted write took effect.
     asked: AtomicU64,
-    /// The revision of its last acknowledged link.
+    /// Revision of the last acknowledged link.
     revision: AtomicU64,
 }
 
-/// What clients were told.
+/// Acknowledgements and failures that the clients received.
 #[derive(Default)]
 struct Told {
-    /// Keys with the revision at which they were written, by the answers.
+    /// Acknowledged keys and their revisions.
     written: Mutex<BTreeMap<String, u64>>,
-    /// Keys that a client tried to write, with an answer or without.
+    /// Keys that a client tried to write, whether acknowledged or not.
     offered: Mutex<BTreeSet<String>>,
     chains: [Chain; HOSTS.len()],
     answers: AtomicU64,
-    /// Reads that were answered.
+    /// Number of successful reads.
     reads: AtomicU64,
-    /// Attempts that were not, by the code of their failure.
+    /// Number of failed attempts by error code.
     failures: Mutex<BTreeMap<String, u64>>,
-    /// Longest that a write with a key took.
+    /// Longest duration of a write with an idempotency key.
     slowest: Mutex<Duration>,
     /// When the last write was acknowledged.
     last: Mutex<Option<Instant>>,
@@ -71,19 +76,19 @@ impl Told {
     }
 }
 
-/// The clients.
+/// The running clients.
 pub struct Load {
     told: Arc<Told>,
     registers: Shared,
     clients: JoinSet<()>,
 }
 
-/// One client with a connection at a time, to one of the hosts.
+/// A client with at most one connection, to one of the hosts.
 pub struct Caller {
     addresses: Vec<SocketAddr>,
-    /// At which it is.
+    /// Index of the current host.
     at: usize,
-    /// Whether it may go to another.
+    /// Whether the client switches hosts after a failure.
     moves: bool,
     client: Option<Client>,
     os: Os,
@@ -91,12 +96,12 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Whether there is more to do.
+    /// Returns whether the client should keep running.
     pub fn goes_on(&self) -> bool {
         self.told.goes_on()
     }
 
-    /// One attempt; none if there was no answer.
+    /// Makes one attempt. Returns `None` if it fails.
     pub async fn attempt(
         &mut self,
         function: &str,
@@ -128,7 +133,7 @@ impl Caller {
                 }
             }
             Err(_) => {
-                // A host that stands still.
+                // The host is paused.
                 self.client = None;
                 "silent".to_owned()
             }
@@ -160,7 +165,7 @@ impl Caller {
             .await
     }
 
-    /// The same call with the same idempotency key until it is answered.
+    /// Retries a call with the same idempotency key until it succeeds.
     pub async fn insist(&mut self, function: &str, arguments: &Value, key: &str) -> Value {
         let started = Instant::now();
         let answer = loop {
@@ -261,7 +266,8 @@ fn length(value: &Value) -> u64 {
     bytes.unwrap_or_default()
 }
 
-/// Reads all chains through one host, and sees nothing older than what was acknowledged before it asked.
+/// Reads all chains through one host, and checks that no read is older than what was acknowledged
+/// before it started.
 async fn read(mut caller: Caller, host: usize) {
     let told = Arc::clone(&caller.told);
     let mut turn = host;
@@ -284,7 +290,7 @@ async fn read(mut caller: Caller, host: usize) {
 }
 
 impl Load {
-    /// Clients of all hosts.
+    /// Starts clients for all hosts.
     pub fn start(trio: &Trio) -> Self {
         let (told, registers) = (Arc::new(Told::default()), Shared::default());
         let mut clients = JoinSet::new();
@@ -311,7 +317,7 @@ impl Load {
         }
     }
 
-    /// Waits until so many more writes are acknowledged.
+    /// Waits until `more` further writes are acknowledged.
     pub async fn until_answers(&mut self, more: u64) {
         let enough = self.told.answers.load(Ordering::SeqCst) + more;
         until(
@@ -326,12 +332,12 @@ impl Load {
         .await;
     }
 
-    /// Writes that were acknowledged.
+    /// Returns the number of acknowledged writes.
     pub fn answers(&self) -> u64 {
         self.told.answers.load(Ordering::SeqCst)
     }
 
-    /// Attempts of clients that were not answered, by the code of their failure.
+    /// Returns the number of failed attempts by error code.
     pub fn failures(&self) -> BTreeMap<String, u64> {
         self.told
             .failures
@@ -340,12 +346,12 @@ impl Load {
             .clone()
     }
 
-    /// Longest that a write with a key took so far, and forgets it.
+    /// Returns and resets the longest duration of a write with an idempotency key.
     pub fn slowest(&self) -> Duration {
         std::mem::take(&mut *self.told.slowest.lock().expect("no client panicked"))
     }
 
-    /// Has the clients finish what they do.
+    /// Stops the clients and waits for their current calls.
     async fn finish(&mut self) {
         self.told.is_enough.store(true, Ordering::SeqCst);
         let ended = async {
@@ -357,7 +363,8 @@ impl Load {
         ended.expect("every call ends");
     }
 
-    /// Ends the load, waits until all hosts agree, and compares what each has with what clients were told.
+    /// Stops the load, waits until all hosts agree, and compares each host's data with the clients'
+    /// acknowledgements.
     pub async fn compare(mut self, trio: &Trio) -> String {
         self.finish().await;
         trio.until_equal(&HOSTS).await;
@@ -384,7 +391,8 @@ impl Load {
         let offered = told.offered.lock().expect("no client panicked");
         for (key, revision) in there {
             if let Some(chain) = key.strip_prefix("chain-") {
-                // Its value is of this revision, and nobody else writes it.
+                // A chain has a single writer, so its value must have the last acknowledged
+                // revision.
                 let chain = &told.chains[chain.parse::<usize>().expect("a number")];
                 assert_eq!(
                     *revision,

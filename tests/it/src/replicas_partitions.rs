@@ -1,4 +1,4 @@
-//! Three hosts that cannot reach each other, stand still, or have other clocks.
+//! Three hosts under network partitions, process pauses and clock skew.
 
 use crate::between_cluster::Paused;
 use crate::cluster::until;
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 /// A little more than half of `election-timeout`.
 const SILENCE: Duration = Duration::from_millis(120);
 
-/// What a host that has no majority answers.
+/// Asserts the error that a host without a majority returns.
 fn assert_unavailable<T: std::fmt::Debug>(what: &str, answer: &Result<T, CallError>) {
     assert!(
         matches!(answer, Err(CallError::Unavailable { .. })),
@@ -69,8 +69,9 @@ async fn a_command_that_comes_while_the_leader_is_silent_waits_for_the_next_one(
         let others = Trio::others(leader);
         trio.chaos(leader, &["partition", leader, &others.join(",")])
             .await;
-        // By now it was silent for more than half of the time after which it is given up, and has no successor yet. Without a key nobody could make the
-        // command again if it were sent there.
+        // The leader has now been silent for more than half of the election timeout, and has no
+        // successor yet. If the command were sent to it, it could not be retried, because it has no
+        // idempotency key.
         tokio::time::sleep(SILENCE).await;
         for other in others {
             let set = trio.set(other, "key", &CallOptions::default()).await;
@@ -85,7 +86,7 @@ async fn a_command_that_comes_while_the_leader_is_silent_waits_for_the_next_one(
 
 #[tokio::test]
 async fn a_follower_that_is_cut_off_disturbs_nobody() {
-    // So long that no busy machine makes an election of its own.
+    // Long enough that a busy machine does not cause a spurious election.
     let mut trio = Trio::prepare_with("election-timeout = \"2s\"\n");
     trio.launch_all();
     trio.until_settled().await;
@@ -161,7 +162,7 @@ async fn a_leader_that_stands_still_is_replaced_and_shows_nothing_old_when_it_go
             .await;
         let new = new.expect("two are enough");
         load.until_answers(50).await;
-        // What waits for it since it stood still is answered when it goes on.
+        // A request sent during the pause gets its response when the host resumes.
         let options = within(Duration::from_secs(5));
         let arguments = serde_json::json!([key]);
         let waiting = trio.try_call(leader, "database.get", &arguments, &options);
@@ -189,10 +190,11 @@ async fn hosts_whose_clocks_are_hours_apart_agree() {
     for _ in 0..3 {
         load.until_answers(50).await;
         let leader = trio.until_settled().await;
-        // Another clock leads, and this one jumps.
+        // A host with a different clock becomes leader, and this host's clock jumps.
         trio.kill(leader).await;
         load.until_answers(20).await;
-        // Only one clock is more than a day ahead: two would be the majority, and rightly expire answers.
+        // Only one clock is more than a day ahead. Two would form a majority and correctly expire
+        // stored results.
         let is_first = *first_leader.get_or_insert(leader) == leader;
         let ahead = if is_first { "26h" } else { "1h" };
         trio.launch_with(leader, &["--clock-ahead", ahead]);

@@ -1,14 +1,15 @@
-//! Clients that use a few keys all at once, through all hosts while these fail: what they see has to be linearizable, whatever the hosts know of it.
+//! Clients that contend for a few keys through all hosts during failures. The history that they
+//! observe must be linearizable, regardless of the hosts' internal state.
 
 use crate::replicas_load::{Caller, PAUSE};
 use linearizability::register::Registers;
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Keys that are used.
+/// Number of keys.
 const KEYS: u64 = 2;
 
-/// What clients did and saw.
+/// The history of the clients' calls and results.
 #[derive(Clone, Default)]
 pub struct Shared(Arc<Mutex<Registers>>);
 
@@ -17,10 +18,10 @@ impl Shared {
         act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Checks all of it. How many calls that were.
+    /// Checks the whole history and returns the number of completed calls.
     ///
     /// # Panics
-    /// No order explains what clients saw.
+    /// The history is not linearizable.
     pub fn check(&self) -> usize {
         self.with(|registers| {
             if let Err((key, verdict)) = registers.check() {
@@ -30,12 +31,13 @@ impl Shared {
         })
     }
 
-    /// One client. Writes have a key, and are repeated until there is an answer, so that all of them have an end; reads are not.
+    /// Runs one client. Writes have an idempotency key and are retried until they succeed, so every
+    /// write has a known outcome. Reads are not retried.
     pub async fn use_keys(self, mut caller: Caller, host: usize) {
         let (mut turn, mut known) = (host as u64, [Value::Null, Value::Null]);
         while caller.goes_on() {
             turn += 1;
-            // Each client has its own order of functions, and goes on from key to key at another time.
+            // Each client uses its own order of functions, and switches keys at a different time.
             let place = turn / 3 % KEYS;
             let key = format!("register-{place}");
             let known = &mut known[place as usize];

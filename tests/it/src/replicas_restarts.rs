@@ -1,4 +1,4 @@
-//! Three hosts that are stopped and started one after another, as for an update, while clients go on.
+//! A rolling restart of three hosts, as for an upgrade, while clients keep running.
 
 use crate::hostile_host::report;
 use crate::replicas_cluster::{HOSTS, Trio};
@@ -23,7 +23,8 @@ async fn a_rolling_restart_under_load_fails_no_call() {
         "a rolling restart: {said}; slowest write {} ms",
         slowest.as_millis()
     ));
-    // A client whose own host is stopped is told so by its connection, and goes elsewhere. No host refuses or forgets a call.
+    // A client whose host stops gets a connection error and moves to another host. No host may
+    // refuse or drop a call.
     let refused: Vec<_> = failures
         .iter()
         .filter(|(code, _)| !matches!(code.as_str(), "no-connection" | "lost"))

@@ -1,4 +1,5 @@
-//! Rude clients at the door `http`, each beside a polite one whose answers are what counts.
+//! Misbehaving clients on the `http` listener. Each test checks that a well-behaved client is still
+//! served.
 
 use crate::between_cluster::{placed, until_connected};
 use crate::cluster::{Cluster, until, write_config};
@@ -10,10 +11,10 @@ use bookshop_host::os::process::raise_open_files;
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Longest that an answer to a polite client may take, on a machine that does other things as well.
+/// Maximum response time for a well-behaved client, on a busy machine.
 const SOON: Duration = Duration::from_secs(3);
 
-/// A handler with so few places that a few rude clients would take them all.
+/// Starts a handler with so few slots that a few misbehaving clients could take them all.
 async fn hello(more: &str) -> TestHost {
     let keys = format!(
         "http = {{ path = \"/\" }}\nlimits = {{ concurrency = 4, queue = 4, memory = \"256MiB\", {more} }}"
@@ -21,7 +22,7 @@ async fn hello(more: &str) -> TestHost {
     TestHost::start(&service("hello", &guest("fixture-http-hello"), &keys)).await
 }
 
-/// A polite client is answered, and soon.
+/// Asserts that a well-behaved client gets prompt responses.
 async fn assert_polite(host: &TestHost) {
     for _ in 0..3 {
         let started = Instant::now();
@@ -40,7 +41,7 @@ async fn send(host: &TestHost, request: &[u8]) -> TcpStream {
     stream
 }
 
-/// Clients that all send this and no more.
+/// Opens `count` connections that each send `request` and nothing more.
 async fn crowd(host: &TestHost, count: usize, request: &[u8]) -> Vec<TcpStream> {
     let mut clients = Vec::new();
     for _ in 0..count {
@@ -63,7 +64,8 @@ async fn requests_whose_bodies_never_come_take_no_place() {
     host.stop().await;
 }
 
-/// Each has sent enough to be let in, and then nothing. Half of the places are for others, and those that others wait for are taken back.
+/// Each upload sends enough to be admitted and then stalls. Half of the slots are reserved for
+/// other requests, and a stalled upload loses its slot when another request is waiting.
 #[tokio::test]
 async fn uploads_that_stand_still_do_not_keep_others_out() {
     let host = hello("").await;
@@ -82,7 +84,7 @@ async fn uploads_that_stand_still_do_not_keep_others_out() {
         }
     }
     assert_eq!(refused, 3);
-    // Four calls take all places, so that the fifth has to wait.
+    // Four calls take all slots, so the fifth has to wait.
     let slow = (0..3).map(|_| host.get("/slow"));
     let [first, second, third] = <[_; 3]>::try_from(slow.collect::<Vec<_>>())
         .ok()
@@ -103,7 +105,7 @@ async fn a_slow_client_has_all_the_time_it_needs_as_long_as_it_moves() {
     let head =
         b"POST /echo HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: 300000\r\n\r\n";
     let mut client = send(&host, head).await;
-    // Twice as long as the handler may take.
+    // Twice the handler's time limit in total.
     for _ in 0..10 {
         client.write_all(&[b'x'; 30_000]).await.expect("it is read");
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -123,7 +125,7 @@ async fn an_answer_arrives_before_the_end_of_the_request_was_read() {
         let head =
             format!("POST {path} HTTP/1.1\r\nHost: test\r\nContent-Length: {LENGTH}\r\n\r\n");
         let mut client = send(&host, head.as_bytes()).await;
-        // As most libraries do: everything is sent before anything is read.
+        // Send everything before reading anything, as most libraries do.
         client
             .write_all(&vec![b'x'; LENGTH])
             .await
@@ -196,7 +198,7 @@ async fn tiny_chunks_and_large_heads_are_read_like_any_other() {
     host.stop().await;
 }
 
-/// The usual limit of a login shell, as the hard limit too.
+/// Uses a login shell's usual file descriptor limit as both the soft and the hard limit.
 #[tokio::test]
 async fn a_host_with_few_files_serves_customers_and_peers_beside_thousands_of_idle_connections() {
     const IDLE: usize = 2_000;
@@ -214,7 +216,7 @@ async fn a_host_with_few_files_serves_customers_and_peers_beside_thousands_of_id
     for _ in 0..IDLE {
         idle.push(TcpStream::connect(address).await.expect("it listens"));
     }
-    // By its own door, and by that of the other host, which needs new connections to it.
+    // Connect directly, and through the other host, which needs new connections to alpha.
     for host in ["alpha", "beta"] {
         for _ in 0..20 {
             let address = cluster.host(host).http;
@@ -228,7 +230,7 @@ async fn a_host_with_few_files_serves_customers_and_peers_beside_thousands_of_id
     cluster.terminate().await;
 }
 
-/// A shop that has to answer a question of the browser's first, while it has too much to do for anything else.
+/// An overloaded service must still respond to a browser's CORS preflight.
 #[tokio::test]
 async fn a_browser_may_ask_whether_a_page_may_ask_while_others_are_refused() {
     let host = hello("").await;

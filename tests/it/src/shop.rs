@@ -1,4 +1,4 @@
-//! The bookshop on a real host: what a customer and its console see of a checkout.
+//! The bookshop on a real host: a checkout as the customer and the console see it.
 
 mod customers;
 mod full;
@@ -23,7 +23,7 @@ async fn get(cluster: &Cluster, path: &str) -> (u16, Value) {
     (status.as_u16(), value)
 }
 
-/// Clock entries of an event, in the order of the shop.
+/// Returns an event's vector clock, in the shop's service order.
 fn clock(value: &Value) -> [u64; 4] {
     [
         "orchestrator",
@@ -203,7 +203,8 @@ async fn services_refuse_events_of_orders_they_do_not_know() {
     cluster.terminate().await;
 }
 
-/// The orders of tests/fraud-training/differences.md, with whether each version approves them.
+/// Returns the orders in tests/fraud-training/differences.md, and whether each version approves
+/// them.
 fn documented_orders() -> Vec<(Value, [bool; 2])> {
     let file = crate::paths::repository().join("tests/fraud-training/differences.md");
     let text = std::fs::read_to_string(file).expect("the orders are documented");
@@ -218,7 +219,8 @@ fn documented_orders() -> Vec<(Value, [bool; 2])> {
 
 #[tokio::test]
 async fn the_two_fraud_models_decide_the_documented_orders_as_documented() {
-    // The second model is a component of its own with the same interface; the host needs no change for it.
+    // The second model is a separate component with the same interface. The host needs no change
+    // for it.
     let sections = shop().replace("fraud_detection.wasm", "fraud_detection_v2.wasm");
     let versions = [
         started().await,

@@ -1,4 +1,5 @@
-//! Clusters that do not start as they did before: a folder that was moved or damaged, a program that was replaced, a cluster of which no host can start.
+//! Starting under changed conditions: a moved or damaged directory, a replaced binary, and a
+//! cluster in which no host can start.
 
 use crate::cluster::{Cluster, PATIENCE, until, write_config};
 use crate::durable_hosts::{Hosts, KEYS};
@@ -30,7 +31,7 @@ async fn a_data_folder_is_moved_by_stopping_moving_and_starting() {
     let data = hosts.file.with_file_name("data");
     let moved = hosts.file.with_file_name("moved");
     std::fs::rename(&data, &moved).expect("it can be moved");
-    // Relative to the file, where it was absolute.
+    // Replace the absolute path with one relative to the cluster file.
     let text = std::fs::read_to_string(&hosts.file).expect("it was written");
     let text = text.replace(&data.display().to_string(), "moved");
     std::fs::write(&hosts.file, &text).expect("it can be written");
@@ -113,7 +114,7 @@ async fn components_are_compiled_by_the_program_that_runs_whatever_became_of_its
     };
     let before = until("the service runs", running).await;
     std::fs::remove_file(&program).expect("it was copied");
-    // The same with a custom section of a name that no test has.
+    // The same component with a uniquely named custom section, so that it is not in the cache.
     let name = paths::unique("x");
     let length = u8::try_from(name.len()).expect("it is short");
     let section = [&[0, length + 1, length], name.as_bytes()].concat();
@@ -132,7 +133,7 @@ async fn components_are_compiled_by_the_program_that_runs_whatever_became_of_its
 #[tokio::test]
 async fn compiled_code_that_was_damaged_is_made_again() {
     let mut hosts = Hosts::prepare(&["alpha"], KEYS, &queue(&["alpha"]));
-    // Not that of all tests.
+    // Do not use the cache that all tests share.
     let compiled = hosts.folder(COMPILED_FOLDER);
     std::fs::remove_file(&compiled).expect("it is a link");
     hosts.launch("alpha");

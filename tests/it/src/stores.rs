@@ -1,4 +1,5 @@
-//! Stores: what any component keeps by `wasi:keyvalue`, on one host and on three of which the leader is killed.
+//! Stores that components use through `wasi:keyvalue`, on one host and on three hosts whose leader
+//! is killed.
 
 mod failures;
 
@@ -17,9 +18,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-/// A handler that works on the store `counts`, which has `replicas`; `more` is further keys of the store.
+/// Returns the config of a handler and its store `counts`, which has `replicas` replicas. `more`
+/// holds extra keys for the store.
 fn counting(replicas: usize, more: &str) -> String {
-    // A busy disk takes its time for an election.
+    // Elections are slow on a busy disk.
     let keys =
         "http = { path = \"/\" }\nstores = { default = \"counts\" }\nlimits = { time = \"30s\" }";
     format!(
@@ -28,7 +30,8 @@ fn counting(replicas: usize, more: &str) -> String {
     )
 }
 
-/// Has the handler do something with a key of the store. None if the host is not there, or goes away before it answers.
+/// Sends the handler an operation on a key. Returns `None` if the host is down or dies before it
+/// responds.
 async fn ask(at: SocketAddr, verb: &str, key: &str, body: &[u8]) -> Option<(u16, String)> {
     let exchange = async {
         let mut stream = TcpStream::connect(at).await.ok()?;
@@ -49,7 +52,7 @@ async fn ask(at: SocketAddr, verb: &str, key: &str, body: &[u8]) -> Option<(u16,
     answered.expect("it is answered, or the connection ends")
 }
 
-/// The same of a host that is there, and can do it.
+/// Like `ask`, but the operation must succeed.
 async fn done(at: SocketAddr, verb: &str, key: &str, body: &[u8]) -> String {
     match ask(at, verb, key, body).await {
         Some((200, text)) => text,
@@ -57,7 +60,7 @@ async fn done(at: SocketAddr, verb: &str, key: &str, body: &[u8]) -> String {
     }
 }
 
-/// The host that leads a store, once all of these know it.
+/// Waits until these hosts agree on a store's leader, and returns it.
 async fn leader(hosts: &Hosts, store: &str, among: &[&'static str]) -> &'static str {
     until(&format!("{store} has a leader"), async || {
         let mut leaders = BTreeSet::new();
@@ -73,16 +76,16 @@ async fn leader(hosts: &Hosts, store: &str, among: &[&'static str]) -> &'static 
     .await
 }
 
-/// What clients were told that count through one host each.
+/// Outcomes seen by the counting clients, each of which uses one host.
 #[derive(Default)]
 struct Told {
     answers: AtomicU64,
-    /// Requests of which nobody knows whether they were counted.
+    /// Number of requests with an unknown outcome.
     unknown: AtomicU64,
     is_enough: AtomicBool,
 }
 
-/// Counts through a host until it is enough; the sums that were answered.
+/// Increments through a host until signalled to stop. Returns the acknowledged sums.
 async fn count(at: SocketAddr, verb: &'static str, told: Arc<Told>) -> Vec<u64> {
     let mut sums = Vec::new();
     while !told.is_enough.load(Ordering::SeqCst) {
@@ -91,7 +94,8 @@ async fn count(at: SocketAddr, verb: &'static str, told: Arc<Told>) -> Vec<u64> 
                 sums.push(sum.parse().expect("a number"));
                 told.answers.fetch_add(1, Ordering::SeqCst);
             }
-            // Nothing listens: nothing was asked either, but nobody here can tell.
+            // A refused connection has no effect, but it cannot be distinguished from other
+            // failures here.
             Some(_) | None => {
                 told.unknown.fetch_add(1, Ordering::SeqCst);
                 tokio::time::sleep(std::time::Duration::from_millis(5)).await;
@@ -107,7 +111,7 @@ async fn visits_through_all_hosts_are_counted_while_leaders_are_killed() {
     leader(&hosts, "counts", &HOSTS).await;
     let (told, mut clients) = (Arc::new(Told::default()), JoinSet::new());
     for host in HOSTS {
-        // Half of them by compare-and-swap.
+        // Half of the clients use compare-and-swap.
         for verb in ["increment", "swap"] {
             let at = hosts.address(host).http;
             clients.spawn(count(at, verb, Arc::clone(&told)));
@@ -145,7 +149,7 @@ async fn visits_through_all_hosts_are_counted_while_leaders_are_killed() {
         (acknowledged..=most).contains(&count),
         "{count} are counted, {acknowledged} were acknowledged, {most} asked for"
     );
-    // It is on the disks.
+    // The count survives a restart of all hosts.
     for host in HOSTS {
         hosts.kill(host).await;
     }
@@ -197,7 +201,7 @@ async fn what_a_store_cannot_do_is_an_error_that_the_component_handles() {
     refused("increment", "large", b"", "decimal").await;
     done(http, "delete", "large", b"").await;
     done(http, "set", "second", &largest).await;
-    // None of it is a failure of the store, or of the handler.
+    // None of these errors counts as a failure of the store or of the handler.
     for service in ["counts", "handler"] {
         assert_eq!(host.service(service).await["errors"], 0, "{service}");
     }
@@ -213,7 +217,7 @@ async fn a_store_is_for_those_who_name_it() {
     );
     let sections = counting(1, "") + &other + "\n[store.carts]\nreplicas = 1\n";
     let host = TestHost::start(&sections).await;
-    // The handler opens the bucket without a name.
+    // The handler opens the bucket with the empty name.
     let reply = host.get("/other/get/x").await;
     assert_eq!(
         (reply.status, reply.body.contains("no-such-store")),
@@ -240,7 +244,8 @@ async fn a_value_is_gone_when_its_time_to_live_is_over() {
     host.stop().await;
 }
 
-/// What was built against the first draft, whose cursors are numbers, also by a later call.
+/// Components built against the first draft of `wasi:keyvalue` have numeric cursors, which must
+/// also work in a later call.
 #[tokio::test]
 async fn components_of_the_first_draft_use_stores_too() {
     let keys = "stores = { default = \"shared\", b = \"shared\" }";
@@ -306,7 +311,7 @@ async fn operators_look_at_keys_and_change_them() {
     assert_eq!((code, &*listed), (0, "greeting\nlimit\nlogo\nuser/1\n"));
     let (code, value, _) = plain(&["get", "counts", "user/1"]).await;
     assert_eq!((code, &*value), (0, r#"{"name":"Ann"}"#));
-    // What is listed can be loaded again.
+    // The output of `list` can be loaded again.
     let (_, listed, _) = plain(&["list", "counts", "--values", "--json"]).await;
     std::fs::write(&preset, &listed).expect("there is room");
     let deleted = operate(&hosts, "alpha", &["store", "delete", "counts", "logo", "x"]).await;

@@ -1,4 +1,5 @@
-//! What services find around them: variables, arguments, standard input and files, as their section says, and nothing else of the machine.
+//! A service's environment: it gets the variables, arguments, stdin and files that its section
+//! configures, and nothing else from the machine.
 
 use crate::cluster::{free_ports, until};
 use crate::hostile_host::{assert_parts, assert_refused, hostile};
@@ -9,7 +10,8 @@ use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// A daemon with these keys, which does what its arguments say, and the lines that it wrote until one has this text.
+/// Starts a daemon with these keys, whose `args` select its behaviour. Waits until it logs
+/// `until_said`, and returns the host and the log.
 async fn lines(keys: &str, until_said: &str) -> (TestHost, Vec<String>) {
     let host = TestHost::start(&service("program", &guest("fixture-program"), keys)).await;
     let said = until(until_said, async || {
@@ -21,7 +23,7 @@ async fn lines(keys: &str, until_said: &str) -> (TestHost, Vec<String>) {
     (host, said)
 }
 
-/// An empty folder of a test's own.
+/// Creates an empty directory for one test.
 fn folder() -> PathBuf {
     let folder = paths::data().join("files").join(paths::unique("site"));
     std::fs::create_dir_all(&folder).expect("it can be made");
@@ -100,7 +102,8 @@ async fn a_service_reads_the_files_of_its_folder_and_changes_none() {
         let found = ask(&host, "hostile.read-file", path).await;
         assert_parts(&found, &["err("]);
     }
-    // It is as it was when the service was loaded, until that is told to start, though it runs.
+    // The service sees the files as they were at load time. `start` reloads them, even while the
+    // service is running.
     std::fs::write(site.join("index.html"), "new").expect("written");
     assert_parts(
         &ask(&host, "hostile.read-file", "index.html").await,

@@ -1,4 +1,5 @@
-//! Components that take the place of others while hosts serve: no call fails, no host restarts, and what does not fit changes nothing.
+//! Hot swaps of components. No call fails, no host restarts, and an incompatible component changes
+//! nothing.
 
 use crate::between_cluster::placed;
 use crate::cluster::{Cluster, shop, until, write_config_with};
@@ -18,7 +19,8 @@ use tokio::task::JoinSet;
 
 const SERVICE: &str = "fraud-detection";
 
-/// Three hosts with the whole shop on each, which watch what was swapped in for so long.
+/// Starts three hosts with the whole shop on each. They watch a swapped-in component for the
+/// duration `watch`.
 pub async fn start(watch: &str) -> Cluster {
     let sections = shop().replace(
         "\n[service.suggestions]",
@@ -33,7 +35,7 @@ fn spawn(sections: &str) -> Cluster {
     Cluster::spawn(&file, addresses, &[])
 }
 
-/// Three hosts with these services, all of which run the first value.
+/// Starts three hosts with these services, and waits until all run the first revision.
 pub async fn start_with(sections: &str) -> Cluster {
     let cluster = spawn(sections);
     for host in HOSTS {
@@ -47,7 +49,7 @@ pub async fn start_with(sections: &str) -> Cluster {
     cluster
 }
 
-/// A command at a host; its code, and all that it said.
+/// Runs a command against a host, and returns its exit code and all its output.
 pub async fn command(cluster: &Cluster, at: &str, arguments: &[&str]) -> (i32, String) {
     let admin = cluster.host(at).admin.to_string();
     let (code, stdout, stderr) = run(&[arguments, &["--admin", &admin]].concat()).await;
@@ -59,7 +61,7 @@ async fn swap(cluster: &Cluster, at: &str, file: &Path) -> (i32, String) {
     command(cluster, at, &["swap", SERVICE, &file]).await
 }
 
-/// What runs on a host: the component, and which version of the service it is there.
+/// Returns the digest and version number of the service on a host.
 pub async fn running(cluster: &Cluster, host: &str) -> (String, u64) {
     let path = "/v1/status?scope=host";
     let status = cluster.admin(host, path, None).await.expect("it answers");
@@ -90,7 +92,7 @@ async fn twenty_swaps_under_load_fail_no_call_and_restart_no_host() {
         for host in HOSTS {
             let (digest_of, ordinal) = running(&cluster, host).await;
             assert_eq!(digest_of, digest(file), "{host}");
-            // Of the same process: one that had begun anew would count from 1.
+            // The process is the same: a restarted one would count from 1.
             assert_eq!(ordinal, turn as u64 + 2, "{host}");
         }
     }
@@ -112,7 +114,7 @@ async fn twenty_swaps_under_load_fail_no_call_and_restart_no_host() {
 async fn a_cluster_that_is_up_takes_writes_and_swaps() {
     let cluster = spawn(&shop());
     cluster.until_said(" is up: ").await;
-    // It is recorded by a replicated service.
+    // A replicated service records the checkout.
     let (status, said) = cluster
         .checkout("beta", &good_order())
         .await
@@ -125,7 +127,7 @@ async fn a_cluster_that_is_up_takes_writes_and_swaps() {
 
 #[tokio::test]
 async fn what_does_not_run_is_replaced_only_by_what_does() {
-    // It imports what no service of this cluster exports, as does the next one.
+    // This component and the next one import an interface that no service in this cluster exports.
     let cluster = start_with(&placed("caller", "fixture-caller", &HOSTS, "")).await;
     let swap = async |guest: &str| {
         let file = paths::guest(guest).display().to_string();
@@ -144,7 +146,8 @@ async fn what_its_callers_cannot_call_changes_nothing_and_says_why() {
     let before = running(&cluster, "alpha").await;
     let mut visitors = Visitors::start(cluster.host("alpha").http);
     visitors.until_answers(20).await;
-    // The first has none of the functions that the orchestrator calls, the second answers with less than it needs.
+    // The first component lacks all the functions that the orchestrator calls. The second one's
+    // result lacks a required field.
     let refusals = [
         (
             "suggestions",
@@ -178,11 +181,11 @@ async fn what_its_callers_cannot_call_changes_nothing_and_says_why() {
         assert_eq!(running(&cluster, host).await, before, "{host}");
     }
     let (code, said) = command(&cluster, "gamma", &["versions", SERVICE]).await;
-    // It may have had to wait for a leader first, and says so.
+    // The command may first print that it is waiting for a leader.
     let table = said.lines().filter(|line| !line.starts_with("waiting"));
     assert!(code == 0 && table.count() == 2, "{said}");
 
-    // A file that is none is not even sent.
+    // A file that is not a component is never sent.
     let text = cluster.file.clone();
     let (code, said) = swap(&cluster, "beta", &text).await;
     assert!(
@@ -243,7 +246,7 @@ async fn what_fails_more_than_before_is_withdrawn_by_itself() {
             (approved, failed)
         });
     }
-    // It traps on one order of five.
+    // This version traps on one order in five.
     let (code, said) = swap(&cluster, "gamma", &paths::guest("fraud-detection-v3")).await;
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("calls failed since the swap"), "{said}");
@@ -264,7 +267,7 @@ async fn what_fails_more_than_before_is_withdrawn_by_itself() {
         "a bad component: {failed} of {} checkouts failed before it was withdrawn",
         approved + failed
     ));
-    // Those of one host, for a moment.
+    // Only one host's checkouts fail, and only briefly.
     assert!(
         failed >= 1 && failed * 5 < approved,
         "{failed} of {approved}"

@@ -1,4 +1,4 @@
-//! One host in this process, with the services a test needs, and the questions tests ask it.
+//! An in-process host with the services that a test needs, and helpers to query it.
 
 use crate::cluster::until;
 use crate::paths;
@@ -16,19 +16,19 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Longest that any answer of a host in a test may take.
+/// Timeout for any response from the host.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A host, the outside it sees, and a client of it.
+/// A host, its `Os`, and a client connected to it.
 pub struct TestHost {
     pub host: Host,
     pub os: Os,
     pub client: Client,
-    /// Where it keeps what lasts.
+    /// The host's data directory.
     folder: PathBuf,
 }
 
-/// The answer of a call: results as WAVE text, or the code and message of the failure.
+/// The outcome of a call: results as WAVE, or the error code and message.
 pub type Called = Result<Vec<String>, Failure>;
 
 /// Why a call, or a request to the admin interface, failed.
@@ -39,7 +39,8 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// What the host answered. That it did not answer is not what tests are about.
+    /// Converts an error response from the host. Panics if the host did not respond, which these
+    /// tests never expect.
     #[track_caller]
     pub fn of(error: ClientError) -> Self {
         match error {
@@ -57,7 +58,7 @@ impl Failure {
     }
 }
 
-/// A cluster file with one host named `name` on free ports.
+/// Returns a cluster file with one host named `name` on free ports.
 pub fn cluster_file(name: &str, services: &str) -> String {
     format!(
         r#"
@@ -80,17 +81,17 @@ admin = "127.0.0.1:0"
     )
 }
 
-/// A service section. `more` is further keys of it.
+/// Returns a service section. `more` holds extra keys.
 pub fn service(name: &str, wasm: &Path, more: &str) -> String {
     format!("[service.{name}]\nwasm = \"{}\"\n{more}\n", wasm.display())
 }
 
-/// Starts a host of a whole cluster file and asks it nothing.
+/// Starts a host from a complete cluster file, without connecting to it.
 pub async fn start(name: &str, file: &str) -> Result<(Host, Os), StartError> {
     start_on(Os::real(), name, file).await
 }
 
-/// The same with an outside of the test's own.
+/// Like `start`, with a custom `Os`.
 pub async fn start_on(os: Os, name: &str, file: &str) -> Result<(Host, Os), StartError> {
     let config = Config::parse(Path::new("test.toml"), file).expect("the configuration is right");
     certificates::prepare(&config, &os)?;
@@ -113,17 +114,17 @@ impl TestHost {
             .expect("the host starts")
     }
 
-    /// Starts a host that may fail to.
+    /// Like `start`, but returns the error if the host fails to start.
     pub async fn try_start(name: &str, services: &str) -> Result<Self, StartError> {
         Self::try_start_file(name, &cluster_file(name, services)).await
     }
 
-    /// Starts a host of a whole cluster file, which may fail.
+    /// Like `try_start`, with a complete cluster file.
     pub async fn try_start_file(name: &str, file: &str) -> Result<Self, StartError> {
         Self::try_start_on(Os::real(), name, file).await
     }
 
-    /// The same with an outside of the test's own.
+    /// Like `try_start_file`, with a custom `Os`.
     pub async fn try_start_on(os: Os, name: &str, file: &str) -> Result<Self, StartError> {
         let (host, os) = start_on(os, name, file).await?;
         let client = Client::connect(host.api, &os).await;
@@ -135,7 +136,7 @@ impl TestHost {
         })
     }
 
-    /// One request to the admin interface.
+    /// Sends one request to the admin interface.
     pub async fn admin(&self, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
         let (status, value) =
             admin::client::request(&self.os, self.host.admin, path, body, PATIENCE)
@@ -156,7 +157,7 @@ impl TestHost {
         })
     }
 
-    /// Calls a function, `TARGET.FUNCTION`, with arguments as WAVE text.
+    /// Calls `TARGET.FUNCTION` with WAVE arguments.
     pub async fn call(&self, function: &str, arguments: &[&str]) -> Called {
         self.call_with(function, arguments, &CallOptions::default())
             .await
@@ -179,7 +180,7 @@ impl TestHost {
         Ok(results.into_iter().map(|result| result.wave).collect())
     }
 
-    /// What `status` says of a service.
+    /// Returns a service's entry in `status`.
     pub async fn service(&self, name: &str) -> Value {
         let status = self
             .admin("/v1/status", None)
@@ -193,7 +194,7 @@ impl TestHost {
             .clone()
     }
 
-    /// Lines of the log of a service.
+    /// Returns a service's log lines.
     pub async fn log(&self, service: &str) -> Vec<String> {
         let log = self
             .admin(&format!("/v1/logs?service={service}"), None)
@@ -211,7 +212,7 @@ impl TestHost {
             .collect()
     }
 
-    /// Calls of a service that run, and that wait, on this host.
+    /// Returns the number of running and queued calls to a service on this host.
     pub async fn under_way(&self, service: &str) -> (u64, u64) {
         let status = self
             .admin("/v1/status?scope=host", None)
@@ -226,7 +227,7 @@ impl TestHost {
         (count("running"), count("waiting"))
     }
 
-    /// Waits until so many calls of a service run and so many wait.
+    /// Waits until a service has exactly this many running and queued calls.
     pub async fn until_under_way(&self, service: &str, running: u64, waiting: u64) {
         let what = format!("{running} calls of {service} run and {waiting} wait");
         until(&what, async || {
@@ -235,7 +236,7 @@ impl TestHost {
         .await;
     }
 
-    /// Waits until a service is in a state; returns what `status` says of it.
+    /// Waits until a service is in `state`, and returns its entry in `status`.
     pub async fn until_state(&self, service: &str, state: &str) -> Value {
         let what = format!("{service} is {state}");
         until(&what, async || {
@@ -244,7 +245,7 @@ impl TestHost {
         .await
     }
 
-    /// A connection to the HTTP side.
+    /// Connects to the HTTP listener.
     pub async fn connect(&self) -> TcpStream {
         self.os
             .network
@@ -253,19 +254,20 @@ impl TestHost {
             .expect("the host listens")
     }
 
-    /// Sends these bytes to the HTTP side and reads until the host closes. A reset is a close.
+    /// Sends raw bytes to the HTTP listener and reads until the host closes. A reset counts as a
+    /// close.
     pub async fn send_raw(&self, request: &[u8]) -> String {
         let mut stream = self.connect().await;
         stream.write_all(request).await.expect("the host reads");
         read_raw(&mut stream).await
     }
 
-    /// Sends these bytes to the HTTP side and reads the answer.
+    /// Sends raw bytes to the HTTP listener and reads the response.
     pub async fn send(&self, request: &[u8]) -> Reply {
         Reply::parse(&self.send_raw(request).await)
     }
 
-    /// `GET` of a path.
+    /// Sends a `GET` request for `path`.
     pub async fn get(&self, path: &str) -> Reply {
         self.send(
             format!("GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n").as_bytes(),
@@ -273,12 +275,12 @@ impl TestHost {
         .await
     }
 
-    /// Drains and stops. What the host kept is gone then.
+    /// Drains and stops the host, and deletes its stored data.
     pub async fn stop(self) {
         assert_eq!(self.end().await, 0, "no call was cut off");
     }
 
-    /// The same, and says how many calls were cut off.
+    /// Like `stop`, but returns the number of calls that were cut off.
     pub async fn end(self) -> u32 {
         let cut_off = self.host.stop().await;
         paths::remove_kept(&self.folder);
@@ -289,17 +291,17 @@ impl TestHost {
 async fn read_raw(stream: &mut TcpStream) -> String {
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut bytes)).await;
-    // What came before a reset is what counts.
+    // Ignore a reset: only the bytes received before it matter.
     let _ = read.expect("the host answers in time");
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// An HTTP answer as it came over the wire.
+/// A raw HTTP response.
 #[derive(Debug)]
 pub struct Reply {
     pub status: u16,
     pub head: String,
-    /// Chunks are left as they are.
+    /// The body, including any chunk framing.
     pub body: String,
 }
 
@@ -325,7 +327,7 @@ impl Reply {
         }
     }
 
-    /// Code and message of an error.
+    /// Returns the code and message of an error response.
     #[track_caller]
     pub fn error(&self) -> (String, String) {
         assert!(
@@ -344,7 +346,7 @@ impl Reply {
     }
 }
 
-/// A file with the component of a text file under tests/fixtures.
+/// Compiles a WAT fixture under tests/fixtures, and returns the component's path.
 pub fn text_guest(name: &str) -> PathBuf {
     let text = paths::repository()
         .join("tests/fixtures")
@@ -355,7 +357,7 @@ pub fn text_guest(name: &str) -> PathBuf {
     )
 }
 
-/// A file of this test's own with these bytes.
+/// Writes these bytes to a uniquely named file, and returns its path.
 pub fn written(name: &str, bytes: &[u8]) -> PathBuf {
     let folder = paths::data().join("guests");
     std::fs::create_dir_all(&folder).expect("the folder can be made");

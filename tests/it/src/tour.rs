@@ -1,9 +1,11 @@
-//! The commands of the manual, typed as they stand there, one page after the other, while one bookshop runs.
+//! Runs the manual's commands exactly as written, page by page, against one running bookshop.
 //!
-//! Lines of blocks marked `sh` are typed; what follows `  # → ` has to be in their output. A block marked with a language and a path, such as
-//! `rust components/greeter/src/lib.rs`, has to be what that file is. Other blocks are for reading.
+//! Each line of a `sh` block is executed, and its output must contain the text after `  # → `. A
+//! block marked with a language and a path, such as `rust components/greeter/src/lib.rs`, must
+//! match that file. Other blocks are ignored.
 //!
-//! Uses the ports of config/cluster.toml and config/greeter.toml, so it does not run beside a bookshop that is already up.
+//! Uses the ports of config/cluster.toml and config/greeter.toml, so it cannot run while another
+//! bookshop is up.
 
 use crate::cluster::until;
 use crate::paths;
@@ -12,7 +14,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::Command;
 
-/// The pages with commands, in the order in which they are typed.
+/// The pages with commands, in execution order.
 const PAGES: [&str; 9] = [
     "README.md",
     "docs/tour.md",
@@ -25,18 +27,18 @@ const PAGES: [&str; 9] = [
     "docs/languages.md",
 ];
 
-/// What the test does in its own way: it starts the program that is built, and is itself one of the tests.
+/// Commands to skip: the test starts the built binary itself, and is already part of the test run.
 const NOT_TYPED: [&str; 2] = [
     "cargo run --release -- run config/cluster.toml",
     "cargo xtask test",
 ];
 
-/// The longest build components, on a machine that builds others meanwhile.
+/// The slowest commands build components, on a machine that is also running other builds.
 const COMMAND_MAX: Duration = Duration::from_secs(300);
 
-/// What is between two lines that begin with three backquotes.
+/// A fenced code block.
 struct Block<'a> {
-    /// What the first of them says: a language, and perhaps a path.
+    /// The info string: a language and an optional path.
     mark: &'a str,
     lines: Vec<&'a str>,
 }
@@ -64,14 +66,14 @@ fn read(page: &str) -> String {
         .unwrap_or_else(|error| panic!("{page}: {error}"))
 }
 
-/// The last lines of a file.
+/// Returns the last lines of a file.
 fn end_of(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(30)..].join("\n")
 }
 
-/// What the bookshop of this checkout keeps, put aside for as long as the tour lasts: the tour begins with nothing.
+/// Moves this working copy's bookshop data aside during the tour, so that the tour starts empty.
 struct Aside {
     kept: PathBuf,
     aside: PathBuf,
@@ -80,7 +82,8 @@ struct Aside {
 impl Aside {
     fn put(kept: PathBuf) -> Self {
         let aside = kept.with_extension("aside");
-        // If there is one, an earlier tour did not end, and what is in its place is of that tour.
+        // If the saved copy exists, an earlier tour was interrupted and the current data belongs to
+        // that tour.
         let _ = if aside.exists() {
             std::fs::remove_dir_all(&kept)
         } else {
@@ -136,7 +139,7 @@ async fn every_command_of_the_manual_does_what_it_says() {
         paths::target().join("release").display(),
         std::env::var("PATH").expect("there is a path")
     );
-    // What the hosts say is shown if a command fails, and then only its end.
+    // The end of the hosts' log is shown if a command fails.
     let log = paths::target().join("tour.log");
     let stdout = std::fs::File::create(&log).expect("a file can be made");
     let stderr = stdout.try_clone().expect("it is open");

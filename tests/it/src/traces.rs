@@ -1,4 +1,4 @@
-//! What hosts remember of calls: the way of an order, which traces are recorded, and that none says anything about customers.
+//! Tracing: following an order, sampling, and keeping customer data out of traces.
 
 use crate::api::call_as;
 use crate::between_cluster::shop_with;
@@ -12,7 +12,7 @@ mod export;
 
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
-/// The call of a function in a way.
+/// Finds the call to `function` in a trace.
 #[track_caller]
 fn step<'a>(way: &'a Value, function: &str) -> &'a Value {
     let calls = way["calls"].as_array().expect("a way has calls");
@@ -20,7 +20,7 @@ fn step<'a>(way: &'a Value, function: &str) -> &'a Value {
     found.unwrap_or_else(|| panic!("{function} is not in {way}"))
 }
 
-/// Buys a book, and returns the order's identity.
+/// Buys a book and returns the order ID.
 async fn buy(cluster: &Cluster, host: &str, order: &Value) -> String {
     let answer = cluster.checkout(host, order).await;
     let (status, answer) = answer.expect("the shop answers");
@@ -28,7 +28,8 @@ async fn buy(cluster: &Cluster, host: &str, order: &Value) -> String {
     id.unwrap_or_else(|| panic!("{status} {answer}")).to_owned()
 }
 
-/// The way of an order, once its message has arrived and all hosts have said what they know: a busy one may be late.
+/// Returns an order's trace once its message has arrived and all hosts have reported their spans. A
+/// busy host may be late.
 async fn way(cluster: &Cluster, host: &str, id: &str) -> Value {
     until("the order is in the queue", async || {
         let way = cluster
@@ -46,7 +47,7 @@ async fn an_order_is_followed_through_services_and_hosts() {
     let sections = shop_with("fraud-detection", &["beta"]);
     let cluster = Cluster::start(&["alpha", "beta"], &sections, &[]).await;
     let id = buy(&cluster, "alpha", &good_order()).await;
-    // Whichever host is asked, all are.
+    // Any host collects the spans from all hosts.
     for asked in ["alpha", "beta"] {
         let way = way(&cluster, asked, &id).await;
         let first = &way["calls"][0];
@@ -77,7 +78,7 @@ async fn an_order_is_followed_through_services_and_hosts() {
     cluster.terminate().await;
 }
 
-/// Every text in a value, but for identities.
+/// Collects every string in a value, except for IDs.
 fn texts<'a>(value: &'a Value, found: &mut Vec<&'a str>) {
     match value {
         Value::String(text) => found.push(text),
@@ -112,7 +113,7 @@ async fn no_trace_says_anything_about_customers() {
     order["creditCard"]["number"] = json!({ "a": "5105105105105101" });
     let refused = cluster.checkout("alpha", &order).await;
     assert_eq!(refused.expect("it answers").0, 400);
-    // Paths can have anything, too.
+    // Request paths can also contain customer data.
     for path in [
         "/ann.lee@example.org",
         "/5105105105105100",
@@ -150,7 +151,7 @@ async fn no_trace_says_anything_about_customers() {
     cluster.terminate().await;
 }
 
-/// Pings with a trace of the client's own, and returns the flag that the answer has.
+/// Pings with a client-supplied trace context, and returns the trace flags of the response.
 async fn ping(host: &TestHost, flag: &str) -> String {
     let header = format!("traceparent: 00-{TRACE}-00f067aa0ba902b7-{flag}\r\ntracestate: a=1\r\n");
     let reply = call_as(host, "neighbour/ping", &header, b"[1]").await;

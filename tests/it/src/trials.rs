@@ -1,6 +1,8 @@
-//! What services in every language have to do alike: return values as they came, and fail so that callers can tell how.
+//! Conformance tests for services in every language: return values unchanged, and fail with errors
+//! that callers can distinguish.
 //!
-//! `tests/fixtures/trials` has them. `config/marshalling.toml` builds and runs them, on ports of its own.
+//! The services are in `tests/fixtures/trials`. `config/marshalling.toml` builds and runs them on
+//! dedicated ports.
 
 use crate::between_cluster::{call_with, command};
 use crate::cluster::{Addresses, Cluster, share_compiled};
@@ -9,17 +11,17 @@ use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 
-/// Functions that return what they are given.
+/// Functions that return their arguments.
 const ECHOES: [&str; 4] = ["text", "bytes", "count", "join"];
 
-/// Functions that do what they should not, and what is said of it.
+/// Misbehaving functions, and the expected part of each error message.
 const FAULTS: [(&str, &str); 3] = [
     ("throw", "trapped: "),
     ("spin", "limits.cpu"),
     ("hoard", "limits.memory"),
 ];
 
-/// Sends all values of all types to a service, through one host.
+/// Sends the test vectors of all types to a service through one host.
 async fn assert_returns_values(cluster: &Cluster, through: &str, service: &str) {
     let api = cluster.host(through).api.to_string();
     let said = command(&["vectors", service, "--check", "--api", &api]).await;
@@ -38,7 +40,8 @@ async fn assert_returns_values(cluster: &Cluster, through: &str, service: &str) 
     }
 }
 
-/// Has a service fail in each way; what its callers hear does not depend on its language. It serves the next call.
+/// Triggers each fault in a service. The error must not depend on the language, and the next call
+/// must succeed.
 async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
     let options = CallOptions::default();
     for (fault, said) in FAULTS {

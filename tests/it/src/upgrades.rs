@@ -1,4 +1,5 @@
-//! A replicated service whose component is replaced under writes: nothing is lost or doubled, whoever leads, and whoever is killed in whichever phase of it.
+//! Swaps a replicated service's component under writes. Nothing is lost or duplicated, whichever
+//! host leads and whichever is killed in any phase.
 
 use crate::between_cluster::{call_with, placed};
 use crate::cluster::{Cluster, kill, until};
@@ -18,7 +19,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Components of the database that do the same and are not the same: with a custom section (WebAssembly, Binary Format, 5.5.3) of another name each.
+/// Database components with the same behaviour but different digests. Each has a differently named
+/// custom section (WebAssembly, Binary Format, 5.5.3).
 struct Databases(Vec<(PathBuf, String)>);
 
 impl Databases {
@@ -39,12 +41,12 @@ impl Databases {
     }
 }
 
-/// The component that runs as the database on a host.
+/// Returns the digest of the database component that runs on a host.
 async fn database(trio: &Trio, host: &str) -> Option<String> {
     running(&trio.status(host).await?, "database")
 }
 
-/// Puts a component in force as the database, and waits for no host to run it.
+/// Starts a swap of the database without waiting for any host to run it.
 async fn begin_swap(trio: &Trio, told: &str, file: &str) {
     let admin = trio.address(told).admin.to_string();
     let arguments = ["swap", "database", file, "--no-wait", "--admin", &admin];
@@ -52,7 +54,7 @@ async fn begin_swap(trio: &Trio, told: &str, file: &str) {
     assert_eq!(code, 0, "{said}");
 }
 
-/// Waits until these hosts run a component as the database.
+/// Waits until these hosts run the database component with this digest.
 async fn until_run(trio: &Trio, hosts: &[&str], digest: &str) {
     for host in hosts {
         until(&format!("{host} runs the database {digest}"), async || {
@@ -62,7 +64,7 @@ async fn until_run(trio: &Trio, hosts: &[&str], digest: &str) {
     }
 }
 
-/// The component that runs as a service, by the status of its host.
+/// Extracts the digest of a service's component from a host's status.
 fn running(status: &Value, service: &str) -> Option<String> {
     let services = status["services"].as_array()?;
     let service = services.iter().find(|it| it["name"] == service)?;
@@ -101,7 +103,7 @@ async fn an_upgrade_goes_on_whichever_host_is_killed_in_the_middle_of_it() {
     let mut trio = start().await;
     let databases = Databases::write(&trio);
     let load = Load::start(&trio);
-    // From before anybody has heard of it to when the last host has its turn.
+    // Kill times range from before any host has seen the swap to the last host's turn.
     let moments = [0, 150, 400, 700, 1_000, 1_400, 1_900, 2_500, 3_200];
     for (turn, after_ms) in moments.into_iter().enumerate() {
         let (file, digest) = databases.of(turn);
@@ -126,7 +128,8 @@ async fn an_upgrade_and_the_failure_of_the_leader_in_the_same_moment_lose_and_do
         let others = Trio::others(leader);
         let (file, digest) = databases.of(turn);
         begin_swap(&trio, others[turn % 2], &file).await;
-        // From when the first host runs it, while its leader does not, until the leader is about to.
+        // Kill between the point where the first follower runs the new version and the point where
+        // the leader is about to.
         until_run(&trio, &others[..1 + turn / 2 % 2], digest).await;
         trio.kill(leader).await;
         trio.until_led(&Trio::others(leader)).await;
@@ -137,7 +140,7 @@ async fn an_upgrade_and_the_failure_of_the_leader_in_the_same_moment_lose_and_do
     report(&format!("a leader killed in each of six upgrades: {said}"));
 }
 
-/// A tally of three replicas, in the form of the first version.
+/// Starts a tally with three replicas, using the first version's state format.
 async fn tally() -> Cluster {
     let replicated = "replicated = { replicas = 3, queries = [\"fixture:migration/tally.total\"] }";
     let more = format!("{replicated}\nswap = {{ watch = \"50ms\" }}");
@@ -200,7 +203,7 @@ async fn a_version_makes_the_state_of_the_one_before_its_own_while_others_count(
     counts.sort_unstable();
     let last = counts.len() as u64;
     assert_eq!(counts, (1..=last).collect::<Vec<_>>());
-    // Nobody needs to write before somebody reads.
+    // Reads work without a prior write.
     for host in HOSTS {
         until("the count is there", async || {
             (asked(&cluster, host, "total", json!([])).await == last).then_some(())
@@ -236,7 +239,7 @@ async fn a_version_that_cannot_migrate_the_state_is_refused_and_another_leader_m
     assert_eq!(code, 0, "{said}");
     assert_eq!(asked(&cluster, "beta", "count", json!([])).await, 4);
     assert_eq!(asked(&cluster, "alpha", "total", json!([])).await, 4);
-    // The one before cannot read that.
+    // The previous version cannot read the migrated state.
     let (code, said) = command(&cluster, "alpha", &["rollback", "tally"]).await;
     let expected = "and this one exports no bookshop:platform/migration";
     assert!(code == 1 && said.contains(expected), "{said}");
@@ -264,7 +267,7 @@ async fn a_host_that_comes_back_with_the_version_before_shows_nobody_what_was_mi
     }
     assert_eq!(asked(&cluster, "alpha", "count", json!([])).await, 2);
     kill(pid, "CONT").await;
-    // Whichever version it has by then.
+    // Reads must be correct whichever version gamma runs by then.
     for count in 2..60 {
         assert_eq!(asked(&cluster, "gamma", "total", json!([])).await, count);
         assert_eq!(asked(&cluster, "beta", "count", json!([])).await, count + 1);
@@ -310,7 +313,7 @@ async fn a_daemon_is_told_to_finish_and_the_next_one_runs_after_it() {
     let file = file.display().to_string();
     let (code, said) = command(&cluster, "beta", &["swap", "daemon", &file]).await;
     assert_eq!(code, 0, "{said}");
-    // It ended as it should, once.
+    // The first daemon finishes cleanly, exactly once.
     until("the first one has finished", async || {
         (beats("end").await == 1).then_some(())
     })

@@ -1,23 +1,24 @@
-//! What clients did and saw, in the order in which they did and saw it.
+//! The calls and results that clients observed, in real-time order.
 
 use std::collections::BTreeMap;
 
-/// Stands for a call until it ends.
+/// Identifies a call until it ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Number(u64);
 
 /// A call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Call<O> {
-    /// What was called, and what came of it.
+    /// The operation and its result.
     pub operation: O,
-    /// When it began. Moments are numbers that only have an order; no two are the same.
+    /// Start time. Times are unique logical timestamps that only define an order.
     pub began: u64,
-    /// When its end was known; none if it never was. Such a call may have taken effect at any time after its beginning, or never.
+    /// Time at which the result arrived, or `None` if it never did. Such a call may take effect at
+    /// any time after its start, or never.
     pub ended: Option<u64>,
 }
 
-/// A history that is being made. Moments are the order in which its methods are called.
+/// A history under construction. Timestamps follow the order of method calls.
 #[derive(Debug, Clone)]
 pub struct History<O> {
     now: u64,
@@ -36,14 +37,14 @@ impl<O> Default for History<O> {
 }
 
 impl<O: Clone> History<O> {
-    /// A call begins. The operation is what is known of it if its end never is.
+    /// Records the start of a call. `operation` is used if the call never ends.
     pub fn begin(&mut self, operation: O) -> Number {
         self.now += 1;
         self.open.insert(Number(self.now), operation);
         Number(self.now)
     }
 
-    /// It has ended, with a result.
+    /// Records the end of a call, with its result.
     pub fn end(&mut self, number: Number, operation: O) {
         if self.open.remove(&number).is_some() {
             self.now += 1;
@@ -55,18 +56,18 @@ impl<O: Clone> History<O> {
         }
     }
 
-    /// It is certain that it had no effect, and it saw nothing.
+    /// Discards a call that certainly had no effect and observed nothing.
     pub fn forget(&mut self, number: Number) {
         self.open.remove(&number);
     }
 
-    /// How many calls have ended with a result.
+    /// Returns the number of calls that have ended with a result.
     #[must_use]
     pub fn ended(&self) -> usize {
         self.ended.len()
     }
 
-    /// All calls. Those that have not ended may still have an effect.
+    /// Returns all calls. Those that have not ended may still take effect.
     #[must_use]
     pub fn calls(&self) -> Vec<Call<O>> {
         let open = self.open.iter().map(|(number, operation)| Call {

@@ -1,9 +1,13 @@
-//! Whether a history is linearizable: whether each call can have taken effect in one moment between its beginning and its end, so that all results are those
-//! of one copy that carries out calls one after the other (Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent Objects*, 1990).
+//! A linearizability checker. A history is linearizable if each call can take effect at one instant
+//! between its start and its end, such that all results match those of a single copy that executes
+//! calls sequentially (Herlihy and Wing, *Linearizability: A Correctness Condition for Concurrent
+//! Objects*, 1990).
 //!
-//! The search is that of Wing and Gong (*Testing and Verifying Concurrent Objects*, 1993), with Lowe's memory of what was tried (*Testing for Linearizability*,
-//! 2017): the same calls in another order that lead to the same state are not tried again. A history of several keys is linearizable if that of each key is
-//! (locality, Herlihy and Wing, theorem 1), so each is checked alone: the search takes exponential time in the calls that are under way together.
+//! The search follows Wing and Gong (*Testing and Verifying Concurrent Objects*, 1993), with Lowe's
+//! memoization (*Testing for Linearizability*, 2017): it skips another order of the same calls that
+//! leads to the same state. The search is exponential in the number of concurrent calls, so each
+//! key is checked separately. This is sound because a history is linearizable if each key's history
+//! is (locality, Herlihy and Wing, theorem 1).
 
 mod history;
 pub mod register;
@@ -16,21 +20,23 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// What one copy would do.
+/// The sequential specification: how a single copy behaves.
 pub trait Model {
-    /// What it has.
+    /// The state of the copy.
     type State: Clone + Eq + Hash + Default;
-    /// A call with its result, as far as that is known.
+    /// A call and its result, if known.
     type Operation: Clone + Debug;
 
-    /// What it has after the operation; none if the operation cannot have had that result.
+    /// Returns the state after the operation, or `None` if the operation cannot have produced that
+    /// result.
     fn step(state: &Self::State, operation: &Self::Operation) -> Option<Self::State>;
 }
 
-/// Checks the history of each key. The first key whose history is not linearizable, or could not be decided, with the verdict.
+/// Checks the history of each key.
 ///
 /// # Errors
-/// The key, and what is wrong.
+/// Returns the first key whose history is not linearizable or could not be decided, with the
+/// verdict.
 pub fn check_keys<M: Model>(
     histories: &BTreeMap<String, History<M::Operation>>,
 ) -> Result<(), (String, Verdict<M::Operation>)> {

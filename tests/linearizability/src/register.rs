@@ -1,33 +1,34 @@
-//! One key of the shop's database (`wit/shop/database.wit`), as its clients see it.
+//! A model of one key of the shop's database (`wit/shop/database.wit`), as its clients see it.
 
 use crate::{History, Model, Number, Verdict, check_keys};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// A value with the revision that gave it.
+/// A value and the revision that wrote it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Found {
     value: String,
     revision: u64,
 }
 
-/// What a key has.
+/// The state of a key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub enum State {
-    /// Nothing.
+    /// The key has no value.
     #[default]
     Absent,
-    /// A value.
+    /// The key has a value.
     Present {
-        /// As JSON.
+        /// The value, as JSON.
         value: String,
-        /// What gave it; none if nobody has been told yet.
+        /// The revision that wrote the value, or `None` if no client has observed it yet.
         revision: Option<u64>,
     },
 }
 
 impl State {
-    /// The same, if what somebody found can be that: with the revision that is known now.
+    /// Returns this state with its revision filled in from `found`, or `None` if the observation
+    /// contradicts the state.
     fn refined(&self, found: Option<&Found>) -> Option<Self> {
         match (self, found) {
             (Self::Absent, None) => Some(Self::Absent),
@@ -45,7 +46,8 @@ impl State {
         Self::Present { value, revision }
     }
 
-    /// The state after this one, if another value has this revision: no change has that of an earlier one.
+    /// Returns the state after a write with revision `given`, or `None` if that revision is not
+    /// later than the current one.
     fn changed(&self, value: &str, given: Option<u64>) -> Option<Self> {
         let before = match self {
             Self::Absent => None,
@@ -58,7 +60,7 @@ impl State {
         is_later.then(|| Self::present(value, given))
     }
 
-    /// Whether it has this revision; none if that is not known.
+    /// Returns whether the key has the expected revision, or `None` if that is unknown.
     fn has(&self, expected: Option<u64>) -> Option<bool> {
         match self {
             Self::Absent => Some(expected.is_none()),
@@ -68,30 +70,32 @@ impl State {
     }
 }
 
-/// A call of one key. A result is none if it is not known.
+/// A call on one key. Its result is `None` if unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Operation {
-    /// What it has.
+    /// Reads the value.
     Get(Option<Option<Found>>),
-    /// Gives it a value, with this revision.
+    /// Writes a value and returns the new revision.
     Set(String, Option<u64>),
-    /// Gives it a value if it has one.
+    /// Writes a value if the key exists.
     Update(String, Option<Option<u64>>),
-    /// Takes its value, if it has one.
+    /// Deletes the value if the key exists.
     Delete(Option<Option<u64>>),
-    /// Gives it a value, or takes that, if it has this revision; otherwise it says what it has.
+    /// Writes or deletes the value if the key has the expected revision. Otherwise returns the
+    /// current value.
     Swap {
-        /// The revision.
+        /// The expected revision.
         expected: Option<u64>,
-        /// The value.
+        /// The new value, or `None` to delete.
         value: Option<String>,
-        /// The new revision, or what it has instead.
+        /// The new revision, or the conflicting value.
         done: Option<Result<u64, Option<Found>>>,
     },
 }
 
 impl Operation {
-    /// Reads it from the function's arguments and result, as JSON. None if the function is not one of these, or if the result says that nothing was done.
+    /// Parses an operation from a function's JSON arguments and result. Returns `None` for other
+    /// functions, or if the result shows that nothing was done.
     #[must_use]
     pub fn read(function: &str, arguments: &Value, result: Option<&Value>) -> Option<Self> {
         let value = || arguments[1].to_string();
@@ -131,7 +135,7 @@ fn found(entry: &Value) -> Option<Found> {
     })
 }
 
-/// The model.
+/// The sequential model of one key.
 #[derive(Debug)]
 pub struct Register;
 
@@ -166,7 +170,8 @@ impl Model for Register {
                     state.refined(other.as_ref()).filter(|_| is_other)
                 }
                 (Some(Err(_)), Some(true)) | (Some(Ok(_)), Some(false)) => None,
-                // Whether it changed anything is not known; that it did not is the same as if it never took place.
+                // The result is unknown. A swap that changed nothing is equivalent to one that
+                // never ran.
                 (None, Some(false)) => Some(state.clone()),
                 (done, _) => {
                     let revision = done.as_ref().and_then(|done| done.clone().ok());
@@ -180,13 +185,13 @@ impl Model for Register {
     }
 }
 
-/// Histories of keys, of clients that call each function of [`Operation`] with one of them.
+/// Per-key histories of clients that call the single-key functions of [`Operation`].
 #[derive(Debug, Default)]
 pub struct Registers {
     histories: BTreeMap<String, History<Operation>>,
 }
 
-/// A call of a key that has begun.
+/// A call that has started.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Begun {
     key: String,
@@ -196,7 +201,7 @@ pub struct Begun {
 }
 
 impl Registers {
-    /// A call begins; none if the function is not one of those.
+    /// Records the start of a call. Returns `None` if the function is not an [`Operation`].
     pub fn begin(&mut self, function: &str, arguments: &Value) -> Option<Begun> {
         let operation = Operation::read(function, arguments, None)?;
         let key = arguments[0].as_str()?.to_owned();
@@ -213,7 +218,7 @@ impl Registers {
         })
     }
 
-    /// It has a result.
+    /// Records the result of a call.
     pub fn end(&mut self, begun: &Begun, result: &Value) {
         let history = self.histories.entry(begun.key.clone()).or_default();
         match Operation::read(&begun.function, &begun.arguments, Some(result)) {
@@ -222,7 +227,7 @@ impl Registers {
         }
     }
 
-    /// It was not carried out.
+    /// Discards a call that was not executed.
     pub fn forget(&mut self, begun: &Begun) {
         self.histories
             .entry(begun.key.clone())
@@ -230,13 +235,13 @@ impl Registers {
             .forget(begun.number);
     }
 
-    /// How many calls have a result.
+    /// Returns the number of calls that have a result.
     #[must_use]
     pub fn ended(&self) -> usize {
         self.histories.values().map(History::ended).sum()
     }
 
-    /// Checks all of them.
+    /// Checks the histories of all keys.
     ///
     /// # Errors
     /// See [`check_keys`].

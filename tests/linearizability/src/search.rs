@@ -1,27 +1,28 @@
-//! The search for an order.
+//! The search for a linearization.
 
 use crate::{Call, Model};
 use std::collections::HashSet;
 use std::fmt;
 
-/// Steps after which a search is given up: some seconds, and some hundred megabytes. Histories of clients that wait for each answer need far fewer.
+/// Step limit of a search: a few seconds and a few hundred megabytes. Histories of clients that
+/// wait for each response need far fewer steps.
 const STEPS_MAX: u64 = 5_000_000;
-/// Calls that a verdict shows.
+/// Maximum number of calls in each list of a verdict.
 const SHOWN: usize = 12;
 
 /// Whether a history is linearizable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict<O> {
-    /// There is an order that explains all results.
+    /// Some order explains all results.
     Linearizable,
-    /// There is none.
+    /// No order explains all results.
     Not {
-        /// The most calls that one order explains, the last ones of it.
+        /// The last calls of the longest order that was found.
         explained: Vec<O>,
-        /// Calls that can come next by their times, and cannot by their results.
+        /// Calls that could come next by their timing, but not by their results.
         next: Vec<O>,
     },
-    /// It takes too long to say.
+    /// The search reached its step limit.
     Unknown,
 }
 
@@ -38,7 +39,7 @@ impl<O: fmt::Debug> fmt::Display for Verdict<O> {
     }
 }
 
-/// One beginning or end of a call, in a list of those that are left.
+/// The start or end of a call, as a node in the linked list of remaining events.
 #[derive(Clone, Copy)]
 struct Entry {
     call: usize,
@@ -47,10 +48,11 @@ struct Entry {
     after: usize,
 }
 
-/// What is left of a history, in order. The first entry is none: it stands for both ends of the list.
+/// The remaining events of a history, in order. The first entry is a sentinel for both ends of the
+/// list.
 struct List {
     entries: Vec<Entry>,
-    /// Where each call begins and ends in it.
+    /// Indices of each call's start and end entries.
     places: Vec<(usize, Option<usize>)>,
 }
 
@@ -93,7 +95,7 @@ impl List {
         self.entries[after].before = before;
     }
 
-    /// Undoes the last [`unlink`](Self::unlink) that is not undone.
+    /// Undoes the most recent [`unlink`](Self::unlink) that is still in effect.
     fn link(&mut self, at: usize) {
         let Entry { before, after, .. } = self.entries[at];
         self.entries[before].after = at;
@@ -117,7 +119,7 @@ impl List {
     }
 }
 
-/// Which calls are in an order.
+/// A bit set of the calls in an order.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Set(Vec<u64>);
 
@@ -127,7 +129,8 @@ impl Set {
     }
 }
 
-/// Whether there is an order of these calls that explains their results, from the model's first state.
+/// Searches for an order of these calls that explains their results, starting from the model's
+/// initial state.
 #[must_use]
 pub fn check<M: Model>(calls: &[Call<M::Operation>]) -> Verdict<M::Operation> {
     let mut list = List::of(calls);
@@ -135,7 +138,7 @@ pub fn check<M: Model>(calls: &[Call<M::Operation>]) -> Verdict<M::Operation> {
     let mut state = M::State::default();
     let mut chosen = Set(vec![0; calls.len().div_ceil(64)]);
     let mut tried: HashSet<(Set, M::State)> = HashSet::new();
-    // The calls in the order so far, with the state before each.
+    // The calls ordered so far, each with the state before it.
     let mut order: Vec<(usize, M::State)> = Vec::new();
     let mut longest: Vec<usize> = Vec::new();
     let mut at = list.entries[0].after;
@@ -166,7 +169,8 @@ pub fn check<M: Model>(calls: &[Call<M::Operation>]) -> Verdict<M::Operation> {
             at = entry.after;
             continue;
         }
-        // What ended here would have to be in the order by now, or nothing is left to try: the last choice was wrong.
+        // Either the call that ends here is not yet in the order, or no candidate is left.
+        // Backtrack.
         if order.len() > longest.len() {
             longest = order.iter().map(|(call, _)| *call).collect();
         }

@@ -1,10 +1,10 @@
-//! One key of the database: which results are possible, one after the other and at the same time.
+//! Tests which results are possible for one database key, with sequential and concurrent calls.
 
 use linearizability::Verdict;
 use linearizability::register::Registers;
 use serde_json::{Value, json};
 
-/// Calls one after the other, with their results.
+/// Returns whether these sequential calls and results are linearizable.
 fn one_by_one(calls: &[(&str, Value, Value)]) -> bool {
     let mut registers = Registers::default();
     for (function, arguments, result) in calls {

@@ -1,5 +1,6 @@
-//! Histories with known verdicts: those of the paper that defines the property, small ones of which every order is tried, and those of etcd 0.4.x that Jepsen
-//! recorded in 2014, with the verdicts that other checkers agree on.
+//! Histories with known verdicts: those from the paper that defines linearizability, small ones
+//! checked by brute force, and the etcd 0.4.x histories that Jepsen recorded in 2014, on which
+//! other checkers agree.
 
 use linearizability::{Call, Model, Verdict, check};
 use serde_json::Value;
@@ -8,14 +9,14 @@ use std::process::Command;
 use todc_utils::linearizability::WGLChecker;
 use todc_utils::specifications::etcd::{EtcdSpecification, history_from_log};
 
-/// A register as Jepsen uses it: it has nothing first, then small numbers.
+/// A Jepsen-style register: initially empty, then holding small numbers.
 struct Cell;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Op {
     Read(Option<u64>),
     Write(u64),
-    /// From, to, and whether it was done; none if that is not known.
+    /// The old value, the new value, and whether the swap succeeded (`None` if unknown).
     Swap(u64, u64, Option<bool>),
 }
 
@@ -48,7 +49,7 @@ fn call(operation: Op, began: u64, ended: impl Into<Option<u64>>) -> Call<Op> {
     }
 }
 
-/// Whether any order explains them, by trying all of them.
+/// Decides linearizability by trying every order.
 fn by_trying(calls: &[Call<Op>], state: Option<u64>) -> bool {
     if calls.iter().all(|call| call.ended.is_none()) {
         return true;
@@ -158,7 +159,7 @@ fn what_is_wrong_is_shown() {
     assert_eq!(next, [Op::Read(Some(0))]);
 }
 
-/// Numbers that look random, and are the same each time.
+/// A deterministic pseudo-random number generator.
 struct Numbers(u64);
 
 impl Numbers {
@@ -177,7 +178,7 @@ fn small_histories_have_the_verdict_of_trying_every_order() {
     let mut linearizable = 0;
     for _ in 0..20_000 {
         let count = 1 + numbers.below(7);
-        // Each begins and ends somewhere among moments that no two have.
+        // Give each call a distinct random start and end time.
         let mut moments: Vec<u64> = (0..count * 2).collect();
         for at in (1..moments.len()).rev() {
             moments.swap(at, numbers.below(at as u64 + 1) as usize);
@@ -205,7 +206,7 @@ fn small_histories_have_the_verdict_of_trying_every_order() {
     assert!((2_000..18_000).contains(&linearizable), "{linearizable}");
 }
 
-/// What cargo prints.
+/// Runs cargo and returns its stdout.
 fn cargo(arguments: &[&str]) -> String {
     let cargo = std::env::var_os("CARGO").unwrap_or("cargo".into());
     let output = Command::new(cargo)
@@ -218,9 +219,9 @@ fn cargo(arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).expect("cargo prints UTF-8")
 }
 
-/// The folder of the histories, in the package of the other checker.
+/// Returns the directory of the etcd histories, inside the other checker's package.
 fn folder() -> PathBuf {
-    // Without the platform cargo would download what only others need.
+    // Without the platform filter, cargo would download dependencies of other platforms.
     let version = cargo(&["-vV"]);
     let mut lines = version.lines();
     let host = lines.find_map(|line| line.strip_prefix("host: "));
@@ -241,7 +242,8 @@ fn folder() -> PathBuf {
     PathBuf::from(manifest.as_str().expect("a path")).with_file_name("tests/linearizability/etcd")
 }
 
-/// Reads lines such as `INFO  jepsen.util - 4 :invoke :cas [1 2]`. One that fails has no effect, and one that timed out may have one later.
+/// Parses lines such as `INFO  jepsen.util - 4 :invoke :cas [1 2]`. A failed call has no effect. A
+/// call that timed out may take effect later.
 fn calls_of(text: &str) -> Vec<Call<Op>> {
     let mut calls: Vec<Call<Op>> = Vec::new();
     let mut open = std::collections::BTreeMap::new();
@@ -260,7 +262,7 @@ fn calls_of(text: &str) -> Vec<Call<Op>> {
             continue;
         };
         let Ok(process) = process.parse::<u64>() else {
-            // What was done to the network.
+            // A network fault, not a client call.
             continue;
         };
         let numbers: Vec<u64> = arguments
@@ -286,7 +288,7 @@ fn calls_of(text: &str) -> Vec<Call<Op>> {
                     Op::Swap(from, to, _) => Op::Swap(from, to, Some(*kind == ":ok")),
                     write => write,
                 };
-                // A read that failed has seen nothing, and a write that failed has not taken place.
+                // A failed read observed nothing, and a failed write had no effect.
                 if *kind == ":fail" && !matches!(call.operation, Op::Swap(..)) {
                     call.operation = Op::Swap(u64::MAX, u64::MAX, None);
                 }
@@ -300,7 +302,8 @@ fn calls_of(text: &str) -> Vec<Call<Op>> {
     calls
 }
 
-/// Of Jepsen's histories of etcd, those that are linearizable. Number 95 has none: the cluster did not start.
+/// The linearizable ones among Jepsen's etcd histories. Run 95 has no history, because the cluster
+/// did not start.
 const LINEARIZABLE: [u32; 23] = [
     2, 5, 7, 18, 25, 31, 38, 45, 48, 49, 51, 53, 56, 67, 75, 76, 80, 87, 92, 98, 100, 101, 102,
 ];

@@ -1,4 +1,4 @@
-//! Ends the host once before every single action of a short run, for each workload.
+//! For each workload, crashes the host once before every action of a short run.
 
 use crate::options::Options;
 use crate::outcome::{Sums, print_totals};
@@ -8,11 +8,11 @@ use crate::workloads::Kind;
 use anyhow::Result;
 use bookshop_host::simulation::{Faults, Guests, Plan};
 
-/// Calls of the run: enough for timers, messages and checkpoints.
+/// Number of calls per run: enough for timers, messages and checkpoints.
 const CALLS: u64 = 24;
 const CLIENTS: usize = 3;
 
-/// Whether nothing was found.
+/// Runs all crash points. Returns `true` if there was no violation.
 pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
     let mut sums = Sums::default();
     let mut failed = 0;

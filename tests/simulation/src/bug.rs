@@ -1,33 +1,35 @@
-//! Deliberate bugs: those of a host, which its own code has, and those of the shop's coordinator, which a workload has.
+//! Deliberate bugs. Host bugs are in the host's own code, and bugs of the shop's coordinator are in
+//! a workload.
 
 use crate::workloads::{Kind, Mutant};
 use bookshop_host::simulation::{AnyMutant, Faults, HostMutant};
 
-/// The bug that takes time to show: a host that starts again sees the state store as it is, and all is well for a while.
+/// A bug that takes time to show. A restarted host sees the current state store, which hides the
+/// bug for a while.
 const OLD_PAGES: AnyMutant = AnyMutant::Host(HostMutant::KeepOldPages);
 
-/// One of either kind.
+/// A deliberate bug of either kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// Of a host.
+    /// A bug in the host.
     Host(AnyMutant),
-    /// Of the coordinator that carries out orders.
+    /// A bug in the coordinator that executes orders.
     Coordinator(Mutant),
 }
 
 impl Bug {
-    /// All of them.
+    /// Returns all bugs.
     pub fn all() -> Vec<Self> {
         let hosts = AnyMutant::all().into_iter().map(Self::Host);
         hosts.chain(Mutant::ALL.map(Self::Coordinator)).collect()
     }
 
-    /// The one of this name.
+    /// Looks up a bug by name.
     pub fn find(name: &str) -> Option<Self> {
         Self::all().into_iter().find(|bug| bug.name() == name)
     }
 
-    /// Its name on the command line.
+    /// Returns the bug's command-line name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Host(mutant) => mutant.name(),
@@ -35,7 +37,7 @@ impl Bug {
         }
     }
 
-    /// What a host does wrong.
+    /// Returns the host mutant, if this is a host bug.
     pub fn of_host(self) -> Option<AnyMutant> {
         match self {
             Self::Host(mutant) => Some(mutant),
@@ -43,7 +45,7 @@ impl Bug {
         }
     }
 
-    /// What goes wrong beside it.
+    /// Returns the faults to inject together with this bug.
     pub fn faults(self) -> Faults {
         match self {
             Self::Host(OLD_PAGES) => Faults::NONE,
@@ -51,7 +53,7 @@ impl Bug {
         }
     }
 
-    /// The workload that shows it, if only one does.
+    /// Returns the workload that exposes the bug, if only one does.
     pub fn kind(self) -> Option<Kind> {
         match self {
             Self::Host(OLD_PAGES) => Some(Kind::Overwrites),

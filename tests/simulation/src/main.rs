@@ -1,6 +1,6 @@
-//! Runs the shop on simulated hosts, from many seeds, and says what must never happen and did.
+//! Runs the shop on simulated hosts with many seeds, and reports invariant violations.
 //!
-//! `cargo xtask simulate` builds what it needs and starts it.
+//! `cargo xtask simulate` builds the prerequisites and runs this binary.
 
 mod actions;
 mod bug;
@@ -22,7 +22,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     let options = Options::parse();
-    // A panic of the host ends its simulation only, which tells of it.
+    // A host panic only ends its own simulation, which reports it.
     std::panic::set_hook(Box::new(|_| {}));
     match run(&options) {
         Ok(true) => ExitCode::SUCCESS,
@@ -34,11 +34,11 @@ fn main() -> ExitCode {
     }
 }
 
-/// Whether everything went well.
+/// Returns `true` if everything passed.
 fn run(options: &Options) -> Result<bool> {
     let config = Config::read(&options.config, |path| std::fs::read_to_string(path))?;
     let this = std::env::current_exe().context("cannot tell where this program is")?;
-    // Cargo puts programs into a folder of its target, and components into another.
+    // Cargo puts binaries and components in different subdirectories of the target directory.
     let target = this.ancestors().nth(2).unwrap_or(Path::new("target"));
     let target = options.target.clone().unwrap_or(target.to_owned());
     let name = format!("bookshop-host{}", std::env::consts::EXE_SUFFIX);

@@ -1,4 +1,5 @@
-//! Looks how soon each deliberate bug is found: a simulation that does not find it would not find one like it that is not deliberate.
+//! Measures how quickly each deliberate bug is found. A simulation that misses one would also miss
+//! a similar real bug.
 
 use crate::bug::Bug;
 use crate::options::Options;
@@ -11,13 +12,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-/// Seeds in which each has to be found.
+/// Each bug must be found within this many seeds.
 const SEEDS_MAX: u64 = 2_000;
 
-/// Hosts where one is not enough.
+/// Number of hosts for bugs that need more than one.
 const HOSTS: usize = 3;
 
-/// Whether all is well without the deliberate bug: otherwise it is another one that was found.
+/// Returns whether the run passes without the deliberate bug. If it does not, the violation has
+/// another cause.
 fn is_its_fault(guests: &Guests, plan: &Plan, kind: Kind) -> bool {
     let without = Plan {
         mutant: None,
@@ -30,7 +32,7 @@ fn is_its_fault(guests: &Guests, plan: &Plan, kind: Kind) -> bool {
     simulate(guests, &without, kind, false).is_ok()
 }
 
-/// The first seed that finds a mutant, and what it finds.
+/// Returns the first seed that exposes a bug, and the violation.
 fn find(guests: &Guests, options: &Options, bug: Bug) -> Option<(u64, Violation)> {
     let mutant = bug.of_host();
     let needs_hosts = mutant.is_some_and(AnyMutant::needs_hosts);
@@ -71,11 +73,11 @@ fn find(guests: &Guests, options: &Options, bug: Bug) -> Option<(u64, Violation)
     first.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Whether all were found.
+/// Searches for every bug. Returns `true` if all were found.
 pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
     let mut mutants = Bug::all();
     if options.workload == Some(Kind::Flow) {
-        // Only those that this workload is about.
+        // Only the bugs that this workload covers.
         mutants.retain(|bug| matches!(bug, Bug::Coordinator(_)));
     }
     let mut missed = 0;

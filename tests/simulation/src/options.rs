@@ -1,4 +1,4 @@
-//! The command line.
+//! Command-line options.
 
 use crate::bug::Bug;
 use crate::workloads::Kind;
@@ -7,76 +7,78 @@ use clap::Parser;
 use std::ops::Range;
 use std::path::PathBuf;
 
-/// Runs the shop on simulated hosts, from many seeds.
+/// Run the shop on simulated hosts with many seeds.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "simulation")]
 pub struct Options {
-    /// The services: a cluster file, of which those with `replicated` are simulated.
+    /// Cluster file. Its services with `replicated` are simulated.
     pub config: PathBuf,
-    /// Seeds to run, the last one not included.
+    /// Range of seeds to run, excluding the end.
     #[arg(long, default_value = "0..100", value_parser = seeds, value_name = "A..B")]
     pub seeds: Range<u64>,
-    /// Hosts, each with a replica of every service; each seed its own number if left out.
+    /// Number of hosts, each with a replica of every service. Depends on the seed by default.
     #[arg(long, value_parser = hosts)]
     pub hosts: Option<usize>,
-    /// What goes wrong: all, none, or some of crashes, failed-syncs, full, damage, clock, network, pauses, removals. All leaves damage out, which a host may
-    /// refuse to go on with. With several hosts each seed has some of them.
+    /// Faults to inject: all, none, or a list of crashes, failed-syncs, full, damage, clock,
+    /// network, pauses, removals. `all` excludes damage, because a host may refuse to continue
+    /// after it. With several hosts, each seed uses a subset.
     #[arg(long, default_value = "all", value_parser = faults, value_name = "LIST")]
     pub faults: Faults,
-    /// A deliberate bug to be found.
+    /// Deliberate bug to inject.
     #[arg(long, value_parser = mutant, value_name = "NAME")]
     pub mutant: Option<Bug>,
-    /// Calls in each simulation; as many as its workload needs if left out.
+    /// Number of calls per simulation. Depends on the workload by default.
     #[arg(long)]
     pub calls: Option<u64>,
-    /// Clients at the same time.
+    /// Number of concurrent clients.
     #[arg(long, default_value_t = 5)]
     pub clients: usize,
-    /// What clients do; each seed its own if left out.
+    /// Workload to run. Depends on the seed by default.
     #[arg(long)]
     pub workload: Option<Kind>,
-    /// Run each seed twice, and compare; otherwise every tenth.
+    /// Run every seed twice and compare the runs. By default, only every tenth seed runs twice.
     #[arg(long)]
     pub twice: bool,
-    /// Tell all that happened, also if all goes well; otherwise the end of it, after a violation.
+    /// Print the full event log, even for runs that pass. By default, only its end is printed after
+    /// a violation.
     #[arg(long)]
     pub story: bool,
-    /// Threads; as many as there are cores if left out.
+    /// Number of threads. Defaults to the number of cores.
     #[arg(long)]
     pub jobs: Option<usize>,
-    /// The summary as JSON.
+    /// Print the summary as JSON.
     #[arg(long)]
     pub json: bool,
-    /// End the host once before each single action of a short run, and nothing else.
+    /// Crash the host once before each action of a short run, with no other faults.
     #[arg(long, conflicts_with_all = ["mutant", "mutants"])]
     pub every_action: bool,
-    /// Look how soon each deliberate bug is found.
+    /// Measure how quickly each deliberate bug is found.
     #[arg(long, conflicts_with = "mutant")]
     pub mutants: bool,
-    /// The host program, which compiles components; the one beside this program if left out.
+    /// Host binary that compiles components. Defaults to the one next to this binary.
     #[arg(long)]
     pub program: Option<PathBuf>,
-    /// Where cargo has built the components.
+    /// Cargo target directory that contains the components.
     #[arg(long)]
     pub target: Option<PathBuf>,
 }
 
-/// Hosts of seeds, in turns.
+/// Host counts that the seeds cycle through.
 const HOSTS: [usize; 4] = [3, 1, 3, 5];
 
-/// What to do.
+/// The mode of operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
     /// Run seeds.
     Seeds,
-    /// End the host before every action.
+    /// Crash the host before every action.
     EveryAction,
     /// Find deliberate bugs.
     Mutants,
 }
 
 impl Options {
-    /// What to do.
+    /// Returns the selected mode.
     pub fn mode(&self) -> Mode {
         match (self.every_action, self.mutants) {
             (true, _) => Mode::EveryAction,
@@ -85,7 +87,7 @@ impl Options {
         }
     }
 
-    /// The plan of a seed.
+    /// Returns the plan for a seed.
     pub fn plan(&self, seed: u64) -> Plan {
         Plan {
             seed,
@@ -99,13 +101,13 @@ impl Options {
         }
     }
 
-    /// Hosts of a seed.
+    /// Returns the number of hosts for a seed.
     pub fn hosts(&self, seed: u64) -> usize {
         let of_seed = || HOSTS[(seed / Kind::TURNS.len() as u64 % HOSTS.len() as u64) as usize];
         self.hosts.unwrap_or_else(of_seed)
     }
 
-    /// What clients do in a seed.
+    /// Returns the workload for a seed.
     pub fn kind(&self, seed: u64) -> Kind {
         let of_bug = match self.mutant {
             Some(Bug::Coordinator(mutant)) => Some(Kind::Mistaken(mutant)),
@@ -115,7 +117,7 @@ impl Options {
         of_bug.or(self.workload).unwrap_or_else(of_seed)
     }
 
-    /// Threads.
+    /// Returns the number of threads.
     pub fn jobs(&self) -> usize {
         let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         self.jobs.unwrap_or_else(cores).max(1)
@@ -169,7 +171,7 @@ fn mutant(text: &str) -> Result<Bug, String> {
     })
 }
 
-/// The faults as they would stand on the command line.
+/// Formats faults as a `--faults` value.
 pub fn faults_text(faults: Faults) -> String {
     let all = [
         (faults.crashes, "crashes"),

@@ -1,20 +1,20 @@
-//! What came of simulations, added up.
+//! Aggregated simulation results.
 
 use bookshop_host::simulation::Report;
 use std::time::Duration;
 
-/// Sums over simulations that went well.
+/// Totals over the simulations that passed.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Sums {
     /// Simulations.
     pub seeds: u64,
-    /// Calls that were answered.
+    /// Calls that got a response.
     pub answered: u64,
-    /// Entries.
+    /// Log entries.
     pub entries: u64,
     /// Times that a replica became leader.
     pub elections: u64,
-    /// States that one replica took over from another.
+    /// Snapshots that one replica installed from another.
     pub installs: u64,
     /// Disks that were lost.
     pub wipes: u64,
@@ -22,28 +22,28 @@ pub struct Sums {
     pub removals: u64,
     /// Messages between replicas.
     pub messages: u64,
-    /// Queries that were answered rightly from a state that was not the newest any more.
+    /// Queries that were served correctly from a state that was no longer the newest.
     pub older_looks: u64,
-    /// Saves that found no room.
+    /// Saves that hit a full disk.
     pub stuck: u64,
-    /// Times that hosts ended.
+    /// Host crashes.
     pub crashes: u64,
     /// Checkpoints.
     pub checkpoints: u64,
-    /// Refusals for want of room.
+    /// Commands refused because the disk was full.
     pub refusals: u64,
     /// Actions.
     pub actions: u64,
     /// Hosts that found their disk damaged.
     pub damaged: u64,
-    /// Time that passed in them.
+    /// Simulated time.
     pub virtual_time: Duration,
-    /// Time that cores spent on them.
+    /// CPU time.
     pub core_time: Duration,
 }
 
 impl Sums {
-    /// Adds one.
+    /// Adds the report of one simulation.
     pub fn add(&mut self, report: &Report) {
         self.seeds += 1;
         self.answered += report.answered;
@@ -63,7 +63,7 @@ impl Sums {
         self.virtual_time += report.virtual_time;
     }
 
-    /// Adds others.
+    /// Adds another set of totals.
     pub fn merge(&mut self, other: &Self) {
         self.seeds += other.seeds;
         self.answered += other.answered;
@@ -84,12 +84,12 @@ impl Sums {
         self.core_time += other.core_time;
     }
 
-    /// Calls for each minute of a core.
+    /// Returns the number of calls per core-minute.
     pub fn speed(&self) -> f64 {
         self.answered as f64 * 60.0 / self.core_time.as_secs_f64().max(1e-9)
     }
 
-    /// For people.
+    /// Formats the totals as text.
     pub fn text(&self) -> String {
         format!(
             "{} calls, {} entries, {} elections, {} messages, {} states taken over, {} disks lost, {} replicas removed, {} older looks, {} ends of hosts, {} checkpoints, {} without room, {} refusals, {} damaged disks, {} s of simulated time, {:.0} times real time on a core; {:.0} calls in a minute of a core",
@@ -112,7 +112,7 @@ impl Sums {
         )
     }
 
-    /// For programs.
+    /// Formats the totals as JSON.
     pub fn json(&self) -> serde_json::Value {
         serde_json::json!({
             "seeds": self.seeds,
@@ -137,7 +137,7 @@ impl Sums {
     }
 }
 
-/// The last line, by which others count.
+/// Prints the final line, which other tools parse for their counts.
 pub fn print_totals(passed: u64, failed: u64) {
     println!("simulation result: {passed} passed; {failed} failed");
 }

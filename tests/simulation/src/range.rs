@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Seeds whose two runs are compared, if not all are.
+/// Every nth seed runs twice to check determinism, unless all do.
 const TWICE_EVERY: u64 = 10;
-/// How often it is said how far it is.
+/// Interval between progress reports.
 const PROGRESS: Duration = Duration::from_secs(1);
-/// Violations that are looked for before it ends.
+/// The run stops after this many violations.
 const FAILURES_MAX: usize = 5;
 
 /// A seed that failed.
@@ -22,13 +22,13 @@ const FAILURES_MAX: usize = 5;
 pub struct Failure {
     /// The plan.
     pub plan: Plan,
-    /// What clients did.
+    /// The workload.
     pub kind: Kind,
-    /// What must not be so.
+    /// The violated invariant.
     pub violation: Violation,
 }
 
-/// Runs one plan; twice, if it is to be compared with itself.
+/// Runs one plan. With `twice`, runs it again and checks that both runs match.
 pub fn simulate(
     guests: &Guests,
     plan: &Plan,
@@ -51,7 +51,7 @@ pub fn simulate(
     Ok(report)
 }
 
-/// What this thread has had of a core so far; zero where the system does not say.
+/// Returns this thread's CPU time so far, or zero if the OS does not report it.
 fn core_time() -> Duration {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     let nanoseconds = text
@@ -61,7 +61,8 @@ fn core_time() -> Duration {
     Duration::from_nanos(nanoseconds.unwrap_or(0))
 }
 
-/// Runs plans on all cores until all are done, or too many fail. Failures are in the order of the plans.
+/// Runs plans on all cores until all are done, or too many fail. Failures are in the order of the
+/// plans.
 pub fn on_all_cores(
     guests: &Guests,
     jobs: usize,
@@ -83,7 +84,7 @@ pub fn on_all_cores(
                 Ok(report) => {
                     sums.add(&report);
                     if *twice {
-                        // Calls of the second run were made, too.
+                        // Count the calls of the second run too.
                         sums.answered += report.answered;
                     }
                 }
@@ -123,7 +124,7 @@ pub fn on_all_cores(
     )
 }
 
-/// Runs the seeds that were asked for; whether nothing was found.
+/// Runs the requested seeds. Returns `true` if there was no violation.
 pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
     let seeds = options.seeds.clone();
     if !options.json {

@@ -1,18 +1,19 @@
-//! Tells what happened before a violation, of the shortest run that still has one.
+//! Shrinks a failing run and prints the events that led to the violation.
 
 use crate::options::{Options, faults_text};
 use crate::range::{Failure, simulate};
 use crate::workloads::Kind;
 use bookshop_host::simulation::{Guests, Plan, Violation};
 
-/// Lines that are told of a violation.
+/// Number of event lines printed for a violation.
 const LINES: usize = 60;
-/// Lines that are told of a run if all of it is asked for: more than runs have, and about 100 MB.
+/// Line limit for a full event log: more than any run produces, and about 100 MB.
 const ALL_LINES: usize = 1_000_000;
-/// Shorter runs that are tried for each length.
+/// Fractions of the current run length to try when shrinking.
 const STEPS: [(u64, u64); 5] = [(1, 4), (1, 2), (3, 4), (7, 8), (19, 20)];
 
-/// Looks for a shorter run with fewer clients that fails too, and says what happened in it and how to see it again.
+/// Searches for a shorter failing run with fewer clients, then prints its events and the command to
+/// reproduce it.
 pub fn tell(guests: &Guests, options: &Options, failure: &Failure) {
     let lines = if options.story { ALL_LINES } else { LINES };
     let (plan, violation) = shorten(guests, failure, lines);
@@ -42,7 +43,7 @@ fn print_story(story: &[String]) {
     }
 }
 
-/// The shortest failing plan that is found, and what fails in it, with so many lines of the story.
+/// Returns the shortest failing plan found, and its violation with up to `lines` event lines.
 fn shorten(guests: &Guests, failure: &Failure, lines: usize) -> (Plan, Violation) {
     let mut best = (failure.plan.clone(), failure.violation.clone());
     let mut is_better = true;
@@ -79,12 +80,12 @@ fn shorten(guests: &Guests, failure: &Failure, lines: usize) -> (Plan, Violation
     };
     match simulate(guests, &told, failure.kind, false) {
         Err(violation) => (best.0, *violation),
-        // Two runs of it differ, which is what was found.
+        // The rerun passed, so the violation is that two runs differ.
         Ok(_) => best,
     }
 }
 
-/// Tells what happened in runs that went well.
+/// Prints the event logs of runs that passed.
 pub fn tell_all(guests: &Guests, plans: &[(Plan, Kind, bool)]) {
     for (plan, kind, _) in plans {
         let told = Plan {

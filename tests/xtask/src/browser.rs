@@ -1,4 +1,5 @@
-//! `cargo xtask test-browser`: uses the shop page and the console in Chromium as people do. The tests are in `tests/browser`.
+//! `cargo xtask test-browser`: end-to-end tests of the shop page and the console in Chromium. The
+//! tests are in `tests/browser`.
 
 use crate::command::{Stream, output, program, succeeds, watch};
 use crate::shop::Shop;
@@ -8,16 +9,16 @@ use anyhow::{Context, Result, bail};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Where the tests are.
+/// The directory of the tests.
 const FOLDER: &str = "tests/browser";
 
-/// Names that the browser has, the one of Debian first.
+/// Possible names of the browser executable, with Debian's first.
 const CHROMIUM: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
 
-/// Whether the pages do what people expect of them, by the tests that say so.
+/// Runs the browser tests and returns their totals.
 ///
 /// # Errors
-/// Node or the program is missing; the browser is missing and apt-get cannot install it.
+/// Node or the binary is missing, or the browser is missing and apt-get cannot install it.
 pub fn run(root: &Path) -> Result<Totals> {
     let chromium = chromium(root)?;
     let folder = install(root)?;
@@ -41,16 +42,16 @@ pub fn run(root: &Path) -> Result<Totals> {
     let is_ok = watch(tests, Stream::Output, |line| {
         totals += Totals::of_node(line).unwrap_or_default();
     })?;
-    // Some tests may not have got as far as being counted.
+    // The run may have failed before any test was counted.
     let is_said = is_ok || totals.failed > 0;
     totals.failed += u64::from(!is_said);
     Ok(totals)
 }
 
-/// Installs the tools for JavaScript if they are missing; returns the folder of their package.
+/// Installs the JavaScript tools if they are missing, and returns their package directory.
 ///
 /// # Errors
-/// Node is missing, or they cannot be installed.
+/// Node is missing, or the installation fails.
 pub fn install(root: &Path) -> Result<PathBuf> {
     let folder = root.join(FOLDER);
     if !is_installed(&folder)
@@ -61,13 +62,14 @@ pub fn install(root: &Path) -> Result<PathBuf> {
     Ok(folder)
 }
 
-/// Whether the installed packages are those of the lock file: npm keeps a copy of it beside them, without the tests' own entry.
+/// Returns whether the installed packages match the lock file. npm keeps a copy of it in
+/// `node_modules`, without the root package's entry.
 fn is_installed(folder: &Path) -> bool {
     let packages = |path: &str| {
         let text = fs::read_to_string(folder.join(path)).ok()?;
         let lock: serde_json::Value = serde_json::from_str(&text).ok()?;
         let mut packages = lock["packages"].as_object()?.clone();
-        // Optional ones are programs for each kind of machine, of which one is installed.
+        // Optional packages are per-platform binaries, only one of which is installed.
         packages.retain(|name, package| !name.is_empty() && package["optional"] != true);
         Some(packages)
     };
@@ -75,7 +77,7 @@ fn is_installed(folder: &Path) -> bool {
     wanted.is_some() && wanted == packages("node_modules/.package-lock.json")
 }
 
-/// The path of the browser, which Debian's package brings if there is none.
+/// Returns the browser's path. Installs Debian's package if no browser is found.
 fn chromium(root: &Path) -> Result<String> {
     if let Some(path) = find(root) {
         return Ok(path);

@@ -1,6 +1,8 @@
-//! `cargo xtask check-api`: asks the running shop everything that its OpenAPI description allows and forbids.
+//! `cargo xtask check-api`: tests the running shop with valid and invalid requests generated from
+//! its OpenAPI description.
 //!
-//! The asking is schemathesis's, from the Python Package Index, in an environment of its own below the target folder.
+//! Uses schemathesis from the Python Package Index, in a dedicated virtual environment under the
+//! target directory.
 
 use crate::command::{program, succeeds};
 use crate::python::{environment, text};
@@ -8,20 +10,21 @@ use crate::shop::Shop;
 use anyhow::Result;
 use std::path::Path;
 
-/// Which version, and what it needs to know.
+/// The directory with the schemathesis version and configuration.
 const FOLDER: &str = "tests/api";
 
-/// What it checks, by its description and how it is asked: the shop, and the interface for its operators.
+/// The OpenAPI description and schemathesis config of each target: the shop and the admin
+/// interface.
 const SHOP: [&str; 2] = ["components/frontend/openapi.yaml", "shop.toml"];
 const ADMIN: [&str; 2] = ["host/src/admin/openapi.json", "admin.toml"];
 
-/// How long it asks each, in seconds. Everything that it tries once takes less; the rest are random requests.
+/// Time per target, in seconds. The systematic cases take less, and random requests fill the rest.
 const TIME: &str = "60";
 
-/// Whether the shop and its hosts do what their descriptions say.
+/// Returns whether the shop and its hosts conform to their descriptions.
 ///
 /// # Errors
-/// Python 3 or the program is missing; schemathesis cannot be installed.
+/// Python 3 or the binary is missing, or schemathesis cannot be installed.
 pub fn run(root: &Path) -> Result<bool> {
     let environment = environment(root, "check-api", &format!("{FOLDER}/requirements.txt"))?;
     let shop = Shop::start(root, "shop")?;
@@ -41,7 +44,7 @@ pub fn run(root: &Path) -> Result<bool> {
             TIME,
             "--continue-on-failure",
         ];
-        // It keeps notes where it runs.
+        // Schemathesis writes files to its working directory.
         succeeds(program(&environment, text(&schemathesis)?, &arguments))
     };
     let is_shop_right = is_as_described(SHOP, &shop.url())?;

@@ -1,11 +1,11 @@
-//! Runs other programs, showing what is run.
+//! Runs external commands and prints their command lines.
 
 use anyhow::{Context, Result};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The cargo that runs this program, so that nested calls use the same toolchain.
+/// Builds a command for the cargo that runs xtask, so that nested calls use the same toolchain.
 pub fn cargo(root: &Path, arguments: &[&str]) -> Command {
     program(
         root,
@@ -14,11 +14,12 @@ pub fn cargo(root: &Path, arguments: &[&str]) -> Command {
     )
 }
 
-/// A program that runs in `root`.
+/// Builds a command that runs in `root`.
 pub fn program(root: &Path, name: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(name);
     command.args(arguments).current_dir(root);
-    // Set for this package by `cargo run`: build scripts of others would see them change, and run again each time when `cargo` and `cargo xtask` take turns.
+    // `cargo run` sets these for this package. Other packages' build scripts would see them change,
+    // and rerun whenever `cargo` and `cargo xtask` alternate.
     let of_this_package = |name: &str| {
         name.starts_with("CARGO_PKG_")
             || name.starts_with("CARGO_MANIFEST_")
@@ -31,7 +32,7 @@ pub fn program(root: &Path, name: &str, arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs to the end on this terminal; whether it succeeded.
+/// Runs a command to completion on this terminal, and returns whether it succeeded.
 pub fn succeeds(mut command: Command) -> Result<bool> {
     announce(&command);
     let status = command
@@ -40,7 +41,7 @@ pub fn succeeds(mut command: Command) -> Result<bool> {
     Ok(status.success())
 }
 
-/// Which stream [`watch`] looks at. The other one goes to this terminal as it is.
+/// The stream that [`watch`] captures. The other one goes to the terminal unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
     /// Standard output.
@@ -49,7 +50,8 @@ pub enum Stream {
     Error,
 }
 
-/// Runs to the end and repeats each line of one stream on this terminal after `each` saw it; whether it succeeded.
+/// Runs a command to completion, and returns whether it succeeded. Passes each line of `stream` to
+/// `each`, then prints it.
 pub fn watch(mut command: Command, stream: Stream, mut each: impl FnMut(&str)) -> Result<bool> {
     announce(&command);
     match stream {
@@ -68,7 +70,7 @@ pub fn watch(mut command: Command, stream: Stream, mut each: impl FnMut(&str)) -
         )),
     };
     for line in lines.split(b'\n') {
-        // A test may print anything, so not every line is UTF-8.
+        // A test may print anything, so a line may not be UTF-8.
         let line = String::from_utf8_lossy(&line.context("cannot read what the program prints")?)
             .into_owned();
         each(&line);
@@ -77,7 +79,7 @@ pub fn watch(mut command: Command, stream: Stream, mut each: impl FnMut(&str)) -
     Ok(child.wait()?.success())
 }
 
-/// What a program prints, if it can be run and succeeds.
+/// Returns a command's stdout, or `None` if it cannot run or fails.
 pub fn output(mut command: Command) -> Option<String> {
     let output = command.stderr(Stdio::null()).output().ok()?;
     output

@@ -4,7 +4,7 @@ use crate::command::{cargo, output, succeeds};
 use anyhow::{Result, bail};
 use std::path::Path;
 
-/// Whether every dependency is allowed.
+/// Returns whether every dependency is allowed.
 ///
 /// # Errors
 /// cargo-deny is not installed.

@@ -1,4 +1,5 @@
-//! `cargo xtask test deploy`: the packages, installed and run as operators do. The tests are in `tests/deploy`, whose README says what they need.
+//! `cargo xtask test deploy`: installs and runs the packages as an operator would. The tests are in
+//! `tests/deploy`, whose README lists their requirements.
 
 use crate::command::{program, succeeds};
 use crate::workspace::Workspace;
@@ -6,10 +7,10 @@ use crate::{package, python};
 use anyhow::Result;
 use std::path::Path;
 
-/// Whether all of them pass.
+/// Runs the tests and returns whether all pass.
 ///
 /// # Errors
-/// The packages cannot be made, or Python 3 is missing.
+/// The packages cannot be built, or Python 3 is missing.
 pub fn run(root: &Path) -> Result<bool> {
     if !package::run(root, &[])? {
         return Ok(false);

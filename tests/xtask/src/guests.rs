@@ -1,4 +1,5 @@
-//! Builds everything that runs inside the host: `components/*`, `tests/fixtures/*` and `tests/python/*`.
+//! Builds everything that runs inside the host: `components/*`, `tests/fixtures/*` and
+//! `tests/python/*`.
 
 use crate::command::{cargo, output, program, succeeds};
 use crate::python_guests;
@@ -6,18 +7,18 @@ use crate::workspace::Workspace;
 use anyhow::{Result, bail};
 use std::path::Path;
 
-/// What guests are compiled to.
+/// The compilation target of guests.
 const TARGET: &str = "wasm32-wasip2";
-/// That of the consensus engine, which is built as part of the host.
+/// The compilation target of the Raft component, which is built as part of the host.
 const ENGINE_TARGET: &str = "wasm32-unknown-unknown";
 
-/// How they are compiled.
+/// The cargo profile of guests.
 const PROFILE: &str = "component";
 
-/// Builds every guest; whether all of them compiled.
+/// Builds every guest and returns whether all compiled.
 ///
 /// # Errors
-/// The target is missing and cannot be added; cargo cannot be run; Python 3 is missing.
+/// The target is missing and cannot be added, cargo cannot be run, or Python 3 is missing.
 pub fn build(root: &Path) -> Result<bool> {
     ensure_targets(root)?;
     let workspace = Workspace::read(root)?;
@@ -30,13 +31,13 @@ pub fn build(root: &Path) -> Result<bool> {
     python_guests::build(root, &target, &target.join(TARGET).join(PROFILE))
 }
 
-/// Builds one guest in Rust; whether it compiled.
+/// Builds one Rust guest and returns whether it compiled.
 ///
 /// # Errors
 /// Cargo cannot be run.
 pub fn build_one(root: &Path, guest: &str) -> Result<bool> {
-    // One at a time: what is built together shares the features of its dependencies, so the bytes of a component,
-    // and with them its digest, would depend on what else is built.
+    // Build one at a time. Cargo unifies the features of packages built together, so a component's
+    // bytes and digest would depend on what else is built.
     let arguments = [
         "build",
         "--target",
@@ -49,10 +50,10 @@ pub fn build_one(root: &Path, guest: &str) -> Result<bool> {
     succeeds(cargo(root, &arguments))
 }
 
-/// Adds the WebAssembly targets to the toolchain if they are not there.
+/// Adds the WebAssembly targets to the toolchain if they are missing.
 ///
 /// # Errors
-/// One is missing and rustup is not there or fails.
+/// A target is missing, and rustup is unavailable or fails.
 pub fn ensure_targets(root: &Path) -> Result<()> {
     [TARGET, ENGINE_TARGET]
         .into_iter()

@@ -1,6 +1,6 @@
-//! Checks of this repository, run as `cargo xtask COMMAND`.
+//! Repository checks, run as `cargo xtask COMMAND`.
 //!
-//! The commands are independent of the host: nothing here depends on its code, so a host that does not compile can still be checked.
+//! Nothing here depends on the host's code, so the checks still run when the host does not compile.
 
 mod browser;
 mod check_api;
@@ -51,7 +51,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Whether everything that was asked for is as it should be.
+/// Runs the requested command and returns whether it passed.
 fn run() -> Result<bool> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
@@ -80,7 +80,8 @@ fn run() -> Result<bool> {
     }
 }
 
-/// The folder that this program was built from; `cargo xtask` works in every folder below it.
+/// Returns the repository root that xtask was built from, so that `cargo xtask` works in any
+/// subdirectory.
 fn root() -> Result<PathBuf> {
     let manifest = std::env::var_os("CARGO_MANIFEST_DIR").context("start it as `cargo xtask`")?;
     let root = PathBuf::from(manifest)

@@ -1,6 +1,8 @@
-//! `cargo xtask test-metrics`: the metrics of a running shop as Prometheus sees them, with the alerts and the dashboard of `config`.
+//! `cargo xtask test-metrics`: checks a running shop's metrics with Prometheus, together with the
+//! alerts and the dashboard in `config`.
 //!
-//! Prometheus is Debian's, unpacked below the target folder: nothing is installed on the machine, and no service of it starts.
+//! Debian's Prometheus package is unpacked under the target directory. Nothing is installed on the
+//! machine, and no system service starts.
 
 use crate::command::{output, program, succeeds};
 use crate::python::text;
@@ -14,21 +16,21 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-/// What Prometheus is started with, but for the addresses.
+/// The Prometheus configuration. Its addresses are replaced before use.
 const CONFIG: &str = "config/prometheus/prometheus.yml";
-/// The tests of the alerts.
+/// Unit tests of the alert rules.
 const ALERTS: &str = "config/prometheus/alerts_test.yml";
-/// The dashboard for Grafana.
+/// The Grafana dashboard.
 const DASHBOARD: &str = "config/grafana/bookshop.json";
 
-/// Longest time until everything was scraped often enough, on a machine that does other things as well.
+/// Maximum wait for enough scrapes, on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(180);
 const ASK_EVERY: Duration = Duration::from_millis(500);
 
-/// Whether Prometheus takes the metrics, the alerts and the dashboard for what they are meant to be.
+/// Returns whether the metrics, alerts and dashboard work as intended in Prometheus.
 ///
 /// # Errors
-/// There is no Prometheus and apt-get cannot fetch it; the shop or Prometheus does not start.
+/// Prometheus is missing and apt-get cannot fetch it, or the shop or Prometheus does not start.
 pub fn run(root: &Path) -> Result<bool> {
     let folder = std::path::absolute(Workspace::read(root)?.target())?.join("prometheus");
     let tools = tools(root, &folder)?;
@@ -71,7 +73,7 @@ pub fn run(root: &Path) -> Result<bool> {
         output(program(root, promtool, &query)).filter(|answer| !answer.trim().is_empty())
     };
     for expression in expressions(root)? {
-        // A figure that nothing was said of yet is not there yet.
+        // A metric does not exist until it is first reported.
         let begin = Instant::now();
         let mut answer = asks(&expression);
         while answer.is_none() && begin.elapsed() < PATIENCE {
@@ -87,7 +89,7 @@ pub fn run(root: &Path) -> Result<bool> {
     Ok(is_right)
 }
 
-/// The folder with `prometheus` and `promtool`.
+/// Returns the directory with `prometheus` and `promtool`.
 fn tools(root: &Path, folder: &Path) -> Result<PathBuf> {
     let installed = output(program(
         root,
@@ -111,14 +113,14 @@ fn tools(root: &Path, folder: &Path) -> Result<PathBuf> {
     Ok(tools)
 }
 
-/// A running Prometheus. It ends when this is dropped.
+/// A running Prometheus, killed on drop.
 struct Prometheus {
     process: Child,
     url: String,
 }
 
 impl Prometheus {
-    /// Starts one that scrapes the hosts of the shop every second, with nothing that an earlier one kept.
+    /// Starts Prometheus with empty storage, scraping the shop's hosts every second.
     fn start(root: &Path, folder: &Path, tools: &Path, shop: &Shop) -> Result<Self> {
         let mut config = fs::read_to_string(root.join(CONFIG))?
             .replace("scrape_interval: 15s", "scrape_interval: 1s")
@@ -156,13 +158,14 @@ impl Prometheus {
 
 impl Drop for Prometheus {
     fn drop(&mut self) {
-        // If it has ended by itself, there is nothing left to do.
+        // If the process has already exited, there is nothing to do.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-/// What has to have figures: every host is there, and every panel of the dashboard shows something.
+/// Returns the expressions that must have data: that every host is up, and those of every dashboard
+/// panel.
 fn expressions(root: &Path) -> Result<Vec<String>> {
     let text = fs::read_to_string(root.join(DASHBOARD))?;
     let dashboard: Value = serde_json::from_str(&text).context("the dashboard is no JSON")?;
@@ -173,7 +176,7 @@ fn expressions(root: &Path) -> Result<Vec<String>> {
     let shown = targets
         .flatten()
         .filter_map(|target| target["expr"].as_str());
-    // What Grafana puts in their places.
+    // Substitute the variables as Grafana would.
     let shown = shown.map(|it| {
         it.replace("$__rate_interval", "10s")
             .replace("$service", ".*")

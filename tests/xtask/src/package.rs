@@ -1,6 +1,7 @@
-//! `cargo xtask package`: what people install. Everything is made with tools that every Debian has, and is the same bytes each time.
+//! `cargo xtask package`: builds the installable packages. The build is reproducible and only uses
+//! tools that every Debian system has.
 //!
-//! One program for all of it: built with the shop inside, and stripped.
+//! All packages share one stripped binary with the shop embedded.
 
 mod crates;
 mod debian;
@@ -12,13 +13,13 @@ use anyhow::{Context, Result, bail};
 use program::Program;
 use std::path::{Path, PathBuf};
 
-/// What there is to be made.
+/// The available package kinds.
 const KINDS: [&str; 4] = ["tarball", "deb", "image", "crate"];
 
-/// Makes those that are named, or all of them.
+/// Builds the named package kinds, or all of them.
 ///
 /// # Errors
-/// There is no such kind, something does not compile, or a tool is missing.
+/// A kind is unknown, something does not compile, or a tool is missing.
 pub fn run(root: &Path, kinds: &[&str]) -> Result<bool> {
     if let Some(kind) = kinds.iter().find(|kind| !KINDS.contains(*kind)) {
         bail!("there is no {kind}; there are {}", KINDS.join(", "));
@@ -41,7 +42,7 @@ pub fn run(root: &Path, kinds: &[&str]) -> Result<bool> {
     Ok(true)
 }
 
-/// An empty folder.
+/// Creates or clears a directory.
 fn empty(folder: PathBuf) -> Result<PathBuf> {
     if folder.exists() {
         std::fs::remove_dir_all(&folder)?;
@@ -50,7 +51,7 @@ fn empty(folder: PathBuf) -> Result<PathBuf> {
     Ok(folder)
 }
 
-/// Copies a file, or a folder with all that is in it.
+/// Copies a file, or a directory recursively.
 fn copy(from: &Path, to: &Path) -> Result<()> {
     let context = || format!("cannot copy {}", from.display());
     if from.is_dir() {

@@ -1,4 +1,5 @@
-//! Programs from the Python Package Index, each in an environment of its own below the target folder.
+//! Tools from the Python Package Index, each in a dedicated virtual environment under the target
+//! directory.
 
 use crate::command::{program, succeeds};
 use crate::workspace::Workspace;
@@ -6,10 +7,11 @@ use anyhow::{Context, Result, bail};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The environment `name` with what `requirements`, a file of the repository, asks for. It is made if it is not there.
+/// Returns the virtual environment `name` with the packages in `requirements`, a file in the
+/// repository. Creates it if necessary.
 ///
 /// # Errors
-/// Python 3 or its `venv` is missing; the packages cannot be installed.
+/// Python 3 or its `venv` is missing, or the packages cannot be installed.
 pub fn environment(root: &Path, name: &str, requirements: &str) -> Result<PathBuf> {
     let target = std::path::absolute(Workspace::read(root)?.target())?;
     let environment = target.join(name);
@@ -47,10 +49,10 @@ pub fn environment(root: &Path, name: &str, requirements: &str) -> Result<PathBu
     Ok(environment)
 }
 
-/// A path as an argument.
+/// Converts a path to a command argument.
 ///
 /// # Errors
-/// It is not UTF-8.
+/// The path is not UTF-8.
 pub fn text(path: &Path) -> Result<&str> {
     path.to_str()
         .context("the path of the repository is not UTF-8")

@@ -1,4 +1,5 @@
-//! Builds the guests in `tests/python`, with componentize-py, into the folder of the other guests.
+//! Builds the guests in `tests/python` with componentize-py, into the same directory as the other
+//! guests.
 
 use crate::command::{program, succeeds};
 use crate::python::{environment, text};
@@ -6,17 +7,17 @@ use anyhow::{Context, Result};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Where they are, and which componentize-py they need.
+/// The directory with the guests and the required componentize-py version.
 const FOLDER: &str = "tests/python";
 
-/// The interfaces of the host, in the view for functions that are not `async` themselves.
+/// The synchronous view of the host's interfaces.
 const PLATFORM: &str = "wit/sync/platform";
 
-/// A guest: a folder with `app.py`, and its interfaces in `wit`.
+/// A guest: a directory with `app.py`, and its interfaces in `wit`.
 struct Guest {
     folder: &'static str,
     world: &'static str,
-    /// The file that it becomes.
+    /// The output file name.
     component: &'static str,
 }
 
@@ -26,7 +27,7 @@ const GUESTS: [Guest; 1] = [Guest {
     component: "counter_python.wasm",
 }];
 
-/// Builds those that changed since they were built last; whether all could be built.
+/// Builds the guests that changed since their last build, and returns whether all succeeded.
 ///
 /// # Errors
 /// Python 3 is missing, or componentize-py cannot be installed.
@@ -50,7 +51,7 @@ pub fn build(root: &Path, target: &Path, components: &Path) -> Result<bool> {
 fn componentize(root: &Path, guest: &Guest, built: &Path, component: &Path) -> Result<bool> {
     let requirements = format!("{FOLDER}/requirements.txt");
     let componentize = environment(root, "componentize-py", &requirements)?;
-    // Built in a copy: Python leaves its byte code beside what it reads.
+    // Build in a copy, because Python writes bytecode next to its sources.
     let source = built.join("source");
     fs::create_dir_all(&source).with_context(|| format!("cannot make {}", source.display()))?;
     let app = root.join(FOLDER).join(guest.folder).join("app.py");
@@ -80,13 +81,13 @@ fn componentize(root: &Path, guest: &Guest, built: &Path, component: &Path) -> R
     if !succeeds(command)? {
         return Ok(false);
     }
-    // Renamed into place, so that nobody reads half of it.
+    // Rename into place, so that readers never see a partial file.
     fs::rename(&made, component)
         .with_context(|| format!("cannot write {}", component.display()))?;
     Ok(true)
 }
 
-/// Everything that a guest is made of, as one text.
+/// Returns all inputs of a guest, concatenated.
 fn inputs(root: &Path, guest: &Guest) -> Result<String> {
     let folder = root.join(FOLDER);
     let mut files = vec![

@@ -1,4 +1,5 @@
-//! `cargo xtask test released`: data, commands, components and programs of earlier releases, with the program of this checkout.
+//! `cargo xtask test released`: checks the current binary against the data, commands, components
+//! and clients of earlier releases.
 
 use crate::command::{Stream, program, watch};
 use crate::shop::Shop;
@@ -8,22 +9,24 @@ use anyhow::Result;
 use std::path::Path;
 use std::process::Command;
 
-/// The releases, oldest first. The `check.py` in each one's folder opens its data and uses its commands and routes.
+/// The releases, oldest first. The `check.py` in each release's directory opens its data and
+/// exercises its commands and routes.
 const RELEASES: [&str; 2] = ["f895dda", "88d37bd"];
 
-/// The package of the program that is written against the release's client.
+/// The package of the client program that is written against the released client library.
 pub const CLIENT: &str = "released-program";
 
-/// Whether a path, relative to the repository, is the folder of a release. These folders never change, so no style rule applies to them.
+/// Returns whether a repository-relative path is a release's directory. These directories never
+/// change, so no style rule applies to them.
 pub fn is_release_folder(path: &str) -> bool {
     path.strip_prefix("tests/released/")
         .is_some_and(|name| RELEASES.contains(&name))
 }
 
-/// How many things work as they did, and how many do not. Everything is built.
+/// Runs the compatibility checks and returns their totals. Everything must already be built.
 ///
 /// # Errors
-/// Python 3 or a program is missing.
+/// Python 3 or a binary is missing.
 pub fn run(root: &Path) -> Result<Totals> {
     let release = Workspace::read(root)?.target().join("release");
     let host = release.join(PROGRAM);
@@ -42,7 +45,7 @@ pub fn run(root: &Path) -> Result<Totals> {
     Ok(totals)
 }
 
-/// Each check ends with `N passed, N failed`.
+/// Runs a check and parses its final `N passed, N failed` line.
 fn count(command: Command) -> Result<Totals> {
     let mut last = None;
     let ok = watch(command, Stream::Output, |line| {

@@ -1,11 +1,12 @@
-//! `cargo xtask test scripts`: linters for all Python and JavaScript, types of their sources, and the unit tests of services in other languages than Rust.
+//! `cargo xtask test scripts`: lints and type-checks all Python and JavaScript, and runs the unit
+//! tests of services not written in Rust.
 
 use crate::command::{program, succeeds};
 use crate::{browser, python};
 use anyhow::Result;
 use std::path::Path;
 
-/// Each is checked by itself: their modules have the same names.
+/// Checked separately, because their module names collide.
 const PYTHON_SOURCES: [&str; 5] = [
     "components/languages/fraud-detection",
     "components/languages/wish-list",
@@ -14,7 +15,7 @@ const PYTHON_SOURCES: [&str; 5] = [
     "host/templates/python/live.py",
 ];
 
-/// Folders of `components/languages`, and what tests them.
+/// Directories in `components/languages`, with their test commands.
 const UNIT_TESTS: [(&str, &str, &[&str]); 4] = [
     ("fraud-detection", "python3", &["-m", "unittest"]),
     ("wish-list", "python3", &["-m", "unittest"]),
@@ -22,7 +23,7 @@ const UNIT_TESTS: [(&str, &str, &[&str]); 4] = [
     ("shipping-rates", "go", &["test", "./rates"]),
 ];
 
-/// Whether nothing was found.
+/// Runs all checks and returns whether they passed.
 ///
 /// # Errors
 /// Python 3, Node or Go is missing, or the linters cannot be installed.

@@ -1,6 +1,7 @@
-//! The shop as a user starts it, for checks that talk to it from outside.
+//! Starts the shop as a user would, for black-box checks.
 //!
-//! It is the built program with the shop's own cluster file on ports of its own, so that it disturbs no shop that is already running.
+//! Runs the built binary with the shop's cluster file on free ports, so that it does not disturb a
+//! shop that is already running.
 
 use crate::workspace::Workspace;
 use anyhow::{Context, Result, bail};
@@ -11,19 +12,19 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// What to run: the shop of the README.
+/// The cluster file of the README's shop.
 const CLUSTER: &str = "config/cluster.toml";
 
-/// How every address of that file begins.
+/// The prefix of every address in that file.
 const ADDRESS: &str = "\"127.0.0.1:";
 
-/// Longest time until it serves. The first start builds the components.
+/// Startup timeout. The first start builds the components.
 const START_MAX: Duration = Duration::from_secs(600);
 
-/// How often it is asked meanwhile.
+/// Polling interval during startup.
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
-/// A running shop. It ends when this is dropped.
+/// A running shop, killed on drop.
 pub struct Shop {
     process: Child,
     address: SocketAddr,
@@ -32,10 +33,11 @@ pub struct Shop {
 }
 
 impl Shop {
-    /// Starts it and waits until its first host serves. What it keeps and prints goes to the folder `name` of the target folder.
+    /// Starts the shop and waits until its first host serves. Its data and log go to the
+    /// subdirectory `name` of the target directory.
     ///
     /// # Errors
-    /// The program is not built; it ended before it served, or did not serve within ten minutes.
+    /// The binary is not built, exits before it serves, or does not serve within ten minutes.
     pub fn start(root: &Path, name: &str) -> Result<Self> {
         let target = Workspace::read(root)?.target().to_owned();
         let program = target.join("release").join(crate::workspace::PROGRAM);
@@ -69,22 +71,22 @@ impl Shop {
         Ok(shop)
     }
 
-    /// Where it serves.
+    /// Returns the shop's URL.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// Where programs call its functions.
+    /// Returns the first host's API address.
     pub fn api(&self) -> SocketAddr {
         self.api
     }
 
-    /// Where operators ask it, and open its console.
+    /// Returns the first host's admin address, which also serves the console.
     pub fn admin(&self) -> SocketAddr {
         self.admins[0]
     }
 
-    /// The same of each of its hosts.
+    /// Returns the admin addresses of all hosts.
     pub fn admins(&self) -> &[SocketAddr] {
         &self.admins
     }
@@ -118,13 +120,15 @@ impl Shop {
 
 impl Drop for Shop {
     fn drop(&mut self) {
-        // Its hosts end as soon as it is gone. If it has ended by itself, there is nothing left to do.
+        // The hosts exit as soon as this process is gone. If it has already exited, there is
+        // nothing to do.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-/// Removes what the hosts of an earlier time kept: a cluster with a state of its own would first come up on the ports of then. Compiled components stay.
+/// Deletes the hosts' data from an earlier run, except for compiled components. A cluster with
+/// stored control state would first start on that run's ports.
 fn forget(data: &Path) -> std::io::Result<()> {
     let entries = match fs::read_dir(data) {
         Ok(entries) => entries,
@@ -140,16 +144,17 @@ fn forget(data: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Writes the shop's cluster file with other ports, and returns its path, where its first host will serve customers and programs, and where its hosts will serve
-/// operators.
+/// Writes the shop's cluster file with free ports. Returns its path, the first host's HTTP and API
+/// addresses, and all hosts' admin addresses.
 ///
-/// It lies in a folder directly below the root, as the original does: that is how the program finds the workspace to build from.
+/// Like the original, the file is in a directory directly below the root. The binary relies on this
+/// to find the workspace to build from.
 fn on_free_ports(root: &Path, name: &str) -> Result<(PathBuf, [SocketAddr; 2], Vec<SocketAddr>)> {
     let original = root.join(CLUSTER);
     fs::create_dir_all(root.join("target")).context("cannot make the folder target")?;
     let text = fs::read_to_string(&original)
         .with_context(|| format!("cannot read {}", original.display()))?;
-    // Held together, so that no two are the same.
+    // Hold all listeners at the same time, so that the ports are distinct.
     let held: Vec<TcpListener> = (0..text.matches(ADDRESS).count())
         .map(|_| TcpListener::bind("127.0.0.1:0"))
         .collect::<Result<_, _>>()
@@ -162,7 +167,7 @@ fn on_free_ports(root: &Path, name: &str) -> Result<(PathBuf, [SocketAddr; 2], V
     let path = root.join(format!("target/{name}.toml"));
     fs::write(&path, with_ports(&text, &ports))
         .with_context(|| format!("cannot write {}", path.display()))?;
-    // The file has them in the order `http`, `peer`, `api`, `admin`.
+    // The file lists addresses in the order `http`, `peer`, `api`, `admin`.
     let [http, _, api, _, ..] = addresses[..] else {
         bail!("the shop's first host lacks an address");
     };
@@ -170,7 +175,7 @@ fn on_free_ports(root: &Path, name: &str) -> Result<(PathBuf, [SocketAddr; 2], V
     Ok((path, [http, api], admins))
 }
 
-/// Replaces the port of each address, in the order of the text.
+/// Replaces the port of each address, in order of appearance.
 fn with_ports(text: &str, ports: &[u16]) -> String {
     let mut parts = text.split(ADDRESS);
     let mut replaced = parts.next().unwrap_or_default().to_owned();

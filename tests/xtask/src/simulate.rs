@@ -8,7 +8,7 @@ use crate::workspace::{PROGRAM, Workspace};
 use anyhow::Result;
 use std::path::Path;
 
-/// What is simulated unless the command line names something else.
+/// The default cluster file to simulate.
 const CONFIG: &str = "tests/simulation/shop.toml";
 const COMPONENTS: [&str; 9] = [
     "orders",
@@ -23,7 +23,8 @@ const COMPONENTS: [&str; 9] = [
 ];
 const PACKAGE: &str = "simulation";
 
-/// What `cargo xtask test` runs: enough to find what breaks often, in a few minutes. Of the seeds a quarter has one host.
+/// The runs of `cargo xtask test`: enough to find common failures in a few minutes. A quarter of
+/// the seeds use one host.
 const USUAL: [&[&str]; 4] = [
     &["--seeds", "0..150"],
     &["--seeds", "0..30", "--workload", "partitions"],
@@ -38,7 +39,8 @@ const ALL: [&[&str]; 4] = [
     &["--mutants"],
 ];
 
-/// Runs it with arguments of the command line, of which `--config FILE` is another application; whether nothing was found.
+/// Runs the simulation with these arguments, and returns whether it passed. `--config FILE` selects
+/// another application.
 ///
 /// # Errors
 /// Cargo cannot be run.
@@ -59,7 +61,7 @@ pub fn run(root: &Path, arguments: &[&str]) -> Result<bool> {
     succeeds(simulation(root, &workspace, config, &others))
 }
 
-/// What of it every change has to pass. The components are built.
+/// Runs the simulations that every change must pass. The components must already be built.
 ///
 /// # Errors
 /// Cargo or the simulation cannot be run.
@@ -83,7 +85,7 @@ pub fn test(root: &Path, extent: Extent) -> Result<Totals> {
         })?;
         let mut found = found.unwrap_or_default();
         if !ok && found.failed == 0 {
-            // It ended without saying so.
+            // The simulation failed without reporting a failure.
             found.failed = 1;
         }
         totals += found;
@@ -100,7 +102,7 @@ fn build(root: &Path) -> Result<bool> {
     build_simulation(root)
 }
 
-/// The program too: it compiles components.
+/// Also builds the host binary, which compiles the components.
 fn build_simulation(root: &Path) -> Result<bool> {
     succeeds(cargo(
         root,

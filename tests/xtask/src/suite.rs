@@ -1,6 +1,8 @@
-//! `cargo xtask test`: every check of this repository, in an order that keeps all cores busy, and how long each took.
+//! `cargo xtask test`: runs every check in an order that keeps all cores busy, and reports how long
+//! each took.
 //!
-//! Guests are built beside what is native; all else has the machine for itself. [`Step`] says what each is; each can also be run by itself.
+//! Guests are built in parallel with the native code. Every other step has the machine to itself.
+//! [`Step`] describes the steps, each of which can also run alone.
 
 mod beside;
 mod features;
@@ -17,19 +19,19 @@ use std::path::Path;
 use std::time::Instant;
 use steps::Step;
 
-/// How much is tried.
+/// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// After a change of one file: some minutes, once everything was compiled.
+    /// For a change to one file. Takes a few minutes once everything is compiled.
     Quick,
-    /// What every change has to pass.
+    /// The checks that every change must pass.
     Usual,
-    /// What rarely finds anything new as well: hours.
+    /// Also the checks that rarely find anything new. Takes hours.
     All,
 }
 
 impl Extent {
-    /// How it is asked for.
+    /// Returns the command-line flag that selects this extent.
     fn flag(self) -> Option<&'static str> {
         match self {
             Self::Quick => Some("--quick"),
@@ -39,14 +41,15 @@ impl Extent {
     }
 }
 
-/// Steps of which those of `here` run one after another, and those of `beside` at the same time.
+/// A group of steps. Those in `here` run sequentially, in parallel with those in `beside`.
 struct Stage {
     here: &'static [Step],
     beside: &'static [Step],
 }
 
-/// Compiling comes first: linking guests uses one core, and so leaves the other to what is native. Then comes what computes without looking at a clock.
-/// Hosts have the machine for themselves, as people who look at a page do.
+/// Compilation comes first: linking guests uses one core, which leaves the other for native code.
+/// CPU-bound steps that are not timing-sensitive follow. Host and browser tests have the machine to
+/// themselves.
 const USUAL: [Stage; 2] = [
     Stage {
         here: &[
@@ -77,12 +80,15 @@ const QUICK: [Stage; 1] = [Stage {
     beside: &[],
 }];
 
-/// Runs all steps, or those that are named, and prints what each took and, as the last line, how many tests passed and failed.
+/// Runs all steps or the named ones. Prints each step's duration and, as the last line, how many
+/// tests passed and failed.
 ///
-/// Steps after a failed one run too. One that is no test counts only when it fails, as one.
+/// Later steps still run after a failure. A step without tests only counts if it fails, as one
+/// failure.
 ///
 /// # Errors
-/// There is no step of a name; the WebAssembly target is missing and cannot be added; a manifest is wrong.
+/// A step name is unknown, the WebAssembly target is missing and cannot be added, or a manifest is
+/// invalid.
 pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
     guests::ensure_targets(root)?;
     let workspace = Workspace::read(root)?;
@@ -110,7 +116,7 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
             finished.extend(stage.here.iter().map(|step| here(*step)));
             finished.extend(beside.finish()?);
         }
-        // It compiles the program twice more, and needs root.
+        // This step compiles the binary two more times, and needs root.
         if extent == Extent::All {
             finished.push(here(Step::Deploy));
         }

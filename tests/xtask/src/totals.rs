@@ -1,21 +1,23 @@
-//! How many tests passed and failed, read off what the test runner prints.
+//! Parses the counts of passed and failed tests from the output of test runners.
 
 use std::fmt;
 use std::ops::AddAssign;
 
-/// Numbers of tests.
+/// Test counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// Ran and were as expected.
+    /// Tests that passed.
     pub passed: u64,
-    /// Ran and were not, or could not run.
+    /// Tests that failed or could not run.
     pub failed: u64,
 }
 
 impl Totals {
-    /// Reads the line that `cargo test` prints at the end of each test binary; none for any other line.
+    /// Parses the line that `cargo test` prints at the end of each test binary. Returns `None` for
+    /// any other line.
     ///
-    /// `test result: FAILED. 3 passed; 1 failed; 0 ignored; 0 measured; 0 filtered out; finished in 0.01s`
+    /// `test result: FAILED. 3 passed; 1 failed; 0 ignored; 0 measured; 0 filtered out; finished in
+    /// 0.01s`
     pub fn of_cargo_test(line: &str) -> Option<Self> {
         let counts = line.strip_prefix("test result: ")?;
         Some(Self {
@@ -24,9 +26,10 @@ impl Totals {
         })
     }
 
-    /// Reads the line that cargo-nextest prints at its end; none for any other line.
+    /// Parses the final line of cargo-nextest. Returns `None` for any other line.
     ///
-    /// `Summary [   0.01s] 4 tests run: 3 passed (1 slow), 1 failed, 2 skipped`; after an interruption `2/4 tests run`.
+    /// `Summary [   0.01s] 4 tests run: 3 passed (1 slow), 1 failed, 2
+    /// skipped`; after an interruption `2/4 tests run`.
     pub fn of_nextest(line: &str) -> Option<Self> {
         let (_, counts) = line
             .trim_start()
@@ -35,14 +38,15 @@ impl Totals {
         let run =
             number_before(counts, "tests run:").or_else(|| number_before(counts, "test run:"))?;
         let passed = number_before(counts, "passed").unwrap_or(0);
-        // Timed out, not executable, leaked with a failure: whatever ran and did not pass.
+        // Count every test that ran and did not pass: timed out, not executable, or leaked with a
+        // failure.
         Some(Self {
             passed,
             failed: run.saturating_sub(passed),
         })
     }
 
-    /// Reads a line of those with which the runner of Node ends; none for any other line.
+    /// Parses a summary line of Node's test runner. Returns `None` for any other line.
     ///
     /// `ℹ pass 42`, and `ℹ fail 1` or `ℹ cancelled 1`
     pub fn of_node(line: &str) -> Option<Self> {
@@ -57,7 +61,7 @@ impl Totals {
         Some(totals)
     }
 
-    /// Reads the last line of a suite, `3 passed, 1 failed`; none for any other line.
+    /// Parses the last line of a suite, `3 passed, 1 failed`. Returns `None` for any other line.
     pub fn of_suite(line: &str) -> Option<Self> {
         let (passed, failed) = line.strip_suffix(" failed")?.split_once(" passed, ")?;
         Some(Self {
@@ -66,7 +70,7 @@ impl Totals {
         })
     }
 
-    /// Reads the last line of the simulation; none for any other line.
+    /// Parses the last line of the simulation. Returns `None` for any other line.
     ///
     /// `simulation result: 200 passed; 0 failed`
     pub fn of_simulation(line: &str) -> Option<Self> {
@@ -78,7 +82,7 @@ impl Totals {
     }
 }
 
-/// The number that stands directly before `word`; of `2/4` the first part.
+/// Returns the number directly before `word`. For `2/4`, returns the first part.
 fn number_before(text: &str, word: &str) -> Option<u64> {
     let (before, _) = text.split_once(word)?;
     before

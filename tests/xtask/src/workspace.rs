@@ -1,20 +1,20 @@
-//! The packages of the workspace, as cargo knows them.
+//! The workspace's packages, from `cargo metadata`.
 
 use crate::command::{cargo, output};
 use anyhow::{Context, Result};
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
-/// The package of the program.
+/// The package of the host binary.
 pub const PROGRAM: &str = "bookshop-host";
 
-/// Packages that are part of the program, which builds them itself.
+/// Packages that the host builds and embeds itself.
 const EMBEDDED: [&str; 3] = ["control", "raft-engine", "store"];
 
-/// Folders of packages that are compiled to WebAssembly.
+/// Directories of packages that compile to WebAssembly.
 const GUESTS: [&str; 2] = ["components", "tests/fixtures"];
 
-/// The packages, in the order of the workspace.
+/// The packages, in workspace order.
 #[derive(Debug, Deserialize)]
 pub struct Workspace {
     packages: Vec<Package>,
@@ -43,10 +43,10 @@ struct Target {
 }
 
 impl Workspace {
-    /// Asks cargo.
+    /// Runs `cargo metadata`.
     ///
     /// # Errors
-    /// A manifest is wrong.
+    /// A manifest is invalid.
     pub fn read(root: &Path) -> Result<Self> {
         let printed = output(cargo(
             root,
@@ -61,12 +61,12 @@ impl Workspace {
         serde_json::from_str(metadata).context("cannot read what `cargo metadata` prints")
     }
 
-    /// The folder that cargo builds into.
+    /// Returns cargo's target directory.
     pub fn target(&self) -> &Path {
         &self.target_directory
     }
 
-    /// The version of a package.
+    /// Returns the version of a package.
     ///
     /// # Errors
     /// There is no such package.
@@ -76,8 +76,9 @@ impl Workspace {
         Ok(&package.version)
     }
 
-    /// Packages that become components: libraries that export, and programs, which are daemons. Not the consensus engine, which is part of the host and
-    /// built with it.
+    /// Returns the packages that become components: libraries with exports, and binaries, which are
+    /// daemons. Excludes embedded packages such as the Raft component, which are built with the
+    /// host.
     pub fn guests(&self) -> Vec<&str> {
         let folders = GUESTS.map(|folder| self.workspace_root.join(folder));
         let is_guest = |package: &&Package| {
@@ -99,10 +100,12 @@ impl Workspace {
             .collect()
     }
 
-    /// All packages in two groups: the program with those that depend on it and those that it depends on, and the rest.
+    /// Splits all packages into two groups: the host with its dependents and dependencies, and the
+    /// rest.
     ///
-    /// What is built together shares the features of its dependencies. Apart, the first group needs the very engine that
-    /// `cargo run` compiles; together with the rest it would be compiled a second time.
+    /// Cargo unifies the features of packages built together. Built alone, the first group reuses
+    /// the wasmtime build of `cargo run`. Built with the rest, it would compile wasmtime a second
+    /// time.
     pub fn groups(&self) -> [Vec<&str>; 2] {
         let depends = |package: &Package, name: &str| {
             let mut names = package.dependencies.iter().map(|needed| &needed.name);

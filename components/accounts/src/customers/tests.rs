@@ -9,7 +9,7 @@ fn at(database: &Map, now_ms: u64) -> Customers<&Map> {
     Customers { database, now_ms }
 }
 
-/// Registers Ann, and returns the token of her session.
+/// Registers Ann and returns her session token.
 pub fn ann(database: &Map) -> String {
     let customers = at(database, 0);
     let registered = customers.register(" Ann ", "Ann@example.com", PASSWORD, ([1; 16], [1; 32]));
@@ -58,7 +58,7 @@ fn there_is_a_bound_to_accounts() {
     assert_eq!(refused, Err(no_room(1)));
 }
 
-/// What so many log-ins at the same time come to.
+/// Runs one concurrent login per password and returns the outcomes.
 fn log_in(database: &Map, now_ms: u64, contact: &str, passwords: &[&str]) -> Vec<String> {
     let call = |password: &&str| {
         let password = (*password).to_owned();
@@ -88,7 +88,7 @@ fn the_right_password_logs_in_however_the_address_is_written() {
     );
 }
 
-/// Whether there is an account or not.
+/// Applies whether or not the account exists.
 #[test]
 fn guesses_side_by_side_count_and_what_comes_after_the_lock_learns_nothing() {
     let database = Map::default();
@@ -139,7 +139,7 @@ fn guessers_do_not_lock_out_a_client_that_has_logged_in_before() {
     assert_eq!(again(PASSWORD, &token), Ok(()));
     let forged = Token::new(AccountKey::of("ann@example.com"), [9; 32]);
     assert_eq!(again(PASSWORD, &forged.to_text()), locked);
-    // A stolen token is good for five guesses.
+    // A stolen token allows five guesses.
     for _ in 0..5 {
         assert_eq!(
             again("wrong horse", &token),

@@ -1,4 +1,4 @@
-//! A database in a map, and calls that run side by side on it.
+//! An in-memory database, and helpers that run concurrent calls against it.
 
 use super::*;
 use std::cell::{Cell, RefCell};
@@ -7,11 +7,11 @@ use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 
-/// A database in a map. Every call waits once, so that others get in between.
+/// A database backed by a map. Every call yields once, so that calls interleave.
 #[derive(Default)]
 pub struct Map {
     pub entries: RefCell<BTreeMap<String, (u64, Vec<u8>)>>,
-    /// None for no limit.
+    /// `None` means unlimited.
     pub capacity: Cell<Option<u64>>,
     revision: Cell<u64>,
 }
@@ -113,7 +113,7 @@ async fn wait() {
     .await;
 }
 
-/// Runs calls side by side, each up to where it waits, in turns.
+/// Runs calls concurrently, polling them round-robin.
 pub fn together<T>(calls: Vec<Pin<Box<dyn Future<Output = T> + '_>>>) -> Vec<T> {
     let mut calls: Vec<_> = calls.into_iter().map(|call| (call, None)).collect();
     let mut context = Context::from_waker(Waker::noop());

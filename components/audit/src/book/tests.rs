@@ -9,7 +9,7 @@ fn fact(number: u64) -> Fact {
     }
 }
 
-/// A book with so many entries.
+/// Returns a log with `count` entries.
 fn book(count: u64) -> Memory {
     let keys = Memory::default();
     let facts: Vec<Fact> = (1..=count).map(fact).collect();
@@ -19,7 +19,7 @@ fn book(count: u64) -> Memory {
     keys
 }
 
-/// What is wrong, and the last entry that was looked at.
+/// Returns the last verified entry and the problem, if any.
 fn verify(keys: &Memory, after: Option<u64>) -> (u64, Option<String>) {
     let report = Book(keys).verify(after).expect("it is readable");
     assert_eq!(report.is_intact, report.problem.is_none());

@@ -1,7 +1,7 @@
 use super::*;
 use proptest::prelude::*;
 
-/// Small counts, so that equal and ordered clocks are as likely as concurrent ones.
+/// Favours small counts, so that equal and ordered clocks are as likely as concurrent ones.
 fn clocks() -> impl Strategy<Value = VectorClock> {
     prop_oneof![
         prop::array::uniform4(0..4u32),

@@ -3,7 +3,8 @@ use crate::bindings::bookshop::shop::types::{Done, Verdict};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-/// Scratch in a map. `interrupts` are done, one each, just before a value is replaced: what a call that overlaps did.
+/// In-memory scratch store. One of `interrupts` runs just before each write, to simulate an
+/// overlapping call.
 #[derive(Default)]
 struct Memory {
     values: RefCell<BTreeMap<String, (Vec<u8>, u64)>>,
@@ -105,7 +106,7 @@ fn clocks_take_in_what_comes_and_count_each_event() {
         verify(&store, Event::VerifyItems, &first),
         performed(clock(5, 2), true)
     );
-    // The sender of this one had not heard of the first.
+    // The sender of this event has not seen the first one.
     let second = progress(clock(4, 1), &[]);
     assert_eq!(
         verify(&store, Event::VerifyUser, &second),

@@ -60,7 +60,8 @@ fn a_file_replaces_the_one_that_its_applier_knew() {
     assert_eq!(registry.at(3), None);
 }
 
-/// So a call may be repeated whose answer was lost, and every host may offer the same first file.
+/// This allows retrying a call whose response was lost, and lets every host submit the same initial
+/// file.
 #[test]
 fn the_same_again_is_unchanged_whatever_it_was_to_replace() {
     let memory = Memory::default();
@@ -75,7 +76,7 @@ fn the_same_again_is_unchanged_whatever_it_was_to_replace() {
     let mut other_code = applied("one");
     other_code.components[0].digest = digest('c');
     assert_eq!(registry.apply(1, other_code, 6), Ok(2));
-    // The file before is another one, so to go back is a change.
+    // The previous file differs from the active one, so rolling back is a change.
     assert_eq!(registry.apply(2, applied("one"), 7), Ok(3));
 }
 
@@ -98,7 +99,7 @@ fn fifty_revisions_are_remembered_and_sixteen_files_kept() {
     }
     assert_eq!(registry.history(2), history[..2]);
     assert_eq!(registry.history(0), []);
-    // The number of the current one, entries and files: nothing else is left behind.
+    // Only the current revision number, the entries and the files remain.
     assert_eq!(memory.0.borrow().len(), 1 + 50 + 16);
 }
 
@@ -266,7 +267,7 @@ fn what_a_revision_withdrew_is_part_of_it_and_goes_with_it() {
     };
     let cut = withdrawal("beta", &"é".repeat(512));
     assert_eq!(withdrawn(&registry), [(2, Some(cut)), (1, None)]);
-    // It is forgotten together with its revision.
+    // The withdrawal is deleted together with its revision.
     for revision in 3..=60 {
         let file = applied(&revision.to_string());
         assert_eq!(registry.apply(revision - 1, file, revision), Ok(revision));

@@ -24,12 +24,12 @@ fn a_turn_that_is_not_given_back_ends_after_two_minutes() {
     let memory = Memory::default();
     let turns = Turns::new(&memory);
     assert_eq!(turns.take("a", 3, 3, 1_000), Ok(()));
-    // To ask again does not make it longer.
+    // Requesting the turn again does not extend it.
     assert_eq!(turns.take("a", 3, 3, 100_000), Ok(()));
     let busy = Err(TurnRefusal::Busy("a".into()));
     assert_eq!(turns.take("b", 3, 3, 120_999), busy);
     assert_eq!(turns.take("b", 3, 3, 121_000), Ok(()));
-    // Who comes late does not end the turn of another.
+    // A late report does not end another host's turn.
     assert!(turns.report("a", 3, Outcome::Running, 121_001));
     let turn = turns.current(121_001).expect("b has it");
     assert_eq!(
@@ -47,7 +47,7 @@ fn a_failure_stops_all_others_until_a_newer_revision() {
     let stopped = Err(TurnRefusal::Failed("a".into()));
     assert_eq!(turns.take("b", 3, 3, 2_001), stopped);
     assert_eq!(turns.take("b", 3, 3, 999_999), stopped);
-    // A newer one goes on.
+    // A newer revision can proceed.
     assert_eq!(turns.take("b", 4, 4, 3_000), Ok(()));
 }
 
@@ -69,7 +69,7 @@ fn a_turn_is_for_the_revision_in_force() {
     assert_eq!(turns.take("a", 0, 0, 1), superseded(0));
     assert_eq!(turns.take("a", 2, 3, 1), superseded(3));
     assert_eq!(turns.take("a", 4, 3, 1), superseded(3));
-    // A host in the middle of an older revision is let finish; it may go on to the newer one itself.
+    // A host that is applying an older revision may finish, or move on to the newer one itself.
     assert_eq!(turns.take("a", 3, 3, 1_000), Ok(()));
     let busy = Err(TurnRefusal::Busy("a".into()));
     assert_eq!(turns.take("b", 4, 4, 1_001), busy);

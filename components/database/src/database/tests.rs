@@ -10,7 +10,7 @@ mod model;
 mod pages;
 mod transactions;
 
-/// Enough for the tests that are not about forgetting.
+/// History size for tests that do not exercise compaction.
 const HISTORY: u64 = 100;
 
 fn open(keys: &Memory) -> Database<'_, Memory> {

@@ -5,7 +5,7 @@ use std::future::Future;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
-/// The nodes as the component has them, and a clock that jumps.
+/// The same nodes as in the component, with a clock that advances instantly.
 #[derive(Default)]
 struct Local {
     nodes: Nodes,
@@ -61,7 +61,7 @@ impl Outside for &mut Local {
     }
 }
 
-/// The result of what never waits.
+/// Returns the output of a future that is immediately ready.
 fn now<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(result) => result,
@@ -80,7 +80,7 @@ fn one_seed_gives_one_text() {
     let (text, _) = played(3, 7);
     assert_eq!(text, played(3, 7).0);
     assert_ne!(text, played(3, 8).0.replace("seed 8", "seed 7"));
-    // docs/courses.md shows it.
+    // This output appears in docs/courses.md.
     assert_eq!(text, SEED_7.trim_end());
 }
 
@@ -96,7 +96,7 @@ fn a_broadcast_reaches_no_node_that_is_down() {
     }
 }
 
-/// Within five standard errors of what the network promises.
+/// Both must be within five standard errors of the specified values.
 #[test]
 fn over_many_seeds_one_message_of_twenty_is_lost_and_the_mean_delay_is_30_ms() {
     let (mut lost, mut delays_ms) = (0_u32, Vec::new());
@@ -114,7 +114,7 @@ fn over_many_seeds_one_message_of_twenty_is_lost_and_the_mean_delay_is_30_ms() {
         "{loss}"
     );
     let mean_ms = delays_ms.iter().copied().map(f64::from).sum::<f64>() / sent;
-    // Of 41 numbers in a row the variance is (41² - 1) / 12.
+    // The variance of 41 consecutive integers is (41² - 1) / 12.
     assert!(
         (mean_ms - 30.0).abs() < 5.0 * (140.0 / sent).sqrt(),
         "{mean_ms}"

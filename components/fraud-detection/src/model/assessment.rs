@@ -1,4 +1,4 @@
-//! What a model says about one order.
+//! A model's assessment of one order.
 
 use super::Model;
 use super::features::{FEATURES, Features};
@@ -6,41 +6,43 @@ use super::math;
 use super::reason::Reason;
 use super::signals::Signals;
 
-/// The score from which an order is rejected, unless the configuration says otherwise.
+/// Default score at which an order is rejected.
 pub const THRESHOLD: f64 = 0.8;
 
-/// Reasons that an assessment has at most.
+/// Maximum number of reasons in an assessment.
 pub const REASONS_MAX: usize = 3;
 
-/// What has to weigh this much, in log-odds, to be given as a reason: less would not be noticed in the score.
+/// Minimum weight, in log-odds, for a feature to be listed as a reason. Less would not be
+/// noticeable in the score.
 const WEIGHT_MIN: f64 = 0.05;
 
-/// What a model says about one order.
+/// A model's assessment of one order.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Assessment {
-    /// The probability, 0 to 1, that the order is fraud: of ten orders that score 0.9, nine are.
+    /// The probability, from 0 to 1, that the order is fraudulent: nine in ten orders that score
+    /// 0.9 are.
     pub score: f64,
     /// See [`Assessment::reasons`].
     reasons: [Option<Reason>; REASONS_MAX],
 }
 
 impl Assessment {
-    /// What makes the order look more like fraud than an ordinary one, the weightiest first: up to [`REASONS_MAX`], none if
-    /// it is ordinary in every respect.
+    /// Returns up to [`REASONS_MAX`] reasons why the order looks more fraudulent than an ordinary
+    /// one, strongest first. Empty for an entirely ordinary order.
     pub fn reasons(&self) -> impl Iterator<Item = Reason> {
         self.reasons.into_iter().flatten()
     }
 }
 
-/// Asks a model about an order.
+/// Assesses an order with model `M`.
 pub fn assess<M: Model>(signals: &Signals<'_>) -> Assessment {
     assess_features(M::log_odds, &Features::of(signals))
 }
 
-/// Reads a threshold from the configuration; [`THRESHOLD`] if it has none.
+/// Parses the configured threshold, defaulting to [`THRESHOLD`].
 ///
 /// # Errors
-/// The text is not a number from 0 to 1.
+/// The string is not a number from 0 to 1.
 pub fn threshold(text: Option<&str>) -> Result<f64, String> {
     let Some(text) = text else {
         return Ok(THRESHOLD);
@@ -53,10 +55,10 @@ pub fn threshold(text: Option<&str>) -> Result<f64, String> {
     }
 }
 
-/// Asks anything that answers log-odds about features.
+/// Assesses features with any log-odds function.
 ///
-/// A reason weighs as much as the log-odds would fall if its feature were that of an ordinary order. This holds for any model,
-/// so both versions explain themselves alike.
+/// A reason's weight is the drop in log-odds when its feature is replaced with that of an ordinary
+/// order. This works for any model, so both versions explain their scores in the same way.
 pub fn assess_features(log_odds: impl Fn(&Features) -> f64, features: &Features) -> Assessment {
     let total = log_odds(features);
     let mut weighed = [(0.0, None); FEATURES];
@@ -68,7 +70,7 @@ pub fn assess_features(log_odds: impl Fn(&Features) -> f64, features: &Features)
             }
         }
     }
-    // Stable, so equal weights keep the order of the features.
+    // The sort is stable, so equal weights stay in feature order.
     weighed.sort_by(|left, right| right.0.total_cmp(&left.0));
     let mut reasons = [None; REASONS_MAX];
     for (place, (_, reason)) in reasons.iter_mut().zip(weighed) {
@@ -86,7 +88,8 @@ mod tests {
     use super::*;
     use crate::model::Shipping;
 
-    /// A model of which it is known what it thinks: digits weigh 1, night 2, a hurry 3 for each step, and a gift speaks for an order.
+    /// A model with known weights: 1 for digits, 2 for night, 3 per shipping speed step, and a
+    /// negative weight for gifts.
     fn log_odds(features: &Features) -> f64 {
         let value = |reason: Reason| features.values()[reason as usize];
         value(Reason::EmailDigits)

@@ -1,21 +1,22 @@
-//! Where a card was issued.
+//! Determines a card's issuing country.
 //!
-//! Full tables of issuers are sold, not published. This one has what is public: the schemes that belong to one country, and
-//! the test cards of payment providers, which carry their country as digits seven to nine. Schemes whose cards banks of many countries issue, as those
-//! of American Express, Discover and JCB, say nothing of the country.
+//! Complete issuer tables are sold, not published. This one holds the public data: single-country
+//! schemes, and payment providers' test cards, which encode the country in digits seven to nine.
+//! Schemes issued by banks in many countries, such as American Express, Discover and JCB, do not
+//! identify a country.
 
 use super::country;
 
-/// Digits that tell: six of the issuer, and three of the country in a test card.
+/// Relevant digits: six for the issuer, and three for the country of a test card.
 const PREFIX_DIGITS: usize = 9;
 
-/// Test cards begin so; the number of their country in ISO 3166 follows.
+/// Prefix of test cards, followed by the numeric ISO 3166 country code.
 const TEST_PREFIX: u32 = 400_000;
 
-/// Ranges of the first six digits, with the country. The first that fits holds.
+/// Ranges of the first six digits, with their country. The first match wins.
 const SCHEMES: [(u32, u32, &str); 12] = [
     (220_000, 220_499, "RU"), // Mir
-    (411_111, 411_111, "US"), // The test card of every shop.
+    (411_111, 411_111, "US"), // The standard test card.
     (424_242, 424_242, "US"), // Test card.
     (501_900, 501_999, "DK"), // Dankort
     (506_099, 506_198, "NG"), // Verve
@@ -28,7 +29,8 @@ const SCHEMES: [(u32, u32, &str); 12] = [
     (979_200, 979_289, "TR"), // Troy
 ];
 
-/// The code of the country (ISO 3166, two letters) whose bank issued the card; `None` if its number does not tell.
+/// Returns the two-letter ISO 3166 code of the card's issuing country, or `None` if the number does
+/// not identify one.
 pub fn issuing_country(number: &str) -> Option<&'static str> {
     let mut digits = [0; PREFIX_DIGITS];
     let mut found = number.bytes().filter(u8::is_ascii_digit);

@@ -1,27 +1,28 @@
-//! Countries: by what people write, by number, and by the language of a device.
+//! Country lookup by name, by numeric code, and by device language.
 
 /// A country that orders come from.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Country {
-    /// Two letters, ISO 3166.
+    /// Two-letter ISO 3166 code.
     pub code: &'static str,
-    /// ISO 3166 too.
+    /// Numeric ISO 3166 code.
     number: u16,
-    /// Whole hours from UTC to the winter time where most of its people live.
+    /// UTC offset in whole hours of the standard time where most of the population lives.
     utc_offset: i8,
-    /// In English and in its own language, without accents too. Separated by `|`.
+    /// English and native names, also without accents, separated by `|`.
     names: &'static str,
 }
 
 impl Country {
-    /// The hour of the day there.
+    /// Converts a UTC hour to the local hour.
     pub fn local_hour(&self, hour_utc: u8) -> u8 {
         let hour = (i16::from(hour_utc) + i16::from(self.utc_offset)).rem_euclid(24);
         hour.unsigned_abs() as u8
     }
 }
 
-/// The country that a customer wrote; `None` if it is not in the table, of which nothing follows.
+/// Looks up the country that a customer entered. Returns `None` if it is not in the table, which
+/// implies nothing about the order.
 pub fn find(text: &str) -> Option<&'static Country> {
     let text = catalogue::composed(text.trim());
     let is_it = |country: &&Country| {
@@ -31,14 +32,14 @@ pub fn find(text: &str) -> Option<&'static Country> {
     COUNTRIES.iter().find(is_it)
 }
 
-/// By its number in ISO 3166.
+/// Looks up a country by its numeric ISO 3166 code.
 pub fn by_number(number: u32) -> Option<&'static Country> {
     COUNTRIES
         .iter()
         .find(|country| u32::from(country.number) == number)
 }
 
-/// The code of the country in a BCP 47 tag, such as `US` of `en-US`; `None` if it names none.
+/// Returns the country code in a BCP 47 tag, such as `US` in `en-US`, or `None` if there is none.
 pub fn of_language(tag: &str) -> Option<&'static str> {
     let is_country = |part: &&str| part.len() == 2;
     let region = tag.trim().split(['-', '_']).skip(1).find(is_country)?;
@@ -57,7 +58,7 @@ const fn country(code: &'static str, number: u16, utc_offset: i8, names: &'stati
     }
 }
 
-/// Those that customers of the shop are billed in most, and neighbours.
+/// The shop's most common billing countries, and their neighbours.
 const COUNTRIES: [Country; 50] = [
     country(
         "US",

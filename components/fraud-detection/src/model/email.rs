@@ -1,16 +1,16 @@
-//! What an e-mail address shows.
+//! Features of an e-mail address.
 
 pub use crate::email::is_disposable;
 
-/// Top-level domains that are given away or sold for next to nothing, and so lead the statistics of abuse.
+/// Top-level domains that are free or nearly free, and therefore top the abuse statistics.
 const CHEAP: [&str; 12] = [
     "buzz", "cf", "click", "cyou", "ga", "gq", "icu", "ml", "rest", "tk", "top", "xyz",
 ];
 
-/// Letters that a part of a name needs to be looked for in an address: two occur by chance.
+/// Minimum length of a name part to search for in an address. Two letters match by chance.
 const NAME_LETTERS_MIN: usize = 3;
 
-/// Whether the address is in one of those domains.
+/// Returns whether the address is in a cheap top-level domain.
 pub fn is_cheap(contact: &str) -> bool {
     contact.rsplit_once('.').is_some_and(|(_, top)| {
         CHEAP
@@ -19,15 +19,15 @@ pub fn is_cheap(contact: &str) -> bool {
     })
 }
 
-/// How much of the local part is digits, 0 to 1.
+/// Returns the fraction of the local part that is digits, from 0 to 1.
 pub fn digits_share(contact: &str) -> f64 {
     let local = local_part(contact);
     let digits = local.bytes().filter(u8::is_ascii_digit).count();
     digits as f64 / local.len().max(1) as f64
 }
 
-/// Whether the local part has a part of the name. True also of a name without any that could be looked for, such as one that
-/// is not written in Latin letters.
+/// Returns whether the local part contains part of the name. Also true if the name has no
+/// searchable part, for example if it is not in Latin script.
 pub fn has_name(contact: &str, name: &str) -> bool {
     let local = local_part(contact);
     let mut parts = name
@@ -42,7 +42,7 @@ fn local_part(contact: &str) -> &str {
     address.rsplit_once('@').map_or(address, |(local, _)| local)
 }
 
-/// Whether `text` has `part` in it, in any case of letters. Neither is copied.
+/// Case-insensitive substring search without allocation.
 fn contains(text: &str, part: &str) -> bool {
     text.as_bytes()
         .windows(part.len())

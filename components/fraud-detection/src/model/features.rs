@@ -1,24 +1,26 @@
-//! The features: what the models see of an order, as numbers.
+//! Features: the numeric model inputs derived from an order.
 //!
-//! Every feature is bounded, so that nothing that can be said without limit (copies, price, orders in an hour) can outweigh all else.
+//! Every feature is bounded, so that no unbounded input (copies, price, orders per hour) can
+//! outweigh all others.
 
 use super::reason::Reason;
 use super::signals::{Shipping, Signals};
 use super::{card, country, email, math};
 
-/// How many features there are; each has the place of its [`Reason`].
+/// Number of features. Each feature has the index of its [`Reason`].
 pub const FEATURES: usize = Reason::ALL.len();
 
-/// Beyond these, more says nothing more.
+/// Caps above which a larger value adds no information.
 const AMOUNT_MAX_CENTS: u64 = 100_000;
 const COPIES_MAX: u64 = 20;
 const TITLES_MAX: u32 = 12;
 const RECENT_MAX: u32 = 12;
 
-/// Hours of the night where the customer is: from midnight to five.
+/// Night lasts from midnight to five, in the customer's local time.
 const NIGHT_ENDS: u8 = 5;
 
-/// An order in which nothing is remarkable: two titles for 40.00, one copy each, placed by day and billed at home.
+/// An unremarkable order: two titles for 40.00, one copy each, placed during the day and billed
+/// domestically.
 const ORDINARY: Features = Features([
     8.294_299_608_857_235, // ln(4001), which `the_ordinary_order_is_ordinary` checks.
     0.0,
@@ -43,13 +45,13 @@ const ORDINARY: Features = Features([
 pub struct Features([f64; FEATURES]);
 
 impl Features {
-    /// Reads them off an order.
+    /// Extracts the features from an order.
     pub fn of(signals: &Signals<'_>) -> Self {
         let home = signals.country.and_then(country::find);
         let issued = card::issuing_country(signals.card_number);
         let elsewhere = |country: Option<&str>| match (home, country) {
             (Some(home), Some(country)) => home.code != country,
-            // Nobody can tell.
+            // Unknown.
             (None, _) | (_, None) => false,
         };
         let copies_each = signals.copies / u64::from(signals.titles.max(1));
@@ -79,12 +81,13 @@ impl Features {
         Self(Reason::ALL.map(value))
     }
 
-    /// The values, each at the place of its [`Reason`].
+    /// Returns the values, indexed by [`Reason`].
     pub fn values(&self) -> &[f64; FEATURES] {
         &self.0
     }
 
-    /// The same but for one feature, which becomes that of an ordinary order; `None` if it is already.
+    /// Returns a copy with one feature set to its ordinary value, or `None` if it already has that
+    /// value.
     pub(super) fn with_ordinary(&self, reason: Reason) -> Option<Self> {
         let place = reason as usize;
         let mut changed = *self;
@@ -93,7 +96,7 @@ impl Features {
     }
 }
 
-/// ln(1 + value), for values up to a maximum.
+/// Computes ln(1 + value), with the value capped at `max`.
 fn log(value: u64, max: u64) -> f64 {
     math::ln(1.0 + value.min(max) as f64)
 }
@@ -112,7 +115,8 @@ mod tests {
         assert_eq!(Features::of(&signals).0[reason as usize], expected);
     }
 
-    /// The order that the page is filled in with, billed at home with a card and a device from there.
+    /// The page's prefilled order, whose billing address, card and device are from the same
+    /// country.
     const HOME: Signals<'_> = PREFILLED;
 
     #[test]

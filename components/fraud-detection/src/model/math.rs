@@ -1,18 +1,20 @@
-//! Exponential and logarithm, from additions and multiplications only.
+//! Exponential and logarithm, computed with basic arithmetic only.
 //!
-//! The standard library leaves the last digits of these to the platform. A score that natively is 0.8 and in a component a bit
-//! less would decide differently, and tables trained elsewhere would differ.
+//! The standard library's last digits are platform-dependent. A score of 0.8 natively could be
+//! slightly less in a component and lead to a different decision, and tables trained on another
+//! machine would differ.
 
 use core::f64::consts::{LN_2, SQRT_2};
 
-/// ln 2 in two parts: a multiple of the first below 2^11 is exact.
+/// ln 2 split in two parts, so that the high part times an integer below 2^11 is exact.
 const LN_2_HIGH: f64 = 0.693_147_180_369_123_8;
 const LN_2_LOW: f64 = 1.908_214_929_270_587_7e-10;
 
 /// Beyond this the result would not be a normal number.
 const EXPONENT_MAX: f64 = 700.0;
 
-/// e to the power of `exponent`, which is taken as at most 700 and at least -700; relative error below 1e-14.
+/// Computes e to the power of `exponent`, clamped to between -700 and 700. The relative error is
+/// below 1e-14.
 pub fn exp(exponent: f64) -> f64 {
     let exponent = exponent.clamp(-EXPONENT_MAX, EXPONENT_MAX);
     let half = if exponent < 0.0 { -0.5 } else { 0.5 };
@@ -22,11 +24,11 @@ pub fn exp(exponent: f64) -> f64 {
     for term in (1..=13).rev() {
         sum = 1.0 + sum * rest / f64::from(term);
     }
-    // Adding to the exponent's bits is a multiplication with a power of two.
+    // Adding to the exponent bits multiplies by a power of two.
     f64::from_bits(sum.to_bits().wrapping_add_signed(doublings << 52))
 }
 
-/// The natural logarithm of a positive normal number; relative error below 1e-14.
+/// Computes the natural logarithm of a positive normal number. The relative error is below 1e-14.
 pub fn ln(number: f64) -> f64 {
     debug_assert!(number >= f64::MIN_POSITIVE, "{number} has no logarithm");
     let bits = number.to_bits();
@@ -45,7 +47,7 @@ pub fn ln(number: f64) -> f64 {
     doublings as f64 * LN_2_HIGH + (2.0 * ratio * sum + doublings as f64 * LN_2_LOW)
 }
 
-/// The probability that belongs to a logarithm of odds.
+/// Converts log-odds to a probability.
 pub fn logistic(log_odds: f64) -> f64 {
     1.0 / (1.0 + exp(-log_odds))
 }

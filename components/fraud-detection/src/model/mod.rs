@@ -1,11 +1,13 @@
-//! The models of fraud: from what an order shows to a score and the reasons for it.
+//! Fraud models, which map an order's signals to a score and the reasons for it.
 //!
-//! Pure: no clock, no configuration, no WIT type; the same signals get the same score, to the last bit, on every machine.
-//! Called by the component's events, by version 2 of the component with the other model, and by `tests/fraud-training`, which
-//! writes the tables `logistic/table.rs` and `trees/table.rs`. So training and service see an order through the same eyes.
+//! This module is pure: it uses no clock, configuration or WIT types, and the same signals give a
+//! bit-identical score on every machine. It is used by the component's events, by version 2 of the
+//! component with the other model, and by `tests/fraud-training`, which generates
+//! `logistic/table.rs` and `trees/table.rs`. Training and serving therefore share the same feature
+//! extraction.
 //!
-//! The caller fills in [`Signals`], names a [`Model`] ([`Logistic`] is version 1, [`Trees`] version 2) and compares the score
-//! with its threshold:
+//! The caller fills in [`Signals`], picks a [`Model`] ([`Logistic`] is version 1, [`Trees`]
+//! version 2) and compares the score with its threshold:
 //! ```ignore
 //! let assessment = model::assess::<Logistic>(&signals);
 //! if assessment.score >= model::THRESHOLD {
@@ -39,14 +41,16 @@ pub use trees::{DEPTH, LEAVES, SPLITS, Split, Tree, Trees};
 
 /// A trained model.
 pub trait Model {
-    /// What logs and answers call it.
+    /// The model's name in logs and responses.
     const NAME: &'static str;
 
-    /// The natural logarithm of the odds that an order with these features is fraud: 0 is even, positive is more likely.
+    /// Returns the natural log of the odds that an order with these features is fraudulent. Zero
+    /// means even odds, and positive means more likely than not.
     fn log_odds(features: &Features) -> f64;
 }
 
-/// The model of this component. Version 2, the package `fraud-detection-v2`, is the same source with the feature `version-2`.
+/// The model of this component. Version 2, the package `fraud-detection-v2`, is the same source
+/// with the feature `version-2`.
 #[cfg(not(feature = "version-2"))]
 pub type Current = Logistic;
 /// The model of this component: see the package `fraud-detection-v2`.

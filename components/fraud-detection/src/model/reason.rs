@@ -1,4 +1,4 @@
-//! Why a model finds an order suspicious: one reason for each feature.
+//! Reasons why a model finds an order suspicious, one per feature.
 
 use core::fmt;
 
@@ -7,40 +7,40 @@ use core::fmt;
 pub enum Reason {
     /// The basket's price.
     Amount,
-    /// The copies of each title.
+    /// The number of copies per title.
     Copies,
-    /// The different titles.
+    /// The number of distinct titles.
     Titles,
-    /// The card was issued in another country than it is billed in.
+    /// The card's issuing country differs from the billing country.
     CardCountry,
     /// The e-mail address has digits in its local part.
     EmailDigits,
-    /// The e-mail address is at a provider of throw-away addresses.
+    /// The e-mail address is from a disposable address provider.
     EmailDisposable,
-    /// The e-mail address is in a top-level domain that costs next to nothing.
+    /// The e-mail address is in a very cheap top-level domain.
     EmailDomain,
-    /// The e-mail address has nothing of the customer's name.
+    /// The e-mail address contains no part of the customer's name.
     EmailName,
-    /// It is night where the customer is.
+    /// It is night in the customer's time zone.
     Night,
     /// The same contact has ordered within the last hour.
     Velocity,
     /// The books are a gift.
     Gift,
-    /// The books are in a hurry.
+    /// Fast shipping was requested.
     Shipping,
-    /// The order says nothing about its device.
+    /// The order has no device information.
     Device,
     /// The order has no billing address.
     Address,
-    /// The device speaks the language of another country.
+    /// The device's language is from another country.
     Language,
     /// The order came with a discount code.
     Discount,
 }
 
 impl Reason {
-    /// All of them, in the order of the features.
+    /// All reasons, in feature order.
     pub const ALL: [Self; 16] = [
         Self::Amount,
         Self::Copies,
@@ -60,7 +60,7 @@ impl Reason {
         Self::Discount,
     ];
 
-    /// The name for programs.
+    /// Returns the machine-readable code.
     pub fn code(self) -> &'static str {
         match self {
             Self::Amount => "UNUSUAL_AMOUNT",

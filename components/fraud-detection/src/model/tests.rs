@@ -1,8 +1,8 @@
-//! What both models owe to customers, whatever they have learnt.
+//! Guarantees to customers that both models must meet, regardless of training.
 
 use super::*;
 
-/// The order that the shop's page is filled in with.
+/// The prefilled order on the shop's page.
 pub const PREFILLED: Signals<'_> = Signals {
     name: "John Doe",
     contact: "john.doe@example.com",
@@ -20,7 +20,7 @@ pub const PREFILLED: Signals<'_> = Signals {
     recent_orders: 0,
 };
 
-/// The shortest order that a program sends.
+/// The minimal order that an API client sends.
 const SHORTEST: Signals<'_> = Signals {
     country: None,
     copies: 1,
@@ -31,13 +31,13 @@ const SHORTEST: Signals<'_> = Signals {
     ..PREFILLED
 };
 
-/// The prefilled order, sent from a browser abroad: the page says which language that speaks.
+/// The prefilled order, sent from a browser abroad. The page reports the browser's language.
 const TRANSLATED: Signals<'_> = Signals {
     language: Some("et-EE"),
     ..PREFILLED
 };
 
-/// Every sign of fraud at once.
+/// All signs of fraud combined.
 const BLATANT: Signals<'_> = Signals {
     name: "John Doe",
     contact: "x8814920@cards.xyz",
@@ -79,7 +79,7 @@ fn the_ordinary_order_is_clearly_clean() {
 fn blatant_fraud_is_rejected_at_any_hour() {
     let signs = [
         BLATANT,
-        // Tests stolen cards with cheap books.
+        // Card testing: stolen cards tried on cheap books.
         Signals {
             contact: "qhdu4471@mailinator.com",
             amount_cents: 900,
@@ -101,7 +101,7 @@ fn blatant_fraud_is_rejected_at_any_hour() {
     }
 }
 
-/// Addresses: first those with the customer's name, then those of programs.
+/// Addresses that contain the customer's name, followed by addresses of automated clients.
 const CONTACTS: [&str; 5] = [
     "john.doe@example.com",
     "john12345@example.com",
@@ -110,10 +110,10 @@ const CONTACTS: [&str; 5] = [
     "load-4711@example.com",
 ];
 
-/// How many of them have the name.
+/// Number of addresses that contain the name.
 const NAMED: usize = 2;
 
-/// Calls `judge` with orders that have nothing against them but how much, how often, when and how they order.
+/// Calls `judge` with orders that are unusual only in size, frequency, time and ordering method.
 fn for_each_insistent_order(mut judge: impl FnMut(&Signals<'_>)) {
     let mut axes = [0_usize; 9];
     let sizes = [3, CONTACTS.len(), 4, 4, 3, 2, 4, 5, 2];
@@ -131,7 +131,8 @@ fn for_each_insistent_order(mut judge: impl FnMut(&Signals<'_>)) {
         ] = axes;
         let titles = [1, 2, 6, 20][titles];
         let copies = u64::from(titles) * [1, 3, 20, 999][copies];
-        // A nameless address is a sign, and one from abroad is another: bulk orders by night on top may be too much.
+        // An address without the name is one sign, and a foreign language another. Both plus a bulk
+        // order at night may exceed the threshold.
         let base = if contact < NAMED { base } else { base.min(1) };
         judge(&Signals {
             contact: CONTACTS[contact],

@@ -154,7 +154,7 @@ fn names_may_be_escaped_and_the_last_of_two_counts() {
     assert_eq!(read, Ok(2));
 }
 
-/// What [`nearly_json`] is made of.
+/// The fragments that [`nearly_json`] combines.
 const PIECES: &[&str] = &[
     "{",
     "}",
@@ -186,7 +186,7 @@ const PIECES: &[&str] = &[
     "\u{0}",
 ];
 
-/// Bodies that are nearly JSON, and some that are.
+/// Generates bodies that are almost valid JSON, and some that are valid.
 fn nearly_json() -> impl Strategy<Value = String> {
     proptest::collection::vec(proptest::sample::select(PIECES), 0..12)
         .prop_map(|pieces| pieces.concat())
@@ -214,7 +214,8 @@ proptest! {
     #[test]
     fn agrees_with_another_parser_on_what_is_json(body in nearly_json()) {
         let other = serde_json::from_str::<serde_json::Value>(&body);
-        // The other one keeps numbers in 64 bits. RFC 8259 has no such range, and what is skipped is not kept.
+        // serde_json limits numbers to 64 bits. RFC 8259 has no such limit, and skipped numbers are
+        // never stored.
         let too_large = matches!(&other, Err(error) if error.to_string().starts_with("number out of range"));
         prop_assume!(!too_large);
         prop_assert_eq!(skip(body.as_bytes()).is_ok(), other.is_ok(), "{}", body);

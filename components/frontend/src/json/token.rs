@@ -1,4 +1,4 @@
-//! The words of JSON: texts, numbers, names, punctuation and the space between them, as RFC 8259 has them.
+//! JSON tokens as defined by RFC 8259: strings, numbers, literals, punctuation and whitespace.
 
 use super::{Problem, Reader};
 use std::borrow::Cow;
@@ -14,7 +14,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Takes `sign` if it is next.
+    /// Consumes `sign` if it is next.
     pub(super) fn is_next(&mut self, sign: u8) -> bool {
         self.space();
         let is_next = self.peek() == Some(sign);
@@ -40,7 +40,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// A number as it is written.
+    /// Reads a number and returns its source text.
     pub(super) fn number(&mut self) -> Result<&'a str, Problem> {
         let begin = self.at;
         self.at += usize::from(self.peek() == Some(b'-'));
@@ -62,7 +62,7 @@ impl<'a> Reader<'a> {
         Ok(&self.text[begin..self.at])
     }
 
-    /// One digit or more.
+    /// Consumes one or more digits.
     fn digits(&mut self) -> Result<(), Problem> {
         let begin = self.at;
         while let Some(b'0'..=b'9') = self.peek() {
@@ -74,7 +74,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// A text with its quotes; borrowed where nothing in it is escaped.
+    /// Reads a quoted string. The result is borrowed if it has no escapes.
     pub(super) fn quoted(&mut self) -> Result<Cow<'a, str>, Problem> {
         self.punctuation(b'"')?;
         let text = self.plain();
@@ -98,7 +98,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// What comes before the next quote, backslash or control character.
+    /// Consumes input up to the next quote, backslash or control character.
     fn plain(&mut self) -> &'a str {
         let rest = &self.text[self.at..];
         let ends = |byte: u8| byte == b'"' || byte == b'\\' || byte < b' ';
@@ -124,7 +124,8 @@ impl<'a> Reader<'a> {
         Ok(escaped)
     }
 
-    /// A character written as one code unit of UTF-16 or as two. Half a pair is no character.
+    /// Reads a character written as one or two UTF-16 code units. An unpaired surrogate is an
+    /// error.
     fn code_point(&mut self, begin: usize) -> Result<char, Problem> {
         let high = self.code_unit()?;
         let units = if (0xd800..0xdc00).contains(&high) {
@@ -142,7 +143,7 @@ impl<'a> Reader<'a> {
             })
     }
 
-    /// `u` and four digits.
+    /// Reads `u` and four hex digits.
     fn code_unit(&mut self) -> Result<u16, Problem> {
         self.word("u")?;
         let mut unit = 0;
@@ -156,11 +157,12 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The integer that a number with a fraction or an exponent is, if it is one of at most 32 bits.
+/// Converts a number with a fraction or exponent to an integer, if it is integral and fits in 32
+/// bits.
 pub(super) fn whole(number: &str) -> Option<i32> {
     let value: f64 = number.parse().ok()?;
     let is_whole = value.trunc() == value;
     let fits = f64::from(i32::MIN) <= value && value <= f64::from(i32::MAX);
-    // Without a fraction and within the bounds, nothing is lost.
+    // The cast is lossless for an integral value in range.
     (is_whole && fits).then_some(value as i32)
 }

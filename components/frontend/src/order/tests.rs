@@ -1,7 +1,7 @@
 use super::*;
 use serde_json::{Value, json};
 
-/// Everything that a client can say, as the original page says it.
+/// An order with every field set, as the original page sends it.
 fn full() -> Value {
     json!({
         "user": {"name": "John Doe", "contact": "john.doe@example.com"},
@@ -42,7 +42,7 @@ fn check_refused(pointer: &str, value: Value, expected: &str) {
     );
 }
 
-/// Reads `body` and expects this of the order.
+/// Parses `body` and compares one part of the order with `expected`.
 #[track_caller]
 fn check<T: PartialEq + std::fmt::Debug>(body: Value, part: impl Fn(&Order) -> T, expected: T) {
     assert_eq!(part(&read(&body).expect("every type is right")), expected);

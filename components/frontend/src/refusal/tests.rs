@@ -1,7 +1,7 @@
 use super::*;
 use crate::bindings::bookshop::platform::call_error::{Failure, Overload, Unavailability};
 
-/// `expected` is the status, the code and the message, and headers that not every answer has.
+/// `expected` holds the status, code and message, plus any error-specific headers.
 #[track_caller]
 fn check(refusal: Refusal, expected: &str) {
     let reply = Reply::from(refusal);

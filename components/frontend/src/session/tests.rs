@@ -1,6 +1,6 @@
 use super::*;
 
-/// The headers of a request, one a line.
+/// Builds a header lookup from one header per line.
 fn headers(lines: &str) -> impl Fn(&str) -> Vec<Vec<u8>> {
     move |wanted| {
         let pairs = lines

@@ -1,7 +1,7 @@
 use super::*;
 use keys::{Alarms, Bounded, Memory};
 
-/// Lets every timer go off that is due within so many milliseconds.
+/// Fires every timer that is due within `ms` milliseconds.
 fn pass<K: Keys>(keys: &K, alarms: &Alarms, ms: u64) {
     let until_ms = alarms.now_ms.get() + ms;
     while let Some(due_ms) = alarms.next_due_ms().filter(|due_ms| *due_ms <= until_ms) {

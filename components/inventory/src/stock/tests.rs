@@ -5,10 +5,10 @@ use shared::{Shared, alone, unavailable};
 mod overlapping;
 mod shared;
 
-/// The record of the order that tests are about.
+/// Key of the execution record of the order under test.
 const RECORD: &str = "execution/1";
 
-/// Writes the record, and returns proof of it.
+/// Writes the record and returns a guard for it.
 fn decide(shop: &Shared, what: &str) -> Guard {
     Guard {
         key: RECORD.into(),
@@ -108,7 +108,7 @@ fn a_call_that_comes_late_has_no_effect() {
     );
     let second = decide(&shop, "begun");
     assert_eq!(reserve(&shop, &[("emma", 3)], &second), Ok(Vote::Yes));
-    // The worker of the first attempt only now gets to giving it up.
+    // The first attempt's worker only now gets around to aborting.
     assert_eq!(
         alone(Stock(&shop).release("1", &given_up)),
         Err(InventoryError::StaleGuard)

@@ -2,7 +2,7 @@ use super::*;
 use crate::{Bounded, Memory};
 use proptest::prelude::*;
 
-/// Storage with room for `count` entries whose key and value have four bytes each.
+/// Returns storage with capacity for `count` entries whose key and value have four bytes each.
 fn room_for(count: u64) -> Bounded {
     Bounded {
         bytes_max: (count * (ENTRY_BYTES + 12) * 8).div_ceil(7),
@@ -14,7 +14,8 @@ fn key(number: u32) -> Bytes {
     format!("k{number:03}").into()
 }
 
-/// Adds an entry if there is room. Values that begin with `keep` are needed, and an entry's revision is its last byte.
+/// Adds an entry if it fits. Values that start with `keep` are needed, and an entry's revision is
+/// its last byte.
 fn add(keys: &Bounded, number: u32, value: &[u8]) -> bool {
     let retention = |_: &[u8], value: &[u8]| match value.starts_with(b"keep") {
         true => Retention::Needed,
@@ -111,7 +112,7 @@ fn what_an_earlier_version_added_is_looked_at_once() {
     ledger.add(b"ka", b"1");
     assert!(!ledger.has_unseen());
     ledger.add(b"kb", b"1");
-    // As versions wrote it that did not look.
+    // Write the totals as versions without the `looked` field did.
     let total = ledger.total();
     let mut writer = Writer::default();
     writer.number(total.bytes);

@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-/// Services that do what a script says, in rounds: in each, every call that is under way is looked at once.
+/// Scripted services. Time advances in rounds, and each round polls every in-flight call once.
 struct Script {
-    /// For each part, what its calls get one after the other: how many rounds they take, and the word for the answer.
+    /// For each step, the successive results of its calls: the duration in rounds and a result
+    /// keyword.
     answers: RefCell<BTreeMap<char, Vec<(u32, String)>>>,
     clocks: RefCell<[VectorClock; 4]>,
-    /// The parts in the order in which they were asked for, and the notices.
+    /// The steps in the order in which they were requested, and the notices.
     log: RefCell<String>,
 }
 
@@ -21,7 +22,8 @@ fn letter(work: Work) -> char {
 }
 
 impl Script {
-    /// Reads `b:2:rejects b:fails`; a call that is not in the script takes one round and accepts.
+    /// Parses a script such as `b:2:rejects b:fails`. An unscripted call takes one round and
+    /// accepts.
     fn read(text: &str) -> Self {
         let mut answers: BTreeMap<char, Vec<(u32, String)>> = BTreeMap::new();
         for part in text.split_whitespace() {
@@ -122,7 +124,7 @@ impl Services for Script {
     }
 }
 
-/// Is ready after it was looked at so often.
+/// A future that stays pending for this many polls.
 struct Rounds(u32);
 
 impl Future for Rounds {
@@ -151,7 +153,7 @@ fn run_script(text: &str) -> (String, Ended) {
     (script.log.into_inner(), ended.expect("it ends"))
 }
 
-/// Runs a checkout; `expected` is what was asked for in which order, and the outcome.
+/// Runs a checkout. `expected` lists the requested steps in order, followed by the outcome.
 #[track_caller]
 fn check(script: &str, expected: &str) {
     let (log, ended) = run_script(script);

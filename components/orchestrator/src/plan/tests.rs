@@ -1,12 +1,13 @@
 use super::*;
 use proptest::prelude::*;
 
-/// Starts all that may start.
+/// Starts all steps that are ready.
 fn start_all(plan: &mut Plan) -> Vec<Work> {
     std::iter::from_fn(|| plan.start()).collect()
 }
 
-/// Parts as letters: `V`, `F`, `S` hand over to a service, `a` to `f` are the events.
+/// Formats steps as letters: `V`, `F` and `S` send the order to a service, and `a` to `f` are the
+/// events.
 fn letters(work: &[Work]) -> String {
     let letter = |work: &Work| ['V', 'F', 'S', 'a', 'b', 'c', 'd', 'e', 'f'][work.place()];
     work.iter().map(letter).collect()
@@ -16,7 +17,7 @@ fn work(letter: char) -> Work {
     Work::ALL["VFSabcdef".find(letter).expect("a letter of the plan")]
 }
 
-/// Finishes parts one after the other; what starts after each is compared with `finished=started` texts.
+/// Finishes steps in sequence, and checks what starts after each against `finished=started` pairs.
 #[track_caller]
 fn check(steps: &str) {
     let mut plan = Plan::new();
@@ -67,7 +68,7 @@ fn an_order_that_was_lost_is_handed_over_before_the_event_is_repeated() {
     assert_eq!(letters(&start_all(&mut plan)), "ab");
     assert_eq!(plan.repeat(Event::VerifyItems), Ok(()));
     assert_eq!(letters(&start_all(&mut plan)), "V");
-    // The other event finds the same while the order is on its way.
+    // The other event fails the same way while the order is being resent.
     assert_eq!(plan.repeat(Event::VerifyUser), Ok(()));
     assert_eq!(letters(&start_all(&mut plan)), "");
     plan.finish(work('V'));
@@ -100,7 +101,8 @@ fn repeats_have_an_end() {
     assert_eq!(plan.repeat(Event::VerifyItems), Err(GivenUp));
 }
 
-/// What has to be done before a part, all the way back, by the shop's table and not by the code under test.
+/// Returns a step's transitive prerequisites, taken from the shop's table rather than the code
+/// under test.
 fn before(letter: char) -> &'static str {
     match letter {
         'V' | 'F' | 'S' => "",
@@ -114,7 +116,8 @@ fn before(letter: char) -> &'static str {
 }
 
 proptest! {
-    /// Each number says which of the running parts finishes next, and whether its answer is that the order is unknown.
+    /// Each choice selects the running step that finishes next, and whether it reports an unknown
+    /// order.
     #[test]
     fn every_interleaving_is_complete_and_starts_nothing_before_its_time(choices in prop::collection::vec((any::<prop::sample::Index>(), prop::bool::weighted(0.1)), 64)) {
         let mut plan = Plan::new();

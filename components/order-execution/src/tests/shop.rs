@@ -1,16 +1,16 @@
-//! The services around an execution, as small as their interfaces allow, with one order.
+//! Minimal mocks of the services that an execution calls, with a single order.
 
 use crate::{Answer, Call, Entry, Item, Lease, Order, ShippingMethod, Standing, Status};
 
-/// How long a lease lasts, and how long an order waits after a failed attempt.
+/// The lease duration, and the backoff after a failed attempt.
 pub const LEASE_MS: u64 = 30_000;
 const BACKOFF_MS: u64 = 500;
 
-/// Copies of the book that there are in the beginning, and that are ordered.
+/// The initial stock, and the number of copies ordered.
 pub const STOCK: u64 = 5;
 pub const COPIES: u64 = 2;
 
-/// Where the queue has the order.
+/// The order's state in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Queued {
     Ready { from_ms: u64 },
@@ -28,7 +28,7 @@ pub enum Money {
     Refunded,
 }
 
-/// What is the matter with the order.
+/// The problems that the order runs into.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Trouble {
     pub is_declined: bool,
@@ -36,21 +36,21 @@ pub struct Trouble {
     pub is_refused: bool,
     pub networks_down_until_ms: u64,
     pub attempts_max: u32,
-    /// Payment and fulfilment evict whatever they may after every call.
+    /// Payment and fulfilment evict everything they can after every call.
     pub is_full: bool,
 }
 
-/// What a participant retains of the order.
+/// A participant's retained state for the order.
 #[derive(Debug, Clone, Copy, Default)]
 struct Retained {
     is_known: bool,
     is_pinned: bool,
-    /// Of the pin while the order is known, and the fence after that.
+    /// The pin's revision while the order is known, and the fence after that.
     revision: u64,
 }
 
 impl Retained {
-    /// Returns whether it is pinned then.
+    /// Pins the order and returns whether it is now pinned.
     fn pin(&mut self, revision: u64) -> bool {
         self.is_pinned |= revision > self.revision;
         self.revision = self.revision.max(revision);
@@ -74,7 +74,7 @@ pub struct Shop {
     pub record: Option<Entry>,
     revision: u64,
     pub money: Money,
-    /// The latest attempt that payment has heard of, and whether it was aborted.
+    /// The latest attempt that payment has seen, and whether it was aborted.
     paying: (u64, bool),
     charge: Retained,
     parcel: Retained,
@@ -110,7 +110,7 @@ impl Shop {
         }
     }
 
-    /// What the clock does to the queue.
+    /// Expires the lease if it is due.
     fn tick(&mut self) {
         if let Queued::Leased { until_ms, .. } = self.queued
             && until_ms <= self.now_ms
@@ -155,7 +155,7 @@ impl Shop {
         matches!(self.queued, Queued::Leased { token: held, .. } if held == token)
     }
 
-    /// Carries out a call.
+    /// Executes a call.
     pub fn perform(&mut self, call: &Call) -> Answer {
         self.tick();
         if self.trouble.is_full {
@@ -296,7 +296,7 @@ impl Shop {
         if self.trouble.is_declined {
             return Answer::Refused("The card was declined.".into());
         }
-        // The same again gets the same vote, however late it comes.
+        // A repeated call gets the same vote, however late it arrives.
         if self.money == Money::Customer {
             self.money = Money::Held;
         } else {

@@ -1,4 +1,4 @@
-//! What can be asked of the queue. Nothing here writes.
+//! Read-only queries on the queue.
 
 use super::shelf::{DEAD, LEASE, LIVE, READY, numbered_key, read_ready};
 use super::{Queue, promoted};
@@ -9,50 +9,50 @@ use crate::totals::RANKS;
 use keys::bytes::{Reader, Unreadable};
 use keys::{Bytes, Direction, Keys, Timers};
 
-/// The most orders that one answer has.
+/// Maximum number of orders per response.
 pub const PAGE_MAX: u32 = 100;
 
 impl<K: Keys, T: Timers> Queue<'_, K, T> {
-    /// How many orders there are.
+    /// Returns the order counts.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn depth(&self) -> Result<Depths, Unreadable> {
         Ok(self.totals()?.depths())
     }
 
-    /// How long the order that came first, and is not dead, has been here.
+    /// Returns the age of the oldest order that is not dead.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn oldest_age_ms(&self) -> Result<Option<u64>, Unreadable> {
         let first = self.keys.first(&[LIVE], Some(&[LIVE + 1]));
         let entry = first.map(|first| read_entry(&first)).transpose()?;
         Ok(entry.map(|entry| self.now_ms.saturating_sub(entry.enqueued_at_ms)))
     }
 
-    /// A part of the leases that are out.
+    /// Returns one page of the outstanding leases.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn in_flight(&self, after: Option<u64>, limit: u32) -> Result<Page, Unreadable> {
         self.page(LEASE, after, limit, |(_, number)| {
             self.live(Reader::new(number).number()?)
         })
     }
 
-    /// A part of the dead orders.
+    /// Returns one page of the dead orders.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn dead(&self, after: Option<u64>, limit: u32) -> Result<Page, Unreadable> {
         self.page(DEAD, after, limit, read_entry)
     }
 
-    /// The orders that are next.
+    /// Returns the orders that would be leased next.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn peek(&self, settings: &Settings, limit: u32) -> Result<Vec<Entry>, Unreadable> {
         let mut next = Vec::new();
         for rank in 0..RANKS {
@@ -67,10 +67,10 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
         next.map(|(_, number)| self.live(number)).collect()
     }
 
-    /// Where an order stands.
+    /// Returns an order's queue entry.
     ///
     /// # Errors
-    /// Something else wrote what is stored.
+    /// The stored data is in an unknown format.
     pub fn find(&self, order_id: &str) -> Result<Option<Entry>, Unreadable> {
         let Some(number) = self.number_of(order_id)? else {
             return Ok(None);
@@ -81,7 +81,7 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
         }
     }
 
-    /// Up to `limit` of the numbered keys with this prefix that come after `after`.
+    /// Reads up to `limit` numbered keys with this prefix, starting after `after`.
     fn page(
         &self,
         prefix: u8,
@@ -96,7 +96,7 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
             });
         };
         let low = numbered_key(prefix, low);
-        // One more than asked for says whether there is a next part.
+        // Fetch one extra key to detect whether there is a next page.
         let mut found = self
             .keys
             .scan(&low, Some(&[prefix + 1]), limit + 1, Direction::Forward);

@@ -1,4 +1,4 @@
-//! The queue against a plain model of it: lists that are gone through from end to end.
+//! Model-based tests against a simple reference implementation that scans lists linearly.
 
 use super::*;
 use crate::bindings::exports::bookshop::shop::order_queue::{Counts, Depths, Page};
@@ -7,7 +7,7 @@ use keys::{Alarms, Memory};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-/// Everything is small, so that runs meet every bound.
+/// Returns small limits, so that runs reach all of them.
 fn settings(exclusive: bool) -> Settings {
     Settings {
         lease_ms: 1_000,
@@ -24,7 +24,7 @@ struct Model {
     now_ms: u64,
     /// All orders by number.
     entries: BTreeMap<u64, Entry>,
-    /// Key, order, number, and when it came.
+    /// Key, order ID, number and arrival time.
     known: Vec<(String, String, u64, u64)>,
     next_number: u64,
     next_token: u64,
@@ -64,7 +64,7 @@ impl Model {
         Ok(number)
     }
 
-    /// The orders that are ready, the next first.
+    /// Returns the ready orders in dequeue order.
     fn ready(&self) -> Vec<Entry> {
         let ready = |entry: &&Entry| entry.state == EntryState::Ready;
         let mut ready: Vec<_> = self.entries.values().filter(ready).cloned().collect();
@@ -104,7 +104,7 @@ impl Model {
         })
     }
 
-    /// The leases that are out: the token, the number and when it runs out.
+    /// Returns the outstanding leases by token, with order number and expiry time.
     fn leases(&self) -> BTreeMap<u64, (u64, u64)> {
         let leases = self
             .entries
@@ -244,15 +244,15 @@ enum Step {
     Nack(u64),
     Redrive(u8),
     Discard(u8),
-    /// Time passes, and no timer goes off.
+    /// Time passes without any timer firing.
     Pass(u64),
-    /// So many of the timers that are due go off.
+    /// Up to this many due timers fire.
     GoOff(usize),
-    /// The timers of this token and this number go off, whether there are any or not.
+    /// The timers for this token and this number fire, whether or not they are set.
     Stray(u64),
 }
 
-/// How many different orders and keys there are: more than have room, and few enough to meet again.
+/// Number of distinct orders and keys: more than the queue holds, but few enough to recur.
 const NAMES: u8 = 9;
 
 fn steps() -> impl Strategy<Value = Step> {
@@ -261,7 +261,7 @@ fn steps() -> impl Strategy<Value = Step> {
         Just(ShippingMethod::Express),
         Just(ShippingMethod::NextDay),
     ];
-    // Tokens count backward from the newest, so most of them are of leases that are out.
+    // Tokens count back from the newest, so most belong to outstanding leases.
     prop_oneof![
         6 => (0..NAMES, method, 0..NAMES).prop_map(|(id, method, key)| Step::Enqueue(id, method, key)),
         8 => Just(Step::Dequeue),
@@ -388,7 +388,7 @@ impl Pair {
         }
     }
 
-    /// Whatever can be asked gets the model's answer, and nothing is stored that belongs to nothing.
+    /// Checks that every query matches the model and that storage has no orphaned keys.
     fn check(&self) {
         let Self {
             keys,

@@ -1,4 +1,5 @@
-//! How an order lies in storage: itself, what finds it, and its timer. What is entered in one place is taken back in the same.
+//! Storage layout of an order: its record, its index keys and its timer. They are added and removed
+//! symmetrically.
 
 use super::Queue;
 use crate::bindings::exports::bookshop::shop::order_queue::{
@@ -9,19 +10,19 @@ use crate::totals::{Rank, Totals, rank};
 use keys::bytes::{Reader, Unreadable, Writer};
 use keys::{Keys, Timers};
 
-/// What keys in storage begin with.
+/// Storage key prefixes.
 pub const LIVE: u8 = b'e';
 pub const DEAD: u8 = b'd';
 const ORDER: u8 = b'o';
 pub const READY: u8 = b'r';
 pub const LEASE: u8 = b'l';
 
-/// What the keys of timers begin with; the number or token follows, as text.
+/// Timer key prefixes, followed by the number or token as a string.
 pub const READY_TIMER: &str = "ready/";
 pub const LEASE_TIMER: &str = "lease/";
 
 impl<K: Keys, T: Timers> Queue<'_, K, T> {
-    /// Writes an order and all that goes with its state.
+    /// Writes an order, along with the index keys and timer for its state.
     pub fn enter(&self, totals: &mut Totals, entry: &Entry) {
         totals.add(entry);
         self.put(entry);
@@ -42,7 +43,7 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
         }
     }
 
-    /// Takes back what [`Queue::enter`] did.
+    /// Undoes [`Queue::enter`].
     pub fn leave(&self, totals: &mut Totals, entry: &Entry) -> Result<(), Unreadable> {
         totals.remove(entry)?;
         self.keys.delete(&place(entry));
@@ -63,23 +64,23 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
         Ok(())
     }
 
-    /// Writes an order in the place of its state, which did not change.
+    /// Rewrites the record of an order that remains in the same state.
     pub fn put(&self, entry: &Entry) {
         self.keys.set(&place(entry), &form::to_bytes(entry));
     }
 
-    /// Sets the timer of an order or lease to a moment.
+    /// Sets the timer of an order or lease to fire at `at_ms`.
     pub fn set_timer(&self, prefix: &str, number: u64, at_ms: u64) {
         let after_ms = at_ms.saturating_sub(self.now_ms);
         self.timers.set(&timer_key(prefix, number), after_ms, &[]);
     }
 
-    /// What is known of all orders.
+    /// Reads the queue's totals.
     pub fn totals(&self) -> Result<Totals, Unreadable> {
         Totals::read(self.keys)
     }
 
-    /// The order with this number, in one of its two places.
+    /// Loads the order with this number from either the live or the dead prefix.
     pub fn load(&self, prefix: u8, number: u64) -> Result<Option<Entry>, Unreadable> {
         let bytes = self.keys.get(&numbered_key(prefix, number));
         bytes
@@ -87,12 +88,12 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
             .transpose()
     }
 
-    /// An order that has to be there, since something else says so.
+    /// Loads a live order that must exist because an index refers to it.
     pub fn live(&self, number: u64) -> Result<Entry, Unreadable> {
         self.load(LIVE, number)?.ok_or(Unreadable)
     }
 
-    /// The order that is leased under a token; none if no such lease is out.
+    /// Returns the order leased under `token`, or `None` if no such lease is outstanding.
     pub fn lease(&self, token: u64) -> Result<Option<(Entry, Holding)>, Unreadable> {
         let Some(bytes) = self.keys.get(&numbered_key(LEASE, token)) else {
             return Ok(None);
@@ -107,12 +108,12 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
         }
     }
 
-    /// The same for whoever says that it is out.
+    /// Like `lease`, but a missing lease is an error.
     pub fn leased(&self, token: u64) -> Result<(Entry, Holding), LeaseError> {
         self.lease(token)?.ok_or(LeaseError::StaleToken)
     }
 
-    /// The dead order with this identity.
+    /// Returns the dead order with this ID.
     pub fn dead_order(&self, order_id: &str) -> Result<Entry, DeadError> {
         let entry = match self.number_of(order_id)? {
             Some(number) => self.load(DEAD, number)?,
@@ -121,7 +122,7 @@ impl<K: Keys, T: Timers> Queue<'_, K, T> {
         entry.ok_or(DeadError::NotDead)
     }
 
-    /// The number of the order with this identity; none if it is not in the queue.
+    /// Returns the number of the order with this ID, or `None` if it is not in the queue.
     pub fn number_of(&self, order_id: &str) -> Result<Option<u64>, Unreadable> {
         let bytes = self.keys.get(&order_key(order_id));
         bytes.map(|bytes| Reader::new(&bytes).number()).transpose()
@@ -136,7 +137,7 @@ fn place(entry: &Entry) -> [u8; 9] {
     numbered_key(prefix, entry.number)
 }
 
-/// Keys with this prefix are in the order of their numbers.
+/// Builds a key that sorts numerically within its prefix.
 pub fn numbered_key(prefix: u8, number: u64) -> [u8; 9] {
     let mut key = [prefix; 9];
     key[1..].copy_from_slice(&number.to_be_bytes());
@@ -150,14 +151,14 @@ fn ready_key(rank: Rank, number: u64) -> [u8; 10] {
     key
 }
 
-/// An order that is ready: its number, and when it came.
+/// Decodes a ready order's number and enqueue time.
 pub fn read_ready((key, value): &(Vec<u8>, Vec<u8>)) -> Result<(u64, u64), Unreadable> {
     let number = key.last_chunk().ok_or(Unreadable)?;
     let came_at_ms = Reader::new(value).number()?;
     Ok((u64::from_be_bytes(*number), came_at_ms))
 }
 
-/// Where the number of an order is.
+/// Returns the key that maps an order ID to its number.
 pub fn order_key(order_id: &str) -> Vec<u8> {
     [&[ORDER], order_id.as_bytes()].concat()
 }
@@ -166,14 +167,14 @@ fn timer_key(prefix: &str, number: u64) -> String {
     format!("{prefix}{number}")
 }
 
-/// A number as a value.
+/// Encodes an integer as a value.
 pub fn to_bytes(number: u64) -> Vec<u8> {
     let mut writer = Writer::with_capacity(10);
     writer.number(number);
     writer.finish()
 }
 
-/// The number or token of a timer with this prefix.
+/// Parses the number or token from a timer key with this prefix.
 pub fn numbered(timer: &str, prefix: &str) -> Option<u64> {
     timer.strip_prefix(prefix)?.parse().ok()
 }

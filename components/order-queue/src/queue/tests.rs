@@ -2,7 +2,7 @@ use super::*;
 use checkout::bindings::bookshop::shop::types::{Item, ShippingMethod};
 use keys::{Alarms, Bounded, Memory};
 
-/// A queue and the time.
+/// A queue with a simulated clock.
 #[derive(Default)]
 struct Shop {
     keys: Memory,
@@ -41,7 +41,7 @@ impl Shop {
         nacked.map(|(_, returned)| returned)
     }
 
-    /// Time passes, and timers go off as they are due.
+    /// Advances the time, firing timers as they become due.
     fn pass(&self, ms: u64) {
         let until_ms = self.alarms.now_ms.get() + ms;
         while let Some(due_ms) = self
@@ -57,7 +57,7 @@ impl Shop {
         self.alarms.now_ms.set(until_ms);
     }
 
-    /// The orders in the order in which they are leased; they are done at once.
+    /// Leases and immediately acknowledges all orders, and returns them in lease order.
     fn drain(&self) -> Vec<String> {
         let leases = std::iter::from_fn(|| self.dequeue());
         leases

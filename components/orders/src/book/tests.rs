@@ -214,7 +214,7 @@ fn small() -> Bounded {
     }
 }
 
-/// Records many more rejected orders than there is room for.
+/// Records far more rejected orders than the storage can hold.
 fn flood(book: &Book<'_, Bounded>) {
     for number in 0..200 {
         let id = format!("{}-{number}", book.now_ms());

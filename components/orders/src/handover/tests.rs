@@ -5,7 +5,7 @@ use checkout::bindings::bookshop::platform::call_error::Failure;
 use keys::{Alarms, Memory};
 use std::cell::RefCell;
 
-/// An outbox that keeps what is sent, or takes nothing.
+/// An outbox that records sent messages, or refuses all of them.
 #[derive(Default)]
 struct Sent {
     messages: RefCell<Vec<[String; 4]>>,
@@ -29,7 +29,7 @@ impl Outbox for Sent {
     }
 }
 
-/// Orders, what was sent, and what wakes those that wait.
+/// The order storage, the outbox and the timers.
 #[derive(Default)]
 struct Shop {
     keys: Memory,
@@ -54,13 +54,13 @@ impl Shop {
         handover.send(order).expect("it is readable")
     }
 
-    /// The queue answers about an order.
+    /// Delivers the queue's reply for an order.
     fn reply(&self, id: &str, reply: &str) -> Vec<Notice> {
         let notices = self.handover().on_reply(id, Ok(reply.into()));
         notices.expect("it is readable")
     }
 
-    /// Time passes, and timers go off as they are due.
+    /// Advances the time and fires due timers.
     fn pass(&self, ms: u64) {
         self.alarms.now_ms.set(self.alarms.now_ms.get() + ms);
         while let Some((timer, _)) = self.alarms.take_due() {
@@ -68,13 +68,13 @@ impl Shop {
         }
     }
 
-    /// The orders that were sent since this was last asked.
+    /// Returns the orders sent since the last call.
     fn sent(&self) -> Vec<String> {
         let messages = self.sent.messages.take().into_iter();
         messages.map(|[_, _, _, tag]| tag).collect()
     }
 
-    /// The status, the service and the reason of an order's last change.
+    /// Returns the status, service and reason of an order's last change.
     fn last(&self, id: &str) -> (Status, String, Option<String>) {
         let record = self.handover().book.get(id).expect("it is readable");
         let OrderRecord { history, .. } = record.expect("it was recorded");
@@ -140,14 +140,15 @@ fn orders_wait_while_the_queue_is_full_and_go_on_in_their_order() {
         shop.last("2"),
         (Status::Approved, QUEUE.into(), Some(FULL.into()))
     );
-    // Who comes now does not overtake them.
+    // New orders do not overtake the waiting ones.
     for id in ["4", "5", "6", "7"] {
         shop.decide(&order(id, approved()));
     }
     assert_eq!(shop.sent(), [""; 0]);
     shop.pass(PAUSE_MS);
     assert_eq!(shop.sent(), ["2", "3", "4", "5"]);
-    // It is still full: they come back to their place, and their histories do not grow.
+    // The queue is still full: the orders return to their positions, and their histories do not
+    // grow.
     for id in ["3", "2", "5", "4"] {
         assert!(shop.reply(id, NO_ROOM).is_empty() || id == "4" || id == "5");
     }
@@ -155,7 +156,7 @@ fn orders_wait_while_the_queue_is_full_and_go_on_in_their_order() {
     assert_eq!(record.expect("it was recorded").history.len(), 2);
     shop.pass(PAUSE_MS);
     assert_eq!(shop.sent(), ["2", "3", "4", "5"]);
-    // Each that is taken makes way for the next.
+    // Each accepted order triggers the next.
     for id in ["2", "3", "4", "5"] {
         assert_eq!(shop.reply(id, TAKEN), []);
     }
@@ -187,7 +188,7 @@ fn orders_that_an_earlier_version_gave_up_are_taken_up_again() {
         assert_eq!(changed, Ok(true));
     }
     shop.sent();
-    // As versions wrote it that had not looked.
+    // Write the totals as versions without the `looked` field did.
     let total = shop.keys.get(b"t").expect("there are orders");
     let mut reader = keys::bytes::Reader::new(&total);
     let [bytes, next] = [reader.number(), reader.number()].map(|it| it.expect("a number"));

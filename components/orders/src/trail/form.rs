@@ -1,4 +1,4 @@
-//! The form in which facts, and what is known of them, are kept.
+//! Storage format of facts and of the delivery state.
 
 use super::PAUSE_MS;
 use checkout::bindings::bookshop::shop::types::{Decision, Outcome};
@@ -6,26 +6,26 @@ use keys::bytes::{Reader, Unreadable, Writer, cut};
 use serde::Serialize;
 use std::ops::Range;
 
-/// The form of both.
+/// Format version of both.
 const FORM: u64 = 1;
 
-/// Longest code of a reason, in bytes: those of the shop are shorter.
+/// Maximum length of a rejection code, in bytes. The shop's own codes are shorter.
 const CODE_BYTES_MAX: usize = 64;
 
-/// What is known of all facts.
+/// The delivery state of all facts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct State {
-    /// Numbers of those in the message that is under way.
+    /// Numbers of the facts in the in-flight message.
     pub told: Range<u64>,
-    /// Numbers of those that wait.
+    /// Numbers of the pending facts.
     pub waiting: Range<u64>,
-    /// How many were forgotten, of which the message under way tells.
+    /// Number of dropped facts that the in-flight message reports.
     pub told_missing: u64,
-    /// How many more were.
+    /// Number of dropped facts not yet reported.
     pub missing: u64,
-    /// How long to wait after the next refusal.
+    /// Backoff after the next refusal.
     pub pause_ms: u64,
-    /// By when a timer has gone off, or an answer has come. In the past if neither is to be expected.
+    /// Deadline for the pending timer or reply. In the past if neither is expected.
     pub expected_ms: u64,
 }
 
@@ -43,7 +43,7 @@ impl Default for State {
 }
 
 impl State {
-    /// How many wait.
+    /// Returns the number of pending facts.
     pub fn waiting(&self) -> u64 {
         self.waiting.end - self.waiting.start
     }
@@ -83,20 +83,20 @@ impl State {
     }
 }
 
-/// Something that was decided, as the audit wants it.
+/// A decision in the audit service's format.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Fact<'a> {
-    /// When.
+    /// The time of the decision.
     pub at_ms: u64,
-    /// Of which order; empty if it is about several.
+    /// The order ID, or empty if the fact concerns several orders.
     pub order_id: &'a str,
-    /// What.
+    /// A description of the decision.
     pub what: String,
 }
 
 impl<'a> Fact<'a> {
-    /// That of a decision.
+    /// Creates the fact for a decision.
     pub fn new(decision: &'a Decision, at_ms: u64) -> Self {
         let what = match &decision.outcome {
             Outcome::Approved(_) => "approved".into(),

@@ -4,11 +4,11 @@ use checkout::bindings::bookshop::platform::call_error::Failure;
 use keys::{Alarms, Bounded, Memory};
 use std::cell::{Cell, RefCell};
 
-/// What every answer of the audit that has everything looks like.
+/// The audit service's reply when it accepts all facts.
 const TAKEN: &str = r#"[{"ok":7}]"#;
 const FULL: &str = r#"[{"err":"full"}]"#;
 
-/// An outbox that keeps the facts that are sent, or takes nothing.
+/// An outbox that records sent facts, or refuses all of them.
 #[derive(Default)]
 struct Sent {
     messages: RefCell<Vec<Vec<String>>>,
@@ -57,7 +57,7 @@ impl<K: Keys> Shop<K> {
         numbers.filter_map(decide).collect()
     }
 
-    /// Time passes, and the timer goes off if it is due. What the operator hears.
+    /// Advances the time and fires the timer if it is due. Returns any warning.
     fn pass(&self, ms: u64) -> Option<String> {
         self.alarms.now_ms.set(self.alarms.now_ms.get() + ms);
         let (timer, _) = self.alarms.take_due()?;
@@ -69,7 +69,7 @@ impl<K: Keys> Shop<K> {
         self.trail().on_reply(Ok(reply.into()))
     }
 
-    /// The facts that were sent since this was last asked.
+    /// Returns the facts sent since the last call.
     fn sent(&self) -> Vec<String> {
         self.sent.messages.take().concat()
     }
@@ -152,7 +152,7 @@ fn what_the_audit_does_not_take_waits_longer_each_time_and_is_told_in_its_order(
     assert_eq!((shop.trail().on_reply(reply), shop.waiting()), (None, 0));
 }
 
-/// A shop whose audit takes nothing has room for 16 facts.
+/// Returns a shop with capacity for 16 pending facts.
 fn small() -> Shop<Bounded> {
     let keys = Bounded {
         bytes_max: 16 * 16 * FACT_BYTES,
@@ -175,7 +175,7 @@ fn the_newest_wait_and_the_audit_hears_how_many_are_missing() {
         (sent.len(), &*sent[0], &*sent[1]),
         (17, " 24 decisions are missing", "24 approved")
     );
-    // Those under way are older than what comes now, and did not arrive.
+    // The in-flight facts are older than the new ones, and were not accepted.
     shop.decide(40..57);
     shop.reply(FULL);
     assert_eq!(shop.waiting(), 16);

@@ -3,7 +3,7 @@ use keys::{Bounded, Memory};
 use proptest::prelude::*;
 use std::cell::RefCell;
 
-/// Opens the book of a shop whose networks need not say anything.
+/// Opens a book that panics if it logs a network request.
 fn open(keys: &Memory) -> Book<'_, Memory> {
     Book::open(keys, 1_000, &|message| panic!("{message}"))
 }
@@ -63,7 +63,7 @@ fn an_attempt_that_was_aborted_or_overtaken_holds_nothing_any_more() {
     let (keys, networks) = (Memory::default(), Networks::default());
     let book = open(&keys);
     let stale = Err(PaymentError::StaleToken);
-    // It is aborted before anybody has heard of it.
+    // The abort arrives before any prepare.
     assert_eq!(book.abort("1", 2), Ok(()));
     assert_eq!(state(&book, "1"), None);
     for token in [1, 2] {
@@ -239,7 +239,7 @@ fn unpinning_cancels_a_hold_of_an_earlier_revision_only() {
     }
 }
 
-/// Something that a worker does to one of two orders.
+/// A worker's action on one of two orders.
 #[derive(Debug, Clone)]
 enum Act {
     Prepare(u64, u64),
@@ -258,7 +258,7 @@ fn act() -> impl Strategy<Value = Act> {
 }
 
 proptest! {
-    /// What each order's customer has paid and has held, told from the answers alone.
+    /// Derives each order's paid and held amounts from the responses alone.
     #[test]
     fn the_sums_are_those_of_the_answers(acts in prop::collection::vec((0..2_usize, act()), 1..40)) {
         let keys = Memory::default();

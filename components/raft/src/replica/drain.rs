@@ -1,4 +1,4 @@
-//! What `raft` wants done, as actions for the host, in an order that is safe.
+//! Translates `raft`'s pending work into host actions, in a safe order.
 
 use super::{MESSAGE_BYTES_MAX, Replica, standing};
 use crate::admission::change_of;
@@ -9,7 +9,7 @@ use raft::prelude as pb;
 use raft::{ReadState, Ready, StateRole};
 
 impl<L: Log> Replica<L> {
-    /// Takes everything that is to be done.
+    /// Processes all pending `Ready` batches.
     pub(super) fn drain(&mut self) {
         while self.raw.has_ready() {
             self.tell_standing();
@@ -25,7 +25,7 @@ impl<L: Log> Replica<L> {
             let read_states = ready.take_read_states();
             let committed = ready.take_committed_entries();
             self.raw.advance_append_async(ready);
-            // In the order of the receivers, since `raft`'s own depends on a hash, and on the size of a pointer.
+            // Sort by receiver, since `raft`'s order depends on a hash and on the pointer size.
             messages.sort_by_key(|message| message.to);
             for message in messages.into_iter().filter_map(message_out) {
                 self.send(message, is_leader);
@@ -53,7 +53,7 @@ impl<L: Log> Replica<L> {
         self.actions.push(Action::Standing(standing));
     }
 
-    /// A question to a leader that is none any more gets no answer.
+    /// Fails or requeues reads, because a request to a former leader gets no response.
     fn change_reads(&mut self, standing: &Standing) {
         let before = &self.standing;
         if before.role == Role::Leader {
@@ -69,7 +69,7 @@ impl<L: Log> Replica<L> {
         let vote = ready.hs().map(|hard| (hard.term, hard.vote));
         let changes_vote = vote.is_some_and(|vote| vote != self.saved);
         let snapshot = ready.snapshot();
-        // That more is committed needs no save of its own: it is found out again.
+        // A new commit index alone needs no save, since it can be relearned.
         if !changes_vote && ready.entries().is_empty() && snapshot.is_empty() {
             return;
         }
@@ -116,7 +116,7 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Hands out committed entries; a range ends where the membership changes.
+    /// Hands committed entries to the host. A range ends at each membership change.
     fn commit(&mut self, entries: &[pb::Entry]) {
         let mut first = self.handed + 1;
         let Some(last) = entries.last().map(|entry| entry.index) else {
@@ -139,11 +139,11 @@ impl<L: Log> Replica<L> {
 
     fn change_members(&mut self, entry: &pb::Entry) {
         let change = change_of(entry);
-        // One that is not possible is refused by every replica alike, and changes nothing.
+        // An invalid change is rejected by every replica alike and has no effect.
         let _ = self.raw.apply_conf_change(&change);
         let raft = &mut self.raw.raft;
         if raft.state == StateRole::Leader && !raft.promotable() {
-            // It would go on to lead a group that it does not belong to.
+            // Otherwise it would keep leading a group that it has left.
             let term = raft.term;
             raft.become_follower(term, raft::INVALID_ID);
         }
@@ -156,7 +156,7 @@ impl<L: Log> Replica<L> {
     }
 }
 
-/// Splits a message whose entries became too many, since `raft` adds to messages that have not left.
+/// Splits an oversized append message. `raft` adds entries to messages that have not been sent yet.
 fn split(mut message: Message) -> Vec<Message> {
     let bytes_max = usize::try_from(MESSAGE_BYTES_MAX).unwrap_or(usize::MAX);
     let bytes: usize = message.entries.iter().map(|entry| entry.data.len()).sum();

@@ -1,4 +1,4 @@
-//! What happened, one thing after the other.
+//! Handles a step's events in order.
 
 use super::Replica;
 use crate::admission::{admit, has_lease};
@@ -53,7 +53,7 @@ impl<L: Log> Replica<L> {
             return;
         };
         match message.kind {
-            // They may end in a campaign, which asks the store for changes in the log.
+            // These may trigger a campaign, which queries the store for membership changes.
             MessageKind::TimeoutNow if !self.may_campaign() => return,
             MessageKind::TimeoutNow
             | MessageKind::Vote
@@ -77,12 +77,12 @@ impl<L: Log> Replica<L> {
             | MessageKind::TransferLeader => {}
         }
         self.compare(&message);
-        // What it refuses needs no answer: an answer to nobody's question, mostly.
+        // Rejected messages need no reply. Most are unsolicited responses.
         let _ = self.raw.step(message_in(message));
         self.failover.leads(self.raw.raft.leader_id);
     }
 
-    /// Somebody asks for a vote: whether to wait for that one, before it is answered.
+    /// Adjusts the campaign schedule for an incoming vote request, before it is answered.
     fn compare(&mut self, message: &Message) {
         let now_ms = self.time.now_ms();
         let raft = &self.raw.raft;
@@ -92,7 +92,8 @@ impl<L: Log> Replica<L> {
             MessageKind::Vote
                 if raft.state == StateRole::Candidate && message.term == raft.term =>
             {
-                // Both voted for themselves. This vote may still be won by those of others, so that even the first waits a little.
+                // Both candidates voted for themselves. Other votes may still decide this election,
+                // so even the first-ranked one waits a little.
                 self.failover
                     .campaign_later(now_ms, self.rank() + 1, raft.term);
             }
@@ -100,7 +101,7 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Whether one that asks for a vote has everything that this replica has.
+    /// Returns whether the candidate's log is at least as up to date as this replica's.
     fn is_up_to_date(&self, request: &Message) -> bool {
         let log = &self.raw.raft.raft_log;
         log.is_up_to_date(request.index, request.log_term)
@@ -127,7 +128,7 @@ impl<L: Log> Replica<L> {
     }
 
     pub(super) fn applied(&mut self, index: u64) {
-        // A snapshot on its way stands for more than was applied before it.
+        // A snapshot being installed supersedes anything applied before it.
         if self.installing.is_none() {
             self.apply_to(index.min(self.handed));
         }
@@ -165,7 +166,7 @@ impl<L: Log> Replica<L> {
         }
         let term = self.raw.raft.term;
         if self.raw.raft.leader_id != raft::INVALID_ID {
-            // Without a leader it votes for others.
+            // Drop the leader, so that this replica can vote for others.
             self.raw.raft.become_follower(term, raft::INVALID_ID);
         }
         let now_ms = self.time.now_ms();
@@ -175,7 +176,7 @@ impl<L: Log> Replica<L> {
             .filter(|request| request.term > term);
         let mut rank = self.rank();
         if let Some(request) = ignored {
-            // Somebody noticed earlier: it has its chance now, if it has one.
+            // Another replica noticed first. Let it go ahead if it can win.
             rank = if self.is_up_to_date(&request) {
                 rank + 1
             } else {
@@ -201,7 +202,8 @@ impl<L: Log> Replica<L> {
 
     fn transfer(&mut self, id: u64) {
         let raft = &self.raw.raft;
-        // A follower may only ask for itself: its leader takes the sender for the one that is meant.
+        // A follower may only request a transfer to itself, because the leader treats the sender as
+        // the target.
         if raft.state == StateRole::Leader || id == raft.id {
             self.raw.transfer_leader(id);
         }

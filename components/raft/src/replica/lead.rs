@@ -1,4 +1,4 @@
-//! What only a leader does: it takes proposals, answers reads, and looks after snapshots on their way.
+//! Leader duties: accepting proposals, serving reads, and monitoring snapshot transfers.
 
 use super::{Replica, SNAPSHOT_PATIENCE};
 use crate::admission::change_of;
@@ -18,7 +18,7 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Puts the proposals that are together into the log.
+    /// Appends the batched proposals to the log.
     pub(super) fn flush(&mut self) {
         let entries = self.proposals.take();
         let count = entries.len() as u64;
@@ -43,7 +43,8 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Whether a proposal fits behind everything else. A leader that hands over, or that does not belong to the group any more, takes none.
+    /// Returns whether a proposal is for the next log index. A leader that is transferring
+    /// leadership, or has left the group, accepts none.
     fn is_next(&self, term: u64, index: u64) -> bool {
         let raft = &self.raw.raft;
         raft.state == StateRole::Leader
@@ -52,10 +53,12 @@ impl<L: Log> Replica<L> {
             && index == raft.raft_log.last_index() + self.proposals.waiting() + 1
     }
 
-    /// Whether membership may change like this, now. `raft` would put an empty entry into the log instead.
+    /// Returns whether this membership change is allowed now. If not, `raft` would append an empty
+    /// entry instead.
     fn may_change(&self, entry: &pb::Entry) -> bool {
         let raft = &self.raw.raft;
-        // Without an entry of its own term, a leader may not know of a change that others take for committed (Ongaro, raft-dev, 2015-07-10).
+        // Until it commits an entry in its term, a leader may be unaware of a change that others
+        // consider committed (Ongaro, raft-dev, 2015-07-10).
         if raft.has_pending_conf() || !raft.commit_to_current_term() {
             return false;
         }
@@ -81,7 +84,7 @@ impl<L: Log> Replica<L> {
         self.raw.step(message).is_ok()
     }
 
-    /// Asks what is committed, for all reads that wait, and gives up those that waited too long.
+    /// Requests a read index for all waiting reads, and fails those that have timed out.
     pub(super) fn ask_reads(&mut self) {
         let expired = self.reads.expire(self.time.now_ms());
         self.actions
@@ -100,13 +103,14 @@ impl<L: Log> Replica<L> {
         }
     }
 
-    /// Whether this leader cannot say yet what is committed: `raft` would forget the question.
+    /// Returns whether this is a leader that does not know the commit index yet. `raft` would drop
+    /// a read index request.
     pub(super) fn leads_without_commit(&self) -> bool {
         let raft = &self.raw.raft;
         raft.state == StateRole::Leader && !raft.commit_to_current_term()
     }
 
-    /// Gives up snapshots of which nothing was heard for a long time: `raft` would wait for ever.
+    /// Fails snapshot transfers that have had no report for too long. `raft` would wait for ever.
     pub(super) fn watch_snapshots(&mut self) {
         let raft = &self.raw.raft;
         if raft.state != StateRole::Leader {

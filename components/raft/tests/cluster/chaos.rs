@@ -1,13 +1,15 @@
-//! Everything at once: hosts die and come back with what their disks have, the network loses, repeats, delays and is cut, leaders are challenged and
-//! transferred, logs are compacted, members come and go. Afterwards everything heals, and all agree.
+//! All faults combined: hosts crash and restart from their disks; the network drops, duplicates and
+//! delays messages, and partitions; leaders are challenged and transferred; logs are compacted;
+//! members join and leave. Afterwards everything heals and all replicas must agree.
 
 use super::super::engine::{ChangeKind, Event, MemberChange};
 use super::Cluster;
 
-/// Longest until all agree again.
+/// Maximum time to converge after healing.
 const PATIENCE_MS: u64 = 8000;
 
-/// What the seeds from 1 on do, as a number for each: natively, and as a component in the host's tests.
+/// Trace hashes of the seeds from 1 on. They must match natively and for the component in the
+/// host's tests.
 pub const TRACES: [u64; 8] = [
     5388960130622600261,
     3716181995342932522,
@@ -19,7 +21,7 @@ pub const TRACES: [u64; 8] = [
     7830241833861476035,
 ];
 
-/// What a seed does, as a number.
+/// Returns the hash of a seed's trace.
 pub fn trace(seed: u64) -> u64 {
     let mut cluster = Cluster::new(3, seed);
     cluster.trace = Some(vec![]);
@@ -30,7 +32,7 @@ pub fn trace(seed: u64) -> u64 {
     bytes.fold(0xcbf2_9ce4_8422_2325, digest)
 }
 
-/// Disturbs a cluster that began with `count` voters, then lets it heal.
+/// Injects faults into a cluster that started with `count` voters, then lets it heal.
 pub fn run(cluster: &mut Cluster, count: u64) {
     cluster.reports_snapshots = cluster.random.chance(70);
     for host in cluster.hosts.values_mut() {
@@ -66,7 +68,8 @@ pub fn run(cluster: &mut Cluster, count: u64) {
     );
 }
 
-/// Whether something new is committed. Whoever leads may be about to hand over, and refuse.
+/// Returns whether a new entry gets committed. The leader may be about to transfer leadership, and
+/// refuse the proposal.
 fn commits(cluster: &mut Cluster, before: u64) -> bool {
     if let Some(leader) = cluster.leader() {
         cluster.propose(leader, 3);
@@ -76,7 +79,7 @@ fn commits(cluster: &mut Cluster, before: u64) -> bool {
     })
 }
 
-/// Calls come in, wherever there is somebody who takes them.
+/// Sends reads and proposals to all running replicas.
 fn work(cluster: &mut Cluster) {
     for id in cluster.living() {
         if cluster.random.chance(30) {
@@ -132,7 +135,7 @@ fn disturb(cluster: &mut Cluster, newest: &mut u64) {
     }
 }
 
-/// Changes the members, by one or by several at once.
+/// Changes the membership, by one member or by several together.
 fn change(cluster: &mut Cluster, newest: &mut u64) {
     let Some(leader) = cluster.leader() else {
         return;

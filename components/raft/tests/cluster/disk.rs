@@ -1,4 +1,4 @@
-//! What one host has written, and what of that would survive now.
+//! One host's written state, and the part of it that would survive a crash.
 
 use super::super::engine::{
     Boot, Entry, EntryKind, HardState, Log, Members, Save, Snapshot, TermRun,
@@ -6,14 +6,15 @@ use super::super::engine::{
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// What a host keeps.
+/// A host's stored state.
 #[derive(Clone)]
 pub struct Disk {
     pub hard: HardState,
     /// The entry before the first.
     pub base: (u64, u64),
     pub entries: Vec<Entry>,
-    /// Members as of `applied`. The state is written apart from the log, so it may be behind what was applied.
+    /// Members as of `applied`. The state is written separately from the log, so it may lag what
+    /// was applied.
     pub members: Members,
     pub applied: u64,
     /// A checksum of everything that was applied, in order.
@@ -21,7 +22,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// As of a virtual snapshot that has the first members.
+    /// Returns a disk that starts from a virtual snapshot with the initial members.
     pub fn first(members: &Members) -> Self {
         let hard = HardState {
             term: 1,
@@ -38,7 +39,7 @@ impl Disk {
         }
     }
 
-    /// Of a replica that is to join.
+    /// Returns the disk of a joining replica.
     pub fn empty() -> Self {
         let hard = HardState {
             term: 0,
@@ -156,13 +157,13 @@ impl Log for Shared {
 }
 
 impl Shared {
-    /// The entry before the first, and its term.
+    /// Returns the index and term of the entry before the first.
     pub fn base(&self) -> (u64, u64) {
         self.0.borrow().base
     }
 }
 
-/// Goes on with a checksum.
+/// Folds an entry into a checksum.
 pub fn digest(state: u64, entry: &Entry) -> u64 {
     let mut state = state ^ entry.index ^ (entry.term << 32);
     if entry.kind == EntryKind::Normal {

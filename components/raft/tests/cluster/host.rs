@@ -1,4 +1,4 @@
-//! One host with one replica: it writes, applies, compacts, and dies.
+//! One host with one replica. It writes, applies, compacts and crashes.
 
 use super::super::engine::Replica;
 use super::super::engine::{
@@ -11,10 +11,10 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
-/// The state after each entry, the same everywhere.
+/// The state after each entry, which must be the same on all hosts.
 pub type States = Rc<RefCell<BTreeMap<u64, u64>>>;
 
-/// Something to apply.
+/// An item waiting to be applied.
 enum Due {
     Entry(u64),
     Changed(Changed),
@@ -32,15 +32,15 @@ pub struct Host {
     handed: u64,
     standing: Standing,
     next_ms: u64,
-    /// The newest members that were told of.
+    /// The latest reported membership.
     members: Members,
     pub reads: BTreeSet<u64>,
     pub reads_ready: BTreeMap<u64, u64>,
     pub reads_failed: BTreeSet<u64>,
     pub refused: Vec<u64>,
-    /// How long the disk takes, at most.
+    /// Maximum disk sync time.
     pub sync_ms: u64,
-    /// How long applying waits, at most.
+    /// Maximum apply delay.
     pub lag_ms: u64,
     pub is_stuck: bool,
 }
@@ -85,7 +85,7 @@ impl Host {
 
     pub fn kill(&mut self, random: &mut Random) {
         self.replica = None;
-        // Some of what was being written got through.
+        // Some of the in-flight writes reach the disk.
         while !self.saves.is_empty() && random.chance(50) {
             let (_, save) = self.saves.pop_front().expect("there is one");
             self.write(&save);
@@ -178,7 +178,7 @@ impl Host {
         })
     }
 
-    /// What happened by now: syncs that are done, entries that were applied, a log that became shorter.
+    /// Returns the events due by now: completed syncs, applied entries and log compactions.
     pub fn passed(&mut self, now_ms: u64, random: &mut Random) -> Vec<Event> {
         let mut events = vec![];
         while self.saves.front().is_some_and(|(at, _)| *at <= now_ms) && !self.is_stuck {
@@ -194,7 +194,7 @@ impl Host {
         events
     }
 
-    /// A joint configuration is left by its leader.
+    /// Has the leader leave a joint configuration.
     fn leave_joint(&self, random: &mut Random) -> Option<Event> {
         let is_joint = self.standing.role == Role::Leader && !self.members.outgoing.is_empty();
         (is_joint && random.chance(10)).then(|| self.change(vec![]))
@@ -222,7 +222,7 @@ impl Host {
         }
     }
 
-    /// Writes the state, and lets go of entries that it stands for.
+    /// Persists the state and compacts the entries that it covers.
     pub fn checkpoint(&mut self, keep: u64) -> Option<Event> {
         let mut memory = self.memory.borrow_mut();
         if !self.saves.is_empty() || self.replica.is_none() {

@@ -1,11 +1,11 @@
-//! One replica whose every step is a test's.
+//! A single replica that a test steps manually.
 
 use super::super::engine::{Action, Event, MessageKind, Output, Replica, Role, Save};
 use super::disk::{Disk, Shared};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// One replica whose every step is the test's.
+/// A single replica that the test steps manually.
 pub struct Lone {
     pub disk: Rc<RefCell<Disk>>,
     pub replica: Replica<Shared>,
@@ -40,14 +40,14 @@ impl Lone {
         &self.last
     }
 
-    /// Everything that was saved is on the disk.
+    /// Reports all saves as persisted.
     pub fn persist(&mut self) -> &Output {
         let tokens = self.saves().into_iter().map(|save| save.token);
         let events = tokens.map(Event::Persisted).collect();
         self.step(events)
     }
 
-    /// Until there is nothing more to save.
+    /// Persists until nothing is left to save.
     pub fn settle(&mut self) {
         while !self.saves().is_empty() {
             self.persist();
@@ -70,7 +70,7 @@ impl Lone {
         sent.collect()
     }
 
-    /// Lets the next ones pass, as late as it allows.
+    /// Advances the time by `ms`, stepping as late as the replica allows.
     pub fn wait_ms(&mut self, ms: u64) {
         let end_ms = self.now_ms + ms;
         while self.now_ms < end_ms {

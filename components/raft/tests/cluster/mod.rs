@@ -1,7 +1,7 @@
-//! Replicas, the hosts that carry out what they say, and a network and disks that a seed drives.
+//! Replicas, the hosts that execute their actions, and a network and disks driven by a seed.
 //!
-//! What must hold is checked where it could break: one leader a term, no two committed entries that differ, nothing applied twice or left out,
-//! no read that misses what was committed before it.
+//! Invariants are checked where they could break: one leader per term, no conflicting committed
+//! entries, nothing applied twice or skipped, and no read that misses an earlier commit.
 
 #![allow(dead_code, missing_docs, reason = "each test uses a part of it")]
 
@@ -19,7 +19,7 @@ use net::Net;
 use random::Random;
 use std::collections::BTreeMap;
 
-/// A cluster in one process, in its own time.
+/// An in-process cluster on virtual time.
 pub struct Cluster {
     pub random: Random,
     pub now_ms: u64,
@@ -28,18 +28,18 @@ pub struct Cluster {
     states: States,
     /// Leader of each term.
     leaders: BTreeMap<u64, u64>,
-    /// What was committed: term and data.
+    /// Term and data of each committed entry.
     committed: BTreeMap<u64, (u64, Vec<u8>)>,
-    /// What was committed when a read was asked for.
+    /// The last committed index at the time of each read request.
     asked: BTreeMap<u64, u64>,
-    /// Everything that was done, if it is wanted.
+    /// A log of all actions, if enabled.
     pub trace: Option<Vec<String>>,
-    /// Whether a snapshot's sender is told that it got through.
+    /// Whether a snapshot's sender is notified of its delivery.
     pub reports_snapshots: bool,
     made: u64,
 }
 
-/// Voters only.
+/// Returns a membership with voters only.
 pub fn members(voters: &[u64]) -> Members {
     Members {
         voters: voters.to_vec(),
@@ -51,7 +51,7 @@ pub fn members(voters: &[u64]) -> Members {
 }
 
 impl Cluster {
-    /// `count` voters that begin with nothing but each other.
+    /// Creates `count` voters whose only initial state is the membership.
     pub fn new(count: u64, seed: u64) -> Self {
         let voters: Vec<u64> = (1..=count).collect();
         let mut cluster = Self {
@@ -74,7 +74,7 @@ impl Cluster {
         cluster
     }
 
-    /// The same, with a leader that has committed something.
+    /// Like `new`, but waits for a leader that has committed an entry.
     pub fn led(count: u64, seed: u64) -> (Self, u64) {
         let mut cluster = Self::new(count, seed);
         assert!(cluster.until(1000, Self::agrees), "no leader");
@@ -82,7 +82,7 @@ impl Cluster {
         (cluster, leader)
     }
 
-    /// Adds a replica that has nothing and belongs to nobody yet.
+    /// Adds an empty replica that is not a member yet.
     pub fn join(&mut self, id: u64) {
         self.add(id, Disk::empty());
     }
@@ -105,14 +105,14 @@ impl Cluster {
         self.hosts.get_mut(&id).expect("there is such a host")
     }
 
-    /// Stops a replica: what its disk had not finished is lost, or some of it.
+    /// Crashes a replica. Some or all of its unfinished writes are lost.
     pub fn kill(&mut self, id: u64) {
         let host = self.hosts.get_mut(&id).expect("there is such a host");
         host.kill(&mut self.random);
         self.net.forget(id);
     }
 
-    /// Tells every living replica that the connection to `id` broke.
+    /// Notifies every running replica that the connection to `id` broke.
     pub fn lose(&mut self, id: u64) {
         for other in self.living() {
             if other != id {
@@ -121,13 +121,13 @@ impl Cluster {
         }
     }
 
-    /// The replicas that run.
+    /// Returns the running replicas.
     pub fn living(&self) -> Vec<u64> {
         let living = self.hosts.iter().filter(|(_, host)| host.runs());
         living.map(|(id, _)| *id).collect()
     }
 
-    /// The leader with the highest term, if it runs.
+    /// Returns the running leader with the highest term.
     pub fn leader(&self) -> Option<u64> {
         let leaders = self.living().into_iter().filter_map(|id| {
             let standing = self.hosts[&id].standing();
@@ -136,7 +136,7 @@ impl Cluster {
         leaders.max().map(|(_, id)| id)
     }
 
-    /// Gives a replica events, and does what it says.
+    /// Steps a replica with events and executes its actions.
     pub fn tell(&mut self, id: u64, events: Vec<Event>) {
         for event in &events {
             if let Event::Read(read) = event {
@@ -148,7 +148,7 @@ impl Cluster {
         self.carry_out(id, actions);
     }
 
-    /// Proposes on what takes itself for a leader.
+    /// Proposes entries on a replica that believes it is the leader.
     pub fn propose(&mut self, id: u64, count: u64) {
         let from = self.made;
         self.made += count;
@@ -157,7 +157,7 @@ impl Cluster {
         self.tell(id, events);
     }
 
-    /// Reads on any replica; its number.
+    /// Starts a read on any replica and returns the read's ID.
     pub fn read(&mut self, id: u64) -> u64 {
         self.made += 1;
         let read = self.made;
@@ -165,7 +165,7 @@ impl Cluster {
         read
     }
 
-    /// Lets a millisecond pass.
+    /// Advances the time by a millisecond.
     pub fn pass(&mut self) {
         self.now_ms += 1;
         let now_ms = self.now_ms;
@@ -193,7 +193,7 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass until `is_so`; whether it was so in time.
+    /// Advances the time until `is_so` holds. Returns whether it did before the timeout.
     pub fn until(&mut self, patience_ms: u64, mut is_so: impl FnMut(&Self) -> bool) -> bool {
         let end_ms = self.now_ms + patience_ms;
         while !is_so(self) {
@@ -205,7 +205,8 @@ impl Cluster {
         true
     }
 
-    /// Whether there is a leader, and all members that live have applied everything that is committed.
+    /// Returns whether there is a leader and all running members have applied every committed
+    /// entry.
     pub fn agrees(&self) -> bool {
         let last = self.last_committed();
         let Some(leader) = self.leader() else {
@@ -217,7 +218,7 @@ impl Cluster {
         is_one && hosts.all(|host| !host.runs() || host.applied() == last)
     }
 
-    /// For a test that failed.
+    /// Describes the cluster's state for a failure message.
     pub fn describe(&self) -> String {
         let host = |(id, host): (&u64, &Host)| {
             let members = host.members();
@@ -228,7 +229,7 @@ impl Cluster {
         format!("committed {}{hosts}", self.last_committed())
     }
 
-    /// The last committed entry.
+    /// Returns the index of the last committed entry.
     pub fn last_committed(&self) -> u64 {
         self.committed.keys().next_back().copied().unwrap_or(0)
     }

@@ -1,23 +1,23 @@
-//! A network that loses, repeats, delays and reorders, and that can be cut.
+//! A network that drops, duplicates, delays and reorders messages, and can be partitioned.
 
 use super::super::engine::{Message, MessageKind};
 use super::random::Random;
 use std::collections::BTreeSet;
 
-/// Messages on their way, and what happens to them.
+/// In-flight messages and the fault settings.
 #[derive(Default)]
 pub struct Net {
-    /// When each arrives.
+    /// Each message with its arrival time.
     messages: Vec<(u64, Message)>,
-    /// Directions in which nothing gets through.
+    /// Blocked directions.
     cut: BTreeSet<(u64, u64)>,
     pub loss_percent: u64,
     pub repeat_percent: u64,
-    /// Longest delay, beside the usual millisecond.
+    /// Maximum delay in addition to the usual millisecond.
     pub delay_ms: u64,
-    /// Everything of some kind is lost.
+    /// A message kind that is always dropped.
     pub lost_kind: Option<MessageKind>,
-    /// Snapshots that got through: from whom, to whom.
+    /// Sender and receiver of each delivered snapshot.
     pub sent: Vec<(u64, u64)>,
 }
 
@@ -26,7 +26,7 @@ impl Net {
         self.cut.insert((from, to));
     }
 
-    /// Cuts one off from all.
+    /// Disconnects one replica from all others.
     pub fn isolate(&mut self, id: u64, others: impl IntoIterator<Item = u64>) {
         for other in others {
             self.cut(id, other);
@@ -41,12 +41,12 @@ impl Net {
         };
     }
 
-    /// A host stopped: its connections broke.
+    /// Drops the messages to a stopped host, whose connections broke.
     pub fn forget(&mut self, id: u64) {
         self.messages.retain(|(_, message)| message.to != id);
     }
 
-    /// A connection broke: nothing more of what `id` sent arrives.
+    /// Drops the in-flight messages from `id`, as a broken connection would.
     pub fn silence(&mut self, id: u64) {
         self.messages.retain(|(_, message)| message.from != id);
     }
@@ -65,13 +65,13 @@ impl Net {
         self.messages.push((arrives_ms, message));
     }
 
-    /// To whom snapshots of `id` got through.
+    /// Takes the receivers of the delivered snapshots from `id`.
     pub fn take_sent(&mut self, id: u64) -> Vec<u64> {
         let sent = self.sent.extract_if(.., |(from, _)| *from == id);
         sent.map(|(_, to)| to).collect()
     }
 
-    /// What arrives at `id` by now.
+    /// Takes the messages that have arrived at `id` by now.
     pub fn due(&mut self, id: u64, now_ms: u64) -> Vec<Message> {
         let is_due = |(at_ms, message): &mut (u64, Message)| *at_ms <= now_ms && message.to == id;
         let mut due: Vec<_> = self.messages.extract_if(.., is_due).collect();

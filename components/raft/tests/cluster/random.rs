@@ -1,4 +1,4 @@
-//! Numbers from a seed.
+//! Seeded random numbers.
 
 /// SplitMix64.
 pub struct Random(u64);
@@ -16,17 +16,17 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// Below `end`.
+    /// Returns a number below `end`.
     pub fn below(&mut self, end: u64) -> u64 {
         self.next() % end.max(1)
     }
 
-    /// With so many percent.
+    /// Returns true with a probability of `percent` percent.
     pub fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
 
-    /// One of several.
+    /// Picks a random element.
     pub fn pick<T: Copy>(&mut self, of: &[T]) -> Option<T> {
         let place = usize::try_from(self.below(of.len() as u64)).ok()?;
         of.get(place).copied()

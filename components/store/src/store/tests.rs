@@ -2,7 +2,7 @@ use super::*;
 use keys::{Alarms, Bounded, Memory};
 use std::cell::Cell;
 
-/// A store whose time a test moves on.
+/// A store whose time the test controls.
 struct Scene {
     keys: Bounded,
     alarms: Alarms,
@@ -39,7 +39,7 @@ impl Scene {
         self.store().get(&[key.to_owned()]).remove(0)
     }
 
-    /// Moves the time on, and lets the timers go off that are due. Returns how many did.
+    /// Advances the time and fires due timers. Returns how many fired.
     fn pass(&self, ms: u64) -> usize {
         let until_ms = self.alarms.now_ms.get() + ms;
         let mut fired = 0;
@@ -132,7 +132,7 @@ fn keys_are_listed_in_pages_by_prefix() {
         }
     }
     assert_eq!(sizes, [1_000, 1_000, 500]);
-    // The key that a page ended with may be gone.
+    // The cursor's key may have been deleted.
     scene.store().delete(&["n/0001".to_owned()]);
     assert_eq!(list(Some("n/0001"), 1).keys, ["n/0002"]);
     assert_eq!(list(Some("a"), 1).keys, ["n/0000"]);
@@ -234,7 +234,7 @@ fn another_ttl_is_that_of_later_writes() {
     assert!(scene.get("for ever").is_some());
 }
 
-/// Their removal takes several calls, and nobody sees a part of it.
+/// Removing them takes several calls, but no caller sees a partial removal.
 #[test]
 fn keys_that_expire_together_are_gone_together() {
     let scene = Scene::new(Some(1_000));
@@ -254,7 +254,7 @@ fn keys_that_expire_together_are_gone_together() {
     }
     scene.set("2999", b"new");
     assert!(scene.pass(100) > 1);
-    // The new one and its expiry.
+    // The new key and its expiry.
     assert_eq!(
         (scene.get("2999"), scene.pairs()),
         (Some(b"new".to_vec()), 2)

@@ -82,7 +82,7 @@ fn a_cvv_has_3_or_4_digits() {
     }
 }
 
-/// The number that these digits and their check digit make, found by trying.
+/// Appends the check digit to `digits`, found by trial.
 fn with_check_digit(digits: &str) -> String {
     let numbers = (0..10).map(|check| format!("{digits}{check}"));
     let mut valid = numbers.filter(|number| is_number(number));
@@ -91,7 +91,7 @@ fn with_check_digit(digits: &str) -> String {
     number
 }
 
-/// A number with another digit at a place, counted around.
+/// Changes the digit at `place`, modulo the number's length.
 fn with_digit_changed(number: &str, place: usize, by: u8) -> String {
     let mut digits = number.as_bytes().to_vec();
     let place = place % digits.len();

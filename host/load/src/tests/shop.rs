@@ -1,4 +1,4 @@
-//! A shop in this process: as little of one as a customer can tell from the real one, with the mistakes that a test asks for.
+//! A minimal in-process shop that looks like the real one to a client, with injectable faults.
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
@@ -17,27 +17,27 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-/// What the shop does wrong, if anything.
+/// The fault to inject, if any.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mistake {
     None,
-    /// Each answer to a checkout takes so long.
+    /// Each checkout response is delayed by this duration.
     Slow(Duration),
-    /// The answer to every third checkout gets lost, after it took effect.
+    /// Every third checkout takes effect, but its response is lost.
     LosesAnswers,
-    /// Every fifth checkout is refused as too many.
+    /// Every fifth checkout is refused as overloaded.
     Overloaded,
-    /// Pays no attention to keys.
+    /// Ignores idempotency keys.
     ForgetsKeys,
     /// One order is charged twice.
     ChargesTwice,
-    /// Does not know one approved order.
+    /// Loses one approved order.
     LosesOrder,
-    /// Sells what it does not have.
+    /// Sells more copies than are in stock.
     Oversells,
-    /// Somebody else buys all the time.
+    /// Other customers buy concurrently.
     OtherCustomers,
-    /// Nobody carries out orders.
+    /// Orders are never processed.
     NoWorkers,
 }
 
@@ -45,7 +45,7 @@ pub enum Mistake {
 struct State {
     mistake: Option<Mistake>,
     stock: BTreeMap<String, i64>,
-    /// Answers by key.
+    /// Responses by idempotency key.
     answers: BTreeMap<String, (Value, u16)>,
     orders: BTreeMap<String, Value>,
     checkouts: watch::Sender<u64>,
@@ -53,20 +53,20 @@ struct State {
     paid_cents: u64,
 }
 
-/// Books and what one copy costs, in cents.
+/// Books and their unit prices in cents.
 const PRICES: [(&str, u64); 4] = [
     ("emma", 899),
     ("dracula", 1050),
     ("ulysses", 1199),
     ("iliad", 750),
 ];
-/// Copies of each.
+/// Initial stock of each book.
 const STOCK: i64 = 1_000;
 
-/// The shop, on several addresses. Ends with this value.
+/// The shop, listening on several addresses. Stops when dropped.
 pub struct Shop {
     pub addresses: Vec<SocketAddr>,
-    /// How many checkouts there were.
+    /// Number of checkouts received.
     pub checkouts: watch::Receiver<u64>,
     _servers: JoinSet<()>,
 }
@@ -104,12 +104,12 @@ async fn serve(listener: TcpListener, state: Arc<Mutex<State>>) {
         let answer = service_fn(move |request| answer(request, state.clone()));
         let server = hyper::server::conn::http1::Builder::new();
         let connection = server.serve_connection(TokioIo::new(stream), answer);
-        // A connection that breaks is what some tests want.
+        // Some tests break connections on purpose.
         connections.spawn(async move { drop(connection.await) });
     }
 }
 
-/// Hangs up instead of answering.
+/// Closes the connection without responding.
 #[derive(Debug)]
 struct HangsUp;
 
@@ -223,7 +223,7 @@ impl State {
         (json!({ "status": "Order Approved", "orderId": id }), 200)
     }
 
-    /// Whether there were enough copies.
+    /// Fulfils the order. Returns `false` if stock is insufficient.
     fn carry_out(&mut self, items: &[Value]) -> bool {
         let lines: Vec<(&str, i64)> = items
             .iter()

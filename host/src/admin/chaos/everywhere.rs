@@ -1,6 +1,6 @@
-//! Faults on the links of the whole cluster: each host gets its own part, and what they say is put together.
+//! Cluster-wide fault injection: sends each host its own links and merges the responses.
 //!
-//! Hosts are asked at their admin addresses, all at once. No fault touches those.
+//! Requests go concurrently to the hosts' admin addresses, which injected faults never affect.
 
 use super::{Done, Faults, Healing, Injection, Link, Missing, Place, Plan, plan};
 use crate::admin::client::{self, ClientError};
@@ -12,24 +12,25 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// How long another host may take. It only looks at its memory, so one that takes longer is paused, or its machine is.
+/// Timeout for a request to a peer. The peer only accesses memory, so a longer delay means that the
+/// peer or its machine is paused.
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Why a host did not do its part.
+/// The reason why a request to a peer failed.
 #[derive(Debug, thiserror::Error)]
 enum AskError {
-    /// Nobody listens at its admin address, so it has no faults either.
+    /// Nothing listens on the host's admin address, so the host has no faults either.
     #[error("it does not run")]
     Absent,
-    /// It refused, or did not answer.
+    /// The host refused the request or did not respond.
     #[error("{0}")]
     Failed(String),
 }
 
-/// A request to one host: the index of the host, and the body, which makes it a POST.
+/// A host index and an optional request body. A request with a body is a POST.
 type Question = (usize, Option<Value>);
 
-/// Faults on all links, as far as their hosts answer.
+/// Returns the faults on the links of all hosts that respond.
 ///
 /// # Errors
 /// [`AdminError::Refused`]: chaos is not enabled.
@@ -45,7 +46,7 @@ pub async fn faults(admin: &Admin) -> Result<Faults, AdminError> {
             }),
         }
     }
-    // The order of the configuration, whichever host was asked.
+    // Sort in configuration order, regardless of which host handles the request.
     let place = |name: &str| admin.config.host_index(name).ok();
     all.links
         .sort_by_key(|link| (place(&link.from), place(&link.to)));
@@ -55,8 +56,9 @@ pub async fn faults(admin: &Admin) -> Result<Faults, AdminError> {
 /// Injects faults into links of the cluster.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: a link or the fault makes no sense; nothing was injected then.
-/// [`AdminError::Refused`]: chaos is not enabled, or a host did not do its part; the message says which did.
+/// - [`AdminError::Invalid`]: a link or the fault is invalid. Nothing was injected.
+/// - [`AdminError::Refused`]: chaos is not enabled, or a host failed. The message lists the changes
+///   that succeeded.
 pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     injection.fault()?;
@@ -89,10 +91,11 @@ pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, Admin
     outcome(lines, failed)
 }
 
-/// Ends all faults of links of the cluster. A host that does not run has none, which is no failure.
+/// Removes all faults from links of the cluster. A host that is down has no faults and does not
+/// count as a failure.
 ///
 /// # Errors
-/// As [`inject`].
+/// See [`inject`].
 pub async fn heal(admin: &Admin, healing: &Healing) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     let (mut lines, mut failed) = (Vec::new(), Vec::new());
@@ -128,11 +131,12 @@ pub async fn heal(admin: &Admin, healing: &Healing) -> Result<Value, AdminError>
     outcome(lines, failed)
 }
 
-/// Stops or starts a service on one host, and leaves it alone on the others.
+/// Stops or starts a service on one host only.
 ///
 /// # Errors
-/// [`AdminError::Refused`]: chaos is not enabled, or the host did not do it.
-/// [`AdminError::Invalid`] and [`AdminError::NotFound`]: there is no such host or service.
+/// - [`AdminError::Refused`]: chaos is not enabled, or the operation failed on the host.
+/// - [`AdminError::Invalid`]: the host is unknown.
+/// - [`AdminError::NotFound`]: the service is unknown.
 pub async fn service(
     admin: &Admin,
     service: &str,
@@ -167,7 +171,7 @@ fn outcome(mut lines: Vec<String>, failed: Vec<String>) -> Result<Value, AdminEr
     Err(AdminError::Refused(lines.join("; ")))
 }
 
-/// Asks the hosts all at once, and returns their answers in the same order.
+/// Sends the requests concurrently and returns the responses in request order.
 async fn ask<T: DeserializeOwned>(
     admin: &Admin,
     path: &'static str,
@@ -180,7 +184,7 @@ async fn ask<T: DeserializeOwned>(
         });
         (host, answer)
     });
-    // Collected first, which starts all of them.
+    // Collect first so that all requests start before any is awaited.
     let asked: Vec<_> = asked.collect();
     let mut answers = Vec::new();
     for (host, answer) in asked {
@@ -204,7 +208,7 @@ async fn ask<T: DeserializeOwned>(
     answers
 }
 
-/// Names the links of a plan: those from this host, and those from each other host.
+/// Splits a plan into this host's outgoing links and those of each other host.
 fn divided(admin: &Admin, plan: Plan) -> (Vec<Link>, Vec<(usize, Vec<Link>)>) {
     let (mut own, mut others) = (Vec::new(), Vec::new());
     for (from, to) in plan {

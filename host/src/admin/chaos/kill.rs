@@ -1,4 +1,5 @@
-//! `POST /v1/chaos/hosts/NAME/kill`: a host ends as it does in a crash. What started it starts it again.
+//! `POST /v1/chaos/hosts/NAME/kill`: simulates a host crash. The process supervisor restarts the
+//! host.
 
 use super::everywhere::name;
 use crate::admin::{Admin, AdminError, client};
@@ -8,15 +9,16 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What an answer takes to leave.
+/// Grace period for sending the response before the process dies.
 const ANSWER: Duration = Duration::from_millis(50);
-/// How long another host may take to say that it ends.
+/// Timeout for a peer to acknowledge the kill request.
 const WITHIN: Duration = Duration::from_secs(2);
 
-/// Ends the host of this name, whichever is asked.
+/// Kills the named host, forwarding the request if it is a peer.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: there is no such host. [`AdminError::Refused`]: faults are not allowed, or it does not answer.
+/// - [`AdminError::NotFound`]: the host is unknown.
+/// - [`AdminError::Refused`]: chaos is not enabled, or the host does not respond.
 pub async fn host(admin: &Admin, host: &str) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     let place = admin.config.host_index(host);

@@ -1,4 +1,4 @@
-//! Two hosts that run and one that does not, asked over their admin interfaces.
+//! Tests the chaos admin API with two running hosts and one that is down.
 
 use super::*;
 use crate::admin::parent::Parent;
@@ -24,14 +24,14 @@ const ENABLED: &str = "[chaos]\nenabled = true\n";
 
 struct Cluster {
     os: Os,
-    /// Admin addresses of alpha, beta and gamma, which does not run.
+    /// Admin addresses of alpha, beta and gamma. Gamma is down.
     addresses: Vec<SocketAddr>,
     admins: Vec<Arc<Admin>>,
     _stop: watch::Sender<bool>,
     _tasks: Vec<Task<()>>,
 }
 
-/// Runs `test` on a cluster whose file has `chaos` in it.
+/// Runs `test` on a cluster whose cluster file includes `chaos`.
 fn with_cluster(chaos: &str, test: impl AsyncFnOnce(&Cluster)) {
     let runtime = task::runtime().expect("a runtime");
     runtime.block_on(async { test(&Cluster::start(chaos).await).await });
@@ -79,12 +79,12 @@ impl Cluster {
         )
     }
 
-    /// What alpha answers to a POST.
+    /// Checks alpha's response to a POST.
     async fn check(&self, path: &str, body: Value, expected: Expect) {
         expected.assert_eq(&self.ask(ALPHA, path, Some(body)).await);
     }
 
-    /// The links that `host` shows, without times.
+    /// Returns the faulty links that `host` reports, without expiry times.
     async fn faults(&self, host: usize) -> Vec<String> {
         let faults = everywhere::faults(&self.admins[host]).await.expect("on");
         let link = |link: FaultyLink| {
@@ -110,7 +110,7 @@ fn config(admins: &[SocketAddr], chaos: &str) -> Config {
     Config::parse(Path::new("config/cluster.toml"), &text).expect("a good file")
 }
 
-/// There is no service to call.
+/// A dispatcher with no services.
 struct NoCalls;
 
 impl Dispatch for NoCalls {
@@ -127,7 +127,7 @@ async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) ->
     let log = Log::new(host.as_str(), Arc::clone(&os.clock));
     let services = Arc::new(Services::new(Vec::new()));
     let (supervisor, supervising) = supervisor(config, host, &services, &log, os).await;
-    // Read once, so it is gone before anybody could look for it.
+    // The token is read only once, so the directory can be removed immediately.
     let folder = format!("bookshop-door-{:016x}", os.entropy.next());
     let folder = std::env::temp_dir().join(folder);
     let door = crate::admin::Door::of(&folder, &config.cluster, os).expect("a token");
@@ -176,7 +176,7 @@ async fn supervisor(
         config: Arc::clone(config),
         host: host.clone(),
         engine,
-        // There is no service, so nothing is compiled.
+        // There are no services, so nothing is compiled.
         compiler: Compiler::new(PathBuf::new(), PathBuf::new(), os.clone()),
         services: Arc::clone(services),
         log: log.clone(),

@@ -1,4 +1,5 @@
-//! The part `changes`: revisions of the cluster's file, how far hosts are, and versions on trial beside those that they may replace.
+//! The console's `changes` section: cluster file revisions, rollout progress per host, and canaries
+//! compared with their stable versions.
 
 use super::share::Share;
 use crate::admin::status::CanaryPart;
@@ -8,12 +9,12 @@ use crate::telemetry::histogram::Snapshot;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// How often the cluster is asked for them. The service's leader `control` has to answer.
+/// Polling interval. Each poll needs a response from the leader of the `control` service.
 const EVERY: Duration = Duration::from_secs(2);
-/// Revisions that are shown.
+/// Maximum number of revisions shown.
 const REVISIONS_MAX: usize = 30;
 
-/// What the cluster said last.
+/// The most recent poll result.
 #[derive(Default)]
 pub struct Seen {
     at: Option<Duration>,
@@ -21,7 +22,7 @@ pub struct Seen {
 }
 
 impl Seen {
-    /// The part.
+    /// Returns the section, polling the cluster if a poll is due.
     pub async fn look(&mut self, admin: &Admin, shares: &[&Share]) -> Value {
         let now = admin.os.clock.monotonic();
         let is_due = self.at.is_none_or(|at| now.saturating_sub(at) >= EVERY);

@@ -1,4 +1,4 @@
-//! `GET /v1/console/events`: server-sent events for as long as a console is open.
+//! `GET /v1/console/events`: the server-sent event stream for an open console.
 
 use super::Seat;
 use super::state::Sent;
@@ -10,10 +10,11 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::sync::watch;
 
-/// The next events, and who follows on; none at the end.
+/// Resolves to the next events and the follower to continue with, or to `None` at the end of the
+/// stream.
 type Next = dyn Future<Output = Option<(Bytes, Follower)>> + Send;
 
-/// The body of the answer. One that is read slowly misses states, and never gets more than the newest.
+/// The response body. A slow reader skips intermediate states and receives only the latest.
 pub struct Events(Pin<Box<Next>>);
 
 struct Follower {
@@ -23,7 +24,7 @@ struct Follower {
 }
 
 impl Events {
-    /// Sends what changes until the console leaves, or the host stops.
+    /// Streams changes until the console disconnects or the host stops.
     #[must_use]
     pub fn new(seat: Seat, stopped: watch::Receiver<bool>) -> Self {
         let follower = Follower {

@@ -1,4 +1,5 @@
-//! Assembles what consoles show, for as long as at least one is open: each host is asked once a second, however many look.
+//! Assembles the console's data while at least one console is open. Each host is polled once a
+//! second, regardless of the number of consoles.
 
 use super::share::{self, Share};
 use super::window::{Counted, Window};
@@ -13,39 +14,40 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often all is looked at.
+/// Polling interval.
 const EVERY: Duration = Duration::from_secs(1);
-/// The least time between two looks, also when somebody comes or changes something.
+/// Minimum time between polls, even when a console connects or an operator makes a change.
 const LEAST: Duration = Duration::from_millis(500);
-/// How long a look waits for what hosts say. What comes later is for the next one.
+/// How long a poll waits for the hosts. Later responses are used by the next poll.
 const WITHIN: Duration = Duration::from_millis(800);
-/// A host that was silent for less is shown as it was: a busy machine is late now and then.
+/// How long an unresponsive host keeps its last reported state. A busy machine is occasionally
+/// late.
 const SILENT_MAX: Duration = Duration::from_secs(3);
-/// The same of a host that answers the probes of this one.
+/// Like [`SILENT_MAX`], for a host that still responds to this host's probes.
 const LATE_MAX: Duration = Duration::from_secs(30);
-/// What was seen before a pause this long says nothing about now.
+/// After a pause of this length, the collected data is stale and is discarded.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// What is remembered from one look to the next.
+/// State carried between polls.
 #[derive(Default)]
 pub struct Feed {
-    /// When it looked last.
+    /// Time of the last poll.
     at: Duration,
-    /// Hosts that have not answered yet. Each is asked one thing at a time, however late it is.
+    /// Requests in flight. There is at most one per host, however slow the host is.
     asked: BTreeMap<String, Task<Option<Share>>>,
-    /// What each host said last, and when.
+    /// Each host's latest report and its arrival time.
     pub heard: BTreeMap<String, (Duration, Share)>,
-    /// What came of calls.
+    /// Recent call statistics.
     pub window: Window,
-    /// How hosts were, and since when.
+    /// Previous host states and their start times.
     pub hosts: hosts::Before,
-    /// How long calls of each service took, each second.
+    /// Per-second latency history of each service.
     pub latencies: services::Latencies,
     changes: changes::Seen,
     queue: queue::Depths,
 }
 
-/// Looks, and shows what it saw, whenever somebody wants to know.
+/// Polls the hosts and publishes the result while any console is open.
 pub async fn run(admin: Arc<Admin>) {
     let (clock, console) = (admin.os.clock.as_ref(), &admin.console);
     let mut feed = Feed::default();
@@ -73,7 +75,7 @@ impl Feed {
         let lines = self.ask(admin).await;
         let now = admin.os.clock.monotonic();
         self.at = now;
-        // What started the hosts knows at once that one has ended.
+        // The parent process knows immediately when a host has exited.
         let ended: Vec<String> = admin
             .parent
             .hosts()
@@ -89,7 +91,7 @@ impl Feed {
             now.saturating_sub(*at) < silent_max && (*at >= began || !ended.contains(host))
         });
         self.count(now);
-        // First, because it refreshes the number of dead entries that the problems use.
+        // Runs first because it refreshes the dead letter count that the problem list uses.
         let queue = self.queue.look(admin).await;
         let now_ms = u64::try_from(admin.os.clock.wall().as_millis()).unwrap_or(u64::MAX);
         let shares: Vec<&Share> = self.heard.values().map(|(_, share)| share).collect();
@@ -117,7 +119,7 @@ impl Feed {
         (parts, lines)
     }
 
-    /// Asks all hosts at once, and returns the new lines of their logs.
+    /// Polls all hosts concurrently and returns their new log lines.
     async fn ask(&mut self, admin: &Arc<Admin>) -> Vec<Value> {
         let clock = admin.os.clock.as_ref();
         let until = clock.monotonic().saturating_add(WITHIN);
@@ -134,7 +136,7 @@ impl Feed {
         let mut shares = vec![share::own(admin, after(admin.host.as_str())).await];
         for (name, mut asked) in std::mem::take(&mut self.asked) {
             match timeout_at(clock, until, &mut asked).await {
-                // One that panicked has not answered.
+                // A task that panicked counts as no response.
                 Ok(answer) => shares.extend(answer.ok().flatten()),
                 Err(Elapsed) => drop(self.asked.insert(name, asked)),
             }
@@ -190,7 +192,7 @@ impl Feed {
             };
             figures.insert(Counted::Writes { service }, entries);
         }
-        // Whoever opens a console sees the last minute at once.
+        // Seed the window so that a newly opened console shows the last minute immediately.
         if self.window.is_new() && recent_s > 0 {
             let earlier = now.saturating_sub(Duration::from_secs(recent_s));
             self.window.add(earlier, recent);

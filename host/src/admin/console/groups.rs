@@ -1,4 +1,4 @@
-//! The part `groups`: replicas with their positions, who led when, and how the last elections went.
+//! The console's `groups` section: replica positions, leadership history and recent elections.
 
 use super::record::Step;
 use super::share::Share;
@@ -8,62 +8,62 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Terms of a service of which it is shown who led.
+/// Maximum number of terms shown in a service's leadership history.
 const REIGNS_MAX: usize = 12;
 
-/// Who led a service in one term.
+/// The leader of a service in one term.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Reign {
     /// The term.
     pub term: u64,
-    /// The host.
+    /// The leader's host.
     pub leader: String,
-    /// From when on, in milliseconds since 1970.
+    /// Start of the leadership, in Unix milliseconds.
     pub from_ms: f64,
-    /// Until somebody missed it; none if it still leads.
+    /// Time at which a replica first lost this leader. `None` if it is still the leader.
     pub to_ms: Option<f64>,
 }
 
-/// How a service got another leader.
+/// A leader change in a service.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Election {
     /// The service.
     pub service: String,
     /// The new term.
     pub term: u64,
-    /// Who won.
+    /// The new leader.
     pub leader: String,
-    /// When the leader before was missed, in milliseconds since 1970.
+    /// Time at which the previous leader was lost, in Unix milliseconds.
     pub at_ms: f64,
-    /// How long it took until another one served.
+    /// Time until the new leader began serving.
     pub took_us: u64,
-    /// What hosts did, in the order of time.
+    /// Events on all hosts, in chronological order.
     pub points: Vec<Point>,
 }
 
-/// A step of an election.
+/// An event in an election.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Point {
     /// The host.
     pub lane: String,
-    /// When, from the beginning of the election.
+    /// Time since the start of the election.
     pub at_us: u64,
-    /// What it did.
+    /// Description of the event.
     pub text: String,
     /// `good` for the leader.
     pub kind: &'static str,
 }
 
-/// What the steps of all hosts come to.
+/// Leadership history derived from the steps of all hosts.
 #[derive(Debug, Default)]
 pub struct Told {
-    /// By service, the oldest first.
+    /// Leaders by service, oldest first.
     pub reigns: BTreeMap<String, Vec<Reign>>,
     /// The last election of each service.
     pub elections: Vec<Election>,
 }
 
-/// What became of the replicas, of what their hosts recorded.
+/// Reconstructs the leadership history from the steps that the hosts recorded.
 pub fn elections(shares: &[&Share]) -> Told {
     let steps = shares.iter().flat_map(|share| &share.steps);
     let services: BTreeSet<&str> = steps.clone().map(|step| step.service.as_str()).collect();
@@ -77,12 +77,13 @@ pub fn elections(shares: &[&Share]) -> Told {
     told
 }
 
-/// The terms of a service, and its last election. The steps of each host are in their order.
+/// Returns a service's terms and its last election. Each host's steps must be in order.
 fn tell(service: &str, steps: &[&Step]) -> (Vec<Reign>, Option<Election>) {
     let mut began: BTreeMap<u64, (bool, u64, &str)> = BTreeMap::new();
     for step in steps {
         let Some(leader) = &step.leader else { continue };
-        // The leader knows best since when; one that has ended since is known to those who followed it.
+        // Prefer the leader's own start time. If the leader's record is gone, use its followers'
+        // records.
         let known = (!step.serves, step.at_us, leader.as_str());
         let first = began.entry(step.term).or_insert(known);
         *first = (*first).min(known);
@@ -120,13 +121,13 @@ fn tell(service: &str, steps: &[&Step]) -> (Vec<Reign>, Option<Election>) {
     (shown.collect(), election)
 }
 
-/// When hosts gave up the leader of a term, by term and host.
+/// Returns the time at which each host lost the leader of a term, keyed by term and host.
 fn missed<'a>(steps: &[&'a Step]) -> BTreeMap<(u64, &'a str), u64> {
     let mut before: BTreeMap<&str, &Step> = BTreeMap::new();
     let mut missed = BTreeMap::new();
     for step in steps {
         if step.leader.is_some() {
-            // A host that was busy misses a leader that leads on, and finds it again.
+            // A busy host can lose contact with a healthy leader and then regain it.
             missed.remove(&(step.term, step.host.as_str()));
         }
         let last = before.insert(&step.host, step);
@@ -179,7 +180,7 @@ fn milliseconds(microseconds: u64) -> f64 {
     microseconds as f64 / 1000.0
 }
 
-/// The part.
+/// Returns the `groups` section.
 pub fn show(admin: &Admin, shares: &[&Share], window: &Window, told: &Told) -> Value {
     let said = shares.iter().flat_map(|share| share.part.groups());
     let groups = groups::all(&admin.config.services, said);
@@ -209,7 +210,8 @@ mod tests {
     use super::*;
     use expect_test::{Expect, expect};
 
-    /// Steps as `host at_us role term leader`, those of each host in their order; a leader that serves has a `!`.
+    /// Steps have the form `host at_us role term leader` and are in order per host. `!` marks a
+    /// leader that is serving.
     #[track_caller]
     fn check(steps: &[&str], expected: Expect) {
         let step = |text: &&str| {

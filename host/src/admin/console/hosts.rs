@@ -1,4 +1,4 @@
-//! The part `cluster`: hosts, the links between them with their faults, and the list of problems.
+//! The console's `cluster` section: hosts, links and their faults, and the problem list.
 
 use super::share::Share;
 use super::window::{Counted, Window, rounded};
@@ -9,35 +9,37 @@ use crate::transport::peers::{Health, Peers};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// How a host is.
+/// The observed state of a host.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Seen {
-    /// Its name.
+    /// Host name.
     pub name: String,
-    /// Its process.
+    /// Process ID.
     pub pid: Option<u32>,
     /// `running`, `starting`, `stopping`, `stopped` (by an operator) or `down`.
     pub state: &'static str,
-    /// Since when, in milliseconds since 1970.
+    /// Start of this state, in Unix milliseconds.
     pub since_ms: u64,
-    /// Why it is down.
+    /// The reason why the host is down.
     pub reason: Option<&'static str>,
-    /// Time of processors in the last second.
+    /// CPU usage over the last second.
     cpu_percent: f64,
     memory_bytes: u64,
 }
 
-/// How each host was at the last look: its state, since when, and the time of processors that it had taken by then.
+/// Each host at the previous poll: its state, the start of that state, and a timestamped sample of
+/// its CPU time.
 pub type Before = BTreeMap<String, (&'static str, u64, Option<(u64, u64)>)>;
 
-/// How all hosts are, in the order of the cluster file.
+/// Returns the state of all hosts, in cluster file order.
 pub fn see(admin: &Admin, shares: &[&Share], before: &mut Before, now_ms: u64) -> Vec<Seen> {
     let see = |host: &crate::config::Host| {
         let name = host.name.as_str();
         let share = shares.iter().find(|share| share.part.host.name == name);
         let own = share.map(|share| share.part.host.clone());
         let status = status::host_status(admin, name, own);
-        // On several machines, hosts see each other and not each other's admin addresses. On a busy one they answer probes first.
+        // Across machines, hosts can probe each other but may not reach each other's admin
+        // addresses. On a busy machine, probes are answered first.
         let is_seen = ["unknown", "running"].contains(&&*status.state) && is_up(&admin.peers, name);
         let (state, reason) = state(&status.state, share.is_some() || is_seen);
         let was = before.get(name).copied();
@@ -68,13 +70,14 @@ pub fn see(admin: &Admin, shares: &[&Share], before: &mut Before, now_ms: u64) -
     admin.config.hosts.iter().map(see).collect()
 }
 
-/// Whether a host answers the probes of this one.
+/// Returns whether a host responds to this host's probes.
 pub fn is_up(peers: &Peers, name: &str) -> bool {
     let mut others = peers.indexes().map(|index| peers.get(index));
     others.any(|peer| peer.name.as_str() == name && matches!(peer.view().health, Health::Up))
 }
 
-/// What the process that started it says, and whether it answers, in one word; and why it is down.
+/// Combines the state reported by the parent process with the host's reachability. Returns the
+/// state and, if the host is down, the reason.
 fn state(said: &str, answers: bool) -> (&'static str, Option<&'static str>) {
     match (said, answers) {
         ("stopped", _) => ("stopped", None),
@@ -86,7 +89,7 @@ fn state(said: &str, answers: bool) -> (&'static str, Option<&'static str>) {
     }
 }
 
-/// The part.
+/// Returns the `cluster` section.
 pub fn show(
     admin: &Admin,
     shares: &[&Share],
@@ -128,7 +131,7 @@ fn links(shares: &[&Share], now_ms: u64) -> Vec<Value> {
     shares.iter().flat_map(of).collect()
 }
 
-/// A link may lose messages and be slow; what is lost matters more.
+/// If a link has both a drop fault and a delay fault, the drop fault is shown.
 fn fault(fault: &FaultyLink, now_ms: u64) -> Value {
     let (kind, amount, lasts_ms) = match (fault.drop_percent, fault.delay_ms) {
         (Some(share), _) if share == crate::transport::chaos::Percent::ALL => {
@@ -137,7 +140,7 @@ fn fault(fault: &FaultyLink, now_ms: u64) -> Value {
         (Some(share), _) => ("drop", json!(share), fault.drop_for_ms),
         (None, delay) => ("delay", json!(delay.unwrap_or(0)), fault.delay_for_ms),
     };
-    // In whole seconds, so that it does not seem to change.
+    // Round to whole seconds so that the value is stable between polls.
     let until_ms = lasts_ms.map(|lasts_ms| (now_ms + lasts_ms).div_ceil(1000) * 1000);
     json!({ "kind": kind, "amount": amount, "until_ms": until_ms })
 }

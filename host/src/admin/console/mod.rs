@@ -1,7 +1,8 @@
-//! The web console: a page that shows the running cluster, at `/` of every admin interface.
+//! The web console: a page that shows the running cluster, served at `/` on every admin interface.
 //!
-//! [`page`] has its files, [`feed`] assembles what it shows for as long as somebody looks, [`events`] sends that on, and [`share`] is what each host
-//! says of itself. What people do from it are requests of the admin interface that commands send too.
+//! [`page`] holds the static files, [`feed`] assembles the data while a console is open, [`events`]
+//! streams it, and [`share`] is each host's report. Console actions use the same admin requests as
+//! the CLI.
 
 use crate::admin::{Admin, AdminError};
 use crate::os::task::{self, Task};
@@ -25,14 +26,15 @@ mod window;
 
 use state::State;
 
-/// Consoles that one host serves at the same time. All show the same, which is assembled once; each costs a connection and what is sent to it.
+/// Maximum number of concurrent consoles per host. The data is assembled once for all of them, so
+/// each costs only a connection and its traffic.
 const CONSOLES_MAX: usize = 32;
 
-/// What the consoles of one host have in common.
+/// State shared by all consoles of a host.
 pub struct Console {
     seats: Arc<Semaphore>,
     shown: watch::Sender<Arc<State>>,
-    /// Somebody came, or changed something that should be seen soon.
+    /// Requests an early poll after a console connects or an operator makes a change.
     wanted: Notify,
     record: Record,
     dead: queue::DeadCounts,
@@ -50,17 +52,17 @@ impl Default for Console {
     }
 }
 
-/// A console that is open.
+/// An open console.
 pub struct Seat {
     shown: watch::Receiver<Arc<State>>,
     _permit: OwnedSemaphorePermit,
 }
 
 impl Console {
-    /// A place for one more console.
+    /// Reserves a slot for a new console.
     ///
     /// # Errors
-    /// [`AdminError::Busy`]: there is none.
+    /// [`AdminError::Busy`]: all slots are in use.
     pub fn enter(&self) -> Result<Seat, AdminError> {
         let permit = Arc::clone(&self.seats).try_acquire_owned();
         let permit = permit.map_err(|_none| {
@@ -68,7 +70,8 @@ impl Console {
                 "{CONSOLES_MAX} consoles of this host are open, and it serves no more; close one, or open the console of another host"
             ))
         })?;
-        // What was shown to others may be old: this begins with the next state, which is on its way.
+        // The current state may be stale, so the subscriber starts with the next one, requested
+        // below.
         let shown = self.shown.subscribe();
         self.wanted.notify_one();
         Ok(Seat {
@@ -77,7 +80,7 @@ impl Console {
         })
     }
 
-    /// Something was changed from outside: whoever looks sees it soon.
+    /// Triggers an early refresh of open consoles after an external change.
     pub fn changed(&self) {
         if self.shown.receiver_count() > 0 {
             self.wanted.notify_one();
@@ -85,7 +88,7 @@ impl Console {
     }
 }
 
-/// Begins to record who leads what, and to show things to whoever asks. It ends when the tasks are dropped.
+/// Starts the tasks that record leadership changes and feed the consoles. They stop when dropped.
 #[must_use]
 pub fn start(admin: &Arc<Admin>) -> Vec<Task<()>> {
     let mut tasks = record::start(admin);

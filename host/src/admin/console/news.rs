@@ -1,15 +1,15 @@
-//! The part `happenings`: what changed lately, in a line each, the newest first.
+//! The console's `happenings` section: recent changes, one per line, newest first.
 
 use super::groups::{Election, Told};
 use super::hosts::Seen;
 use serde_json::{Value, json};
 
-/// Lines that are sent.
+/// Maximum number of lines sent.
 const LINES_MAX: usize = 8;
-/// Services that one host begins to lead within this time, it leads for the same reason.
+/// Elections won by one host within this interval are assumed to have the same cause.
 const TOGETHER_MS: f64 = 2_000.0;
 
-/// The part.
+/// Returns the `happenings` section.
 pub fn show(hosts: &[Seen], told: &Told, changes: &Value) -> Value {
     let mut lines: Vec<(f64, Value)> = hosts.iter().filter_map(host).collect();
     lines.extend(leaders(&told.elections));
@@ -52,7 +52,8 @@ fn host(seen: &Seen) -> Option<(f64, Value)> {
     Some(line(seen.since_ms as f64, kind, &text, "#/cluster"))
 }
 
-/// A host that ends led several services, and another one leads them then.
+/// Merges related elections into one line. When a host fails, another often takes over several of
+/// its services.
 fn leaders(elections: &[Election]) -> Vec<(f64, Value)> {
     let mut sorted: Vec<&Election> = elections.iter().collect();
     sorted.sort_by(|one, other| {

@@ -1,16 +1,18 @@
-//! The files of the console. They are part of the program, and are the same for everybody: what a cluster does, they have to ask for.
+//! The console's static files. They are embedded in the binary and contain no cluster data, which
+//! the page fetches separately.
 
 use bytes::Bytes;
 use http::{HeaderValue, Method, Response, header};
 use http_body_util::Full;
 
-/// What the page may do: run its own files and ask this host. Nobody may show it in a frame, where a click could be meant for something else.
+/// Content security policy: the page may load only its own files and connect only to this host.
+/// Framing is forbidden to prevent clickjacking.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
-/// A file of the page.
+/// A static file of the console.
 #[derive(Debug, Clone, Copy)]
 pub struct File {
-    /// Its name below `/`; empty for the page itself.
+    /// Path relative to `/`. Empty for the index page.
     name: &'static str,
     text: &'static str,
 }
@@ -24,14 +26,13 @@ macro_rules! files {
     };
 }
 
-/// All of them.
 const FILES: &[File] = files! {
     "address.js" "calls.js" "changes.js" "chart.js" "cluster.js" "commands.js" "dialog.js" "elements.js" "faults.js" "format.js" "icon.svg" "logs.js" "main.js" "orders.js"
     "parts.js" "replicas.js" "shell.js" "spacetime.js" "status.js" "stream.js" "style.css" "traces.js" "types.js" "waiting.js" "waterfall.js" "way.js"
 };
 
 impl File {
-    /// The file that a request is for, if it is for one.
+    /// Returns the file that matches a request, if any.
     #[must_use]
     pub fn of(method: &Method, path: &str) -> Option<Self> {
         let name = path.strip_prefix('/').filter(|_| *method == Method::GET)?;
@@ -39,7 +40,7 @@ impl File {
         FILES.iter().copied().find(|file| file.name == name)
     }
 
-    /// Whether it is the page itself, which links of other pages may lead to.
+    /// Returns whether this is the index page, which other sites may link to.
     #[must_use]
     pub fn is_page(self) -> bool {
         self.name.is_empty()
@@ -54,7 +55,7 @@ impl File {
         }
     }
 
-    /// The answer that has it.
+    /// Returns the response that serves this file.
     #[must_use]
     pub fn answer(self) -> Response<Full<Bytes>> {
         let mut response = Response::new(Full::new(Bytes::from_static(self.text.as_bytes())));
@@ -63,7 +64,7 @@ impl File {
             (header::CONTENT_TYPE, self.media()),
             (header::CONTENT_SECURITY_POLICY, POLICY),
             (header::REFERRER_POLICY, "no-referrer"),
-            // Another version of the program has another page.
+            // The files change with the binary's version.
             (header::CACHE_CONTROL, "no-cache"),
         ] {
             headers.insert(name, HeaderValue::from_static(value));

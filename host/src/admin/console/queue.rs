@@ -1,7 +1,9 @@
-//! The part `queue`: what waits in a queue of the application, and decisions about what is dead there.
+//! The console's `queue` section: the contents of an application queue, and actions on its dead
+//! letters.
 //!
-//! No service is known here by name. A queue is a service with an interface that has all functions of [`FUNCTIONS`]; `docs/services.md` says what they take
-//! and return. They are called as by a program of an operator, so `callers` of the service counts.
+//! No service name is hard-coded. A queue is any service with an interface that has all of
+//! [`FUNCTIONS`]. `docs/services.md` describes their signatures. They are called as an operator's
+//! API client would call them, so the service's `callers` setting applies.
 
 use crate::admin::{Admin, AdminError};
 use crate::call::dispatch::{Invocation, Reach};
@@ -18,33 +20,34 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// What makes an interface that of a queue.
+/// The functions that identify a queue interface.
 const FUNCTIONS: [&str; 6] = ["depth", "peek", "in-flight", "dead", "redrive", "discard"];
-/// What entries can be.
+/// Entry states.
 const KINDS: [&str; 4] = ["ready", "delayed", "leased", "dead"];
-/// Who calls: an operator, as with `bookshop-host call`.
+/// Caller identity: an operator, as with `bookshop-host call`.
 const CALLER: &str = "api";
-/// How long a call may take; nothing else is shown meanwhile.
+/// Call timeout. The whole console update waits for the call.
 const WITHIN: Duration = Duration::from_millis(800);
-/// How long a decision may take: an election may come between.
+/// Timeout for a redrive or discard, long enough to span an election.
 const DECISION_WITHIN: Duration = Duration::from_secs(5);
-/// Entries of each kind that are shown.
+/// Maximum number of entries shown per state.
 const ENTRIES_MAX: u32 = 50;
-/// Seconds of which the depth is shown.
+/// Length of the depth history, in seconds.
 const DEPTHS_MAX: usize = 180;
-/// How long a look counts while nothing is written: leases run out by themselves.
+/// Maximum age of a cached result when there are no writes. Leases expire without a write.
 const EVERY: Duration = Duration::from_secs(5);
 
-/// What the queue said last, and how deep it was.
+/// The queue's cached contents and depth history.
 #[derive(Default)]
 pub struct Depths {
     depths: VecDeque<u64>,
-    /// The position of the queue's state that was looked at, and when that was.
+    /// The position of the queue's state at the last poll, and the time of that poll.
     at: Option<(u64, Duration)>,
     shown: Value,
 }
 
-/// The number of dead entries in each queue, and when it was read. Reading calls the service, so frequent polls of `status` share one answer.
+/// Cached dead letter count of each queue, with the time it was read. Reading calls the service, so
+/// frequent `status` polls share one result.
 #[derive(Default)]
 pub struct DeadCounts(Mutex<BTreeMap<Arc<str>, (Duration, u64)>>);
 
@@ -54,10 +57,10 @@ impl DeadCounts {
     }
 }
 
-/// `POST /v1/console/queue/redrive` and `discard`: of what.
+/// Body of `POST /v1/console/queue/redrive` and `discard`.
 #[derive(Debug, Deserialize)]
 pub struct Decision {
-    /// Its identity.
+    /// The entry's ID.
     pub id: String,
 }
 
@@ -67,7 +70,7 @@ struct Queue<'a> {
 }
 
 impl Depths {
-    /// The part; `null` if the application has no queue.
+    /// Returns the `queue` section, or `null` if the application has no queue.
     pub async fn look(&mut self, admin: &Admin) -> Value {
         let Some(queue) = find(admin) else {
             return Value::Null;
@@ -101,10 +104,11 @@ impl Depths {
     }
 }
 
-/// Makes a dead entry ready again, or takes it out.
+/// Requeues or discards a dead letter.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: there is no queue. [`AdminError::Refused`]: why the queue does not do it.
+/// - [`AdminError::NotFound`]: there is no queue.
+/// - [`AdminError::Refused`]: the call to the queue failed.
 pub async fn decide(admin: &Admin, verb: &str, decision: &Decision) -> Result<Value, AdminError> {
     let queue = find(admin);
     let queue = queue.ok_or_else(|| AdminError::NotFound("no service is a queue".into()))?;
@@ -118,16 +122,16 @@ pub async fn decide(admin: &Admin, verb: &str, decision: &Decision) -> Result<Va
     Ok(json!({ "message": format!("{} {done}", decision.id) }))
 }
 
-/// Which queues somebody wants to know of.
+/// Selects which queues to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Queues {
-    /// All of the application.
+    /// All queues of the application.
     All,
-    /// Those that this host leads: whoever asks all hosts hears of each once.
+    /// Only queues led by this host, so that polling all hosts reports each queue once.
     Led,
 }
 
-/// How many entries of each kind are in queues, by service.
+/// Returns each queue's entry counts by state.
 pub async fn depths(admin: &Admin, which: Queues) -> Vec<(String, [(&'static str, u64); 4])> {
     let clock = admin.os.clock.as_ref();
     let until = clock.monotonic().saturating_add(WITHIN);
@@ -141,7 +145,7 @@ pub async fn depths(admin: &Admin, which: Queues) -> Vec<(String, [(&'static str
         if (which == Queues::Led && !is_here) || left.is_zero() {
             continue;
         }
-        // A queue that does not answer is missing for once, which is seen where it matters.
+        // Omit an unresponsive queue from this sample. Its failure is reported elsewhere.
         if let Ok(counts) = queue.call(admin, "depth", json!([]), left).await {
             let counts = KINDS.map(|kind| (kind, sum(&counts, kind)));
             depths.push((queue.slot.service.name.to_string(), counts));
@@ -150,7 +154,8 @@ pub async fn depths(admin: &Admin, which: Queues) -> Vec<(String, [(&'static str
     depths
 }
 
-/// Each queue with its number of dead entries, at most [`EVERY`] old. A queue that does not answer counts as having none.
+/// Returns each queue's dead letter count, at most [`EVERY`] old. An unresponsive queue counts
+/// as 0.
 pub async fn dead(admin: &Admin) -> Vec<(String, u64)> {
     let (now, counts) = (admin.os.clock.monotonic(), &admin.console.dead);
     let mut dead = Vec::new();
@@ -159,7 +164,7 @@ pub async fn dead(admin: &Admin) -> Vec<(String, u64)> {
         let known = counts.lock().get(name).copied();
         let count = match known.filter(|(at, _)| now.saturating_sub(*at) < EVERY) {
             Some((_, count)) => count,
-            // The call would only wait for its deadline and count as an error.
+            // Without a leader, the call would only time out and count as an error.
             None if !groups.iter().all(GroupHandle::knows_leader) => 0,
             None => {
                 let depth = queue.call(admin, "depth", json!([]), WITHIN).await;
@@ -173,7 +178,7 @@ pub async fn dead(admin: &Admin) -> Vec<(String, u64)> {
     dead
 }
 
-/// The queue that is shown: the first one.
+/// Returns the first queue, which is the one that the console shows.
 fn find(admin: &Admin) -> Option<Queue<'_>> {
     all(admin).next()
 }
@@ -216,7 +221,7 @@ impl Queue<'_> {
         )
     }
 
-    /// Calls a function, and returns what it says if that is no error.
+    /// Calls a function and returns its success value.
     async fn call(
         &self,
         admin: &Admin,
@@ -235,7 +240,7 @@ impl Queue<'_> {
         let deadline = admin.os.clock.monotonic().saturating_add(within);
         let (entropy, hops_max) = (admin.os.entropy.as_ref(), admin.config.cluster.hops_max);
         let mut envelope = Envelope::enter(entropy, &CALLER.into(), deadline, hops_max);
-        // It is asked about once a second, which would be most of what is listed.
+        // This call runs about once a second and would dominate the trace list.
         envelope.recording = Recording::Nothing;
         let answer = Arc::clone(&admin.dispatch).dispatch(Invocation {
             service: self.slot.service.id,
@@ -263,17 +268,18 @@ fn said(types: &FunctionType, answer: &Payload) -> Result<Value, String> {
     }
 }
 
-/// The number `kind` of a record, or of the records in it: queues with priorities count each.
+/// Returns the record's `kind` count, or the sum over its nested records. Priority queues have one
+/// record per priority.
 fn sum(counts: &Value, kind: &str) -> u64 {
     let inner = counts.as_object().into_iter().flat_map(|it| it.values());
     let own = counts.get(kind).and_then(Value::as_u64);
     own.unwrap_or_else(|| inner.map(|it| sum(it, kind)).sum())
 }
 
-/// An entry as the page shows it.
+/// Converts an entry to the form that the page displays.
 fn entry(entry: &Value) -> Value {
     let fields = entry.as_object().into_iter().flatten();
-    // What is queued is the record among its fields, or the text.
+    // The payload is the first record-valued field other than `state`.
     let content = fields.clone().filter(|(name, _)| *name != "state");
     let content = content
         .map(|(_, value)| value)

@@ -1,6 +1,6 @@
-//! Which part this host's replicas had when: what elections are drawn from.
+//! Records role changes of this host's replicas, from which the console draws elections.
 //!
-//! Each host records its own, from its start on. An election is over in less time than anybody could look, so it is kept.
+//! Each host records its own replicas from startup. An election is too short to observe by polling.
 
 use crate::admin::Admin;
 use crate::os::Os;
@@ -11,29 +11,30 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 
-/// Steps of each service that a host remembers. An election has about three on each, so these are the last ten of them.
+/// Steps retained per service. An election takes about three steps per host, so this covers the
+/// last ten elections.
 const STEPS_MAX: usize = 32;
 
-/// A replica has another part than before.
+/// A replica's role change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
     /// The replicated service.
     pub service: String,
     /// The host of the replica.
     pub host: String,
-    /// When, in microseconds since 1970 by the clock of that host.
+    /// Time of the change, in Unix microseconds on that host's clock.
     pub at_us: u64,
     /// `leader`, `follower`, `candidate`, `learner` or `removed`.
     pub role: String,
-    /// Whether it leads and takes commands.
+    /// Whether the replica is the leader and accepts commands.
     pub serves: bool,
-    /// The newest term that it knows.
+    /// The latest term known to the replica.
     pub term: u64,
-    /// Whom it follows.
+    /// The leader known to the replica.
     pub leader: Option<String>,
 }
 
-/// The steps of this host's replicas by their services, the oldest first.
+/// The steps of this host's replicas by service, oldest first.
 #[derive(Default)]
 pub struct Record(Mutex<BTreeMap<String, VecDeque<Step>>>);
 
@@ -47,7 +48,7 @@ impl Record {
         steps.push_back(step);
     }
 
-    /// All that is remembered, the steps of each service in their order.
+    /// Returns all retained steps, in order within each service.
     #[must_use]
     pub fn steps(&self) -> Vec<Step> {
         let services = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -55,7 +56,7 @@ impl Record {
     }
 }
 
-/// Records what becomes of each replica of this host.
+/// Starts a recording task for each replica on this host.
 #[must_use]
 pub fn start(admin: &Arc<Admin>) -> Vec<Task<()>> {
     let replicas = admin.services.iter().flat_map(|slot| {

@@ -1,4 +1,4 @@
-//! The part `services`: each service in figures, and who calls whom.
+//! The console's `services` section: per-service metrics and the call graph.
 
 use super::share::Share;
 use super::window::{Counted, Window};
@@ -7,13 +7,13 @@ use crate::admin::status::{CanaryPart, ServicePart};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Seconds of which it is shown how long calls took.
+/// Length of the latency history, in seconds.
 const HISTORY_MAX: usize = 60;
 
-/// The 99th percentile of each service, one for each look.
+/// The p99 latency of each service, one sample per poll.
 pub type Latencies = BTreeMap<String, VecDeque<u64>>;
 
-/// The part.
+/// Returns the `services` section.
 pub fn show(admin: &Admin, shares: &[&Share], window: &Window, latencies: &mut Latencies) -> Value {
     let services = admin.config.services.iter().map(|config| {
         let name = config.name.as_str();
@@ -41,7 +41,8 @@ pub fn show(admin: &Admin, shares: &[&Share], window: &Window, latencies: &mut L
     json!({ "services": services.collect::<Vec<_>>(), "calls": calls(shares, window) })
 }
 
-/// The hosts on which it runs: one that was stopped is not there, whatever its hosts do.
+/// Returns the hosts on which the service is running. A stopped service is excluded even if its
+/// host is up.
 fn running<'a>(shares: &[&'a Share], name: &str) -> Vec<&'a str> {
     let runs = |share: &&&Share| {
         let mut services = share.part.services.iter();
@@ -51,11 +52,11 @@ fn running<'a>(shares: &[&'a Share], name: &str) -> Vec<&'a str> {
     hosts.map(|share| share.part.host.name.as_str()).collect()
 }
 
-/// Who called whom since the hosts started, in an order that stays.
+/// Returns every caller and callee pair seen since the hosts started, in a stable order.
 fn calls(shares: &[&Share], window: &Window) -> Vec<Value> {
     let all = shares.iter().flat_map(|share| &share.calls);
     let pairs: BTreeSet<(&str, &str)> = all.map(|it| (it.from.as_str(), it.to.as_str())).collect();
-    // Hosts ask the service `control` and each other all the time, which is nobody's traffic.
+    // Hosts constantly call the `control` service and each other. That is not application traffic.
     let pairs = pairs.into_iter().filter(|(from, _)| !from.contains(':'));
     let call = |(from, to): (&str, &str)| {
         let lately = window.lately(|counted| matches!(counted, Counted::Calls { from: caller, to: callee, .. } if caller == from && callee == to));

@@ -1,4 +1,4 @@
-//! `GET /v1/console?scope=host`: all that one host adds to the console, in one answer.
+//! `GET /v1/console?scope=host`: one host's complete console report in a single response.
 
 use super::record::Step;
 use crate::admin::chaos::{self, FaultyLink};
@@ -16,72 +16,73 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long a host may take. Nobody waits for it meanwhile.
+/// Request timeout. The request runs in the background and does not block the feed.
 const WITHIN: Duration = Duration::from_secs(10);
-/// How long a group may take to say which entries it has: it executes one command at a time.
+/// Timeout for reading a group's log position. A group executes one command at a time, so it may be
+/// busy.
 const POSITION_WITHIN: Duration = Duration::from_millis(100);
-/// Lines of the log that a host hands over at once; of more, the newest.
+/// Maximum number of log lines per report. The newest are kept.
 const LINES_MAX: u64 = 200;
 
-/// See the module.
+/// One host's console report.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Share {
-    /// What `status` shows.
+    /// The data that `status` shows.
     pub part: HostPart,
-    /// When the host began, in milliseconds since 1970.
+    /// The host's start time, in Unix milliseconds.
     pub began_ms: u64,
-    /// What it takes of its machine.
+    /// The host's resource usage.
     pub usage: Option<Usage>,
-    /// The last entry in the log of each of its replicas.
+    /// Last log index of each replica on the host.
     pub logged: BTreeMap<String, u64>,
-    /// What its replicas did.
+    /// Role changes of the host's replicas.
     pub steps: Vec<Step>,
-    /// Calls that began here.
+    /// Calls that originated on the host.
     pub calls: Vec<Calls>,
-    /// Versions on trial.
+    /// Canary versions.
     pub trials: Vec<Trial>,
-    /// Faults of the links from here; none if they are not allowed.
+    /// Faults on the host's outgoing links. `None` if chaos is not enabled.
     pub faults: Option<Vec<FaultyLink>>,
-    /// The newest lines of its log.
+    /// The host's newest log lines.
     pub lines: Vec<LogRecord>,
-    /// What to ask for lines after, the next time.
+    /// The `after` value for the next request.
     pub next: u64,
 }
 
-/// What came of calls from one to another since the host started.
+/// Statistics for one caller and callee pair since the host started.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Calls {
-    /// A service, or the way in: `http`, `api`.
+    /// A service, or an entry point: `http`, `api`.
     pub from: String,
-    /// The service that is called.
+    /// The called service.
     pub to: String,
-    /// What came of them.
+    /// Call statistics.
     pub figures: FiguresSnapshot,
 }
 
-/// How long the calls of a version on trial took, and those of the one beside it.
+/// Latencies of a canary and of the stable version.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Trial {
     /// The service.
     pub service: String,
-    /// Which of its versions is on trial.
+    /// The canary's version number.
     pub ordinal: u32,
-    /// Latencies of its calls.
+    /// Latencies of the canary.
     pub next: Snapshot,
-    /// Latencies of the others.
+    /// Latencies of the stable version.
     pub now: Snapshot,
 }
 
-/// The answer to another host.
+/// Handles a peer's request for this host's report.
 ///
 /// # Errors
-/// [`AdminError::Invalid`]: `after` is no number.
+/// [`AdminError::Invalid`]: `after` is not a number.
 pub async fn answer(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Value, AdminError> {
     let after = logs::number(query, "after")?.unwrap_or(0);
     Ok(json!(own(admin, after).await))
 }
 
-/// What this host has to say, with the lines after number `after`.
+/// Returns this host's report, with the log lines after sequence number `after`.
 pub async fn own(admin: &Admin, after: u64) -> Share {
     let (lines, next) = lines(admin, after);
     let now = admin.os.clock.monotonic();
@@ -104,7 +105,7 @@ pub async fn own(admin: &Admin, after: u64) -> Share {
 fn lines(admin: &Admin, after: u64) -> (Vec<LogRecord>, u64) {
     let ring = admin.log.lock();
     let last = ring.last_sequence();
-    // A host that has started again counts from 1 again.
+    // Sequence numbers start from 1 again after a host restarts.
     let after = if after > last { 0 } else { after };
     let from = after.max(last.saturating_sub(LINES_MAX));
     (ring.after(from, usize::MAX, |_| true), last)
@@ -123,7 +124,7 @@ async fn logged(admin: &Admin) -> BTreeMap<String, u64> {
     logged
 }
 
-/// Calls that began here, by who called whom.
+/// Returns statistics for calls that originated on this host, by caller and callee.
 pub fn calls(admin: &Admin) -> Vec<Calls> {
     let of = |slot: &crate::services::Slot| {
         let to = slot.service.name.to_string();
@@ -151,7 +152,7 @@ fn trials(admin: &Admin) -> Vec<Trial> {
     admin.services.iter().filter_map(trial).collect()
 }
 
-/// The same of another host; none if it does not answer in time.
+/// Fetches a peer's report. Returns `None` if no valid report arrives in time.
 pub async fn ask(os: &crate::os::Os, place: Place, name: &str, after: u64) -> Option<Share> {
     let path = format!("/v1/console?scope=host&after={after}");
     let answered = client::request(os, place, &path, None, WITHIN).await;

@@ -1,31 +1,32 @@
-//! What consoles show at one moment, in the form in which it is sent: a part is one server-sent event, and is sent again when it has changed.
+//! A snapshot of the console's data in wire format. Each section is one server-sent event and is
+//! resent when it changes.
 
 use bytes::Bytes;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Lines of the log that a console gets when it is opened, and keeps.
+/// Number of log lines retained and sent to a newly opened console.
 const LINES_MAX: usize = 600;
 
-/// All parts.
+/// A snapshot of all sections.
 #[derive(Debug, Clone, Default)]
 pub struct State {
     number: u64,
     parts: Vec<Part>,
-    /// The newest lines of all hosts, each with its number.
+    /// The newest log lines of all hosts, with their sequence numbers.
     lines: VecDeque<(u64, Arc<str>)>,
 }
 
 #[derive(Debug, Clone)]
 struct Part {
     name: &'static str,
-    /// The state in which it became what it is.
+    /// Number of the state in which this section last changed.
     since: u64,
     event: Bytes,
 }
 
-/// How much of it a console has.
+/// A console's position in the event stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Sent {
     state: u64,
@@ -33,7 +34,7 @@ pub struct Sent {
 }
 
 impl State {
-    /// The state after this one, with these parts and more lines.
+    /// Returns the next state, with these sections and the additional log lines.
     #[must_use]
     pub fn next(&self, parts: Vec<(&'static str, Value)>, lines: Vec<Value>) -> Self {
         let number = self.number + 1;
@@ -55,7 +56,7 @@ impl State {
             line["number"] = json!(next);
             all.push_back((next, line.to_string().into()));
         }
-        // The numbers go on from the last line, so that one is always kept.
+        // Numbering continues from the last line, so that line must always be retained.
         while all.len() > LINES_MAX {
             all.pop_front();
         }
@@ -66,7 +67,7 @@ impl State {
         }
     }
 
-    /// The events that a console lacks, and what it has then.
+    /// Returns the events that a console has not received, and its new position.
     #[must_use]
     pub fn since(&self, sent: Sent) -> (Vec<Bytes>, Sent) {
         let parts = self.parts.iter().filter(|part| part.since > sent.state);
@@ -84,7 +85,7 @@ impl State {
     }
 }
 
-/// JSON has no ends of lines, so each event is one line of data.
+/// Compact JSON contains no newlines, so each event has a single data line.
 fn event(name: &str, value: &Value) -> Bytes {
     format!("event: {name}\ndata: {value}\n\n").into()
 }
@@ -127,7 +128,7 @@ mod tests {
                 "event: log\ndata: [{\"number\":2,\"text\":\"b\\n\"}]\n\n"
             ]
         );
-        // One that missed states gets what it lacks, once.
+        // A console that skipped states receives each missing section once.
         let third = second.next(vec![("hosts", json!([2])), ("groups", json!([]))], vec![]);
         assert_eq!(sent(&third, at).0, [""; 0]);
         assert_eq!(sent(&third, Sent::default()).0.len(), 3);

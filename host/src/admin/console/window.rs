@@ -1,54 +1,55 @@
-//! Rates and percentiles of the last seconds, from figures that hosts count since their start.
+//! Sliding-window rates and percentiles, computed from the hosts' cumulative counters.
 
 use crate::telemetry::FiguresSnapshot;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// Long enough for a percentile, short enough to see at once what a change did.
+/// Window length: long enough for a percentile, short enough to show the effect of a change
+/// quickly.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// What is counted, where.
+/// Identifies a set of counters.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Counted {
-    /// Calls of a service on a host.
+    /// Calls to a service on a host.
     Service { host: String, service: String },
-    /// Calls from one to another that began on a host.
+    /// Calls for one caller and callee pair that originated on a host.
     Calls {
         host: String,
         from: String,
         to: String,
     },
-    /// Entries of a replicated service, as its calls.
+    /// Log entries of a replicated service, counted as calls.
     Writes { service: String },
 }
 
 type Figures = BTreeMap<Counted, FiguresSnapshot>;
 
-/// The figures of the last seconds, the oldest first.
+/// Recent counter samples, oldest first.
 #[derive(Default)]
 pub struct Window(VecDeque<(Duration, Figures)>);
 
-/// What came of the calls of the last seconds.
+/// Call statistics over the window.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Lately {
-    /// Calls a second, failed ones included.
+    /// Calls per second, including failed calls.
     pub calls_per_s: f64,
-    /// The share of those that failed.
+    /// Percentage of calls that failed.
     pub errors_percent: f64,
-    /// The median latency; 0 if there was no call.
+    /// Median latency, or 0 if there were no calls.
     pub p50_us: u64,
-    /// The latency that 1 % exceeded.
+    /// 99th percentile latency.
     pub p99_us: u64,
 }
 
 impl Window {
-    /// Whether nothing was added yet.
+    /// Returns `true` if the window has no samples.
     #[must_use]
     pub fn is_new(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Adds the figures of this moment, and forgets those that are not needed any more.
+    /// Adds a sample and drops those that have left the window.
     pub fn add(&mut self, now: Duration, figures: Figures) {
         self.0.push_back((now, figures));
         let is_enough = |(at, _): &(Duration, Figures)| now.saturating_sub(*at) >= WITHIN;
@@ -57,14 +58,15 @@ impl Window {
         }
     }
 
-    /// What came of the calls that `is_meant`, of all hosts together.
+    /// Returns statistics across all hosts for the counters that match `is_meant`.
     pub fn lately(&self, is_meant: impl Fn(&Counted) -> bool) -> Lately {
         let Some((now, newest)) = self.0.back() else {
             return Lately::default();
         };
         let (mut sum, mut within) = (FiguresSnapshot::default(), Duration::ZERO);
         for (counted, figures) in newest.iter().filter(|(counted, _)| is_meant(counted)) {
-            // A host that just came has older calls that were made long ago.
+            // Use the counter's first sample as the baseline. A newly seen host's totals include
+            // old calls.
             let earlier = self
                 .0
                 .iter()
@@ -73,7 +75,7 @@ impl Window {
                 continue;
             };
             within = within.max(now.saturating_sub(*at));
-            // A host that started again counts from nothing again.
+            // A restarted host counts from zero again.
             match earlier.calls > figures.calls {
                 true => sum.merge(figures),
                 false => sum.merge(&figures.since(earlier)),
@@ -95,7 +97,7 @@ impl Window {
     }
 }
 
-/// With as many digits as anybody reads.
+/// Rounds to two decimal places.
 #[must_use]
 pub fn rounded(value: f64) -> f64 {
     (value * 100.0).round() / 100.0
@@ -113,7 +115,7 @@ mod tests {
         }
     }
 
-    /// Adds what hosts have counted, each second, and says what was lately.
+    /// Adds one sample per second and checks the resulting rates.
     #[track_caller]
     fn check(seconds: &[&[(&str, u64, u64)]], calls_per_s: f64, errors_percent: f64) {
         let mut window = Window::default();

@@ -1,4 +1,5 @@
-//! `POST /v1/groups/SERVICE/add` and `…/remove`: changes of who belongs to a group, made by the host that leads, wherever they are asked for.
+//! `POST /v1/groups/SERVICE/add` and `…/remove`: membership changes. Any host accepts them and
+//! forwards them to the leader.
 
 use super::{Transfer, ask, group_here, leader_of, members, replicated, transfer};
 use crate::admin::{Admin, AdminError};
@@ -9,31 +10,32 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// How long a change may take: as long as the group tries, and the way there.
+/// Timeout for a change: the group's own retry period plus transit time.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(12);
-/// How often it is looked whether a leader that is to be removed leads no more, and for how long.
+/// Polling interval and attempt limit while waiting for a leader to step down before its removal.
 const LOOK: Duration = Duration::from_millis(50);
 const LOOKS_MAX: u32 = 100;
 
-/// What is done with the members.
+/// A membership operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verb {
-    /// A host gets a replica.
+    /// Add a replica on a host.
     Add,
-    /// It has none any more.
+    /// Remove a host's replica.
     Remove,
 }
 
-/// With whom.
+/// The host to add or remove.
 #[derive(Debug, Deserialize, Serialize)]
 pub struct Target {
     host: HostName,
 }
 
-/// Has the leader of a service change who the members are.
+/// Changes a service's membership through its leader.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service. [`AdminError::Refused`]: why it was not changed.
+/// - [`AdminError::NotFound`]: the service is unknown.
+/// - [`AdminError::Refused`]: the change failed.
 pub async fn anywhere(
     admin: &Admin,
     service: &str,
@@ -51,7 +53,7 @@ pub async fn anywhere(
         .into_iter()
         .any(|it| it.member.as_deref() == Some("voter"));
     if verb == Verb::Remove && leader == host.as_str() && has_others {
-        // Whoever is to go should not lead: the others would have to elect somebody first.
+        // Transfer leadership first, because removing the leader would force an election.
         transfer(admin, service, Transfer::default()).await?;
         let mut looks = 0;
         while leader == host.as_str() {
@@ -71,10 +73,10 @@ pub async fn anywhere(
     ask(admin, &leader, &path, Some(&json!(target)), CHANGE_TIMEOUT).await
 }
 
-/// Changes who the members are of a group that this host leads.
+/// Changes the membership of a group that this host leads.
 ///
 /// # Errors
-/// As [`anywhere`].
+/// See [`anywhere`].
 pub async fn here(
     admin: &Admin,
     service: &str,

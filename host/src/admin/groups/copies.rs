@@ -1,10 +1,11 @@
-//! Which replicas of a service have its state, and how far the others are: a service that is to have three copies and has one is a disk away from losing it.
+//! Counts the replicas that hold a service's state and reports the progress of the rest. A service
+//! with one of three copies is one disk failure away from data loss.
 
 use super::{GroupPart, Replica};
 use crate::groups::replica_task::BEHIND_MAX;
 
 impl GroupPart {
-    /// Counts the copies that others can rely on.
+    /// Counts the up-to-date copies.
     pub(super) fn count_copies(&mut self, wanted: usize) {
         let newest = self.newest();
         let copies = self.replicas.iter().filter(|it| it.is_copy(newest));
@@ -12,20 +13,22 @@ impl GroupPart {
         self.copies_wanted = wanted;
     }
 
-    /// Whether as many replicas as the cluster file wants have the state. Hosts of older versions do not say how many it wants.
+    /// Returns whether the group has as many copies as the cluster file requires. Hosts of older
+    /// versions do not report the required number.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.copies >= self.copies_wanted
     }
 
-    /// What keeps replicas from being copies, as sentences without an end; nothing if there are as many as there are to be.
+    /// Describes why each remaining replica is not a copy, without final punctuation. Empty if the
+    /// group is complete.
     #[must_use]
     pub fn missing(&self) -> Vec<String> {
         if self.is_complete() {
             return Vec::new();
         }
         let newest = self.newest();
-        // A host that lost its disk has two replicas for a while, and the older one never comes back.
+        // A host that lost its disk temporarily has two replicas, and the older one never returns.
         let is_replaced = |it: &Replica| {
             let mut others = self.replicas.iter();
             others.any(|other| other.host == it.host && other.id > it.id)
@@ -37,7 +40,7 @@ impl GroupPart {
 }
 
 impl Replica {
-    /// Whether it has a vote, and nearly all that there is.
+    /// Returns whether the replica is a voter and nearly up to date.
     fn is_copy(&self, newest: u64) -> bool {
         let votes = matches!(self.role.as_str(), "leader" | "follower" | "candidate");
         let is_near = |applied| applied > 0 && applied + BEHIND_MAX >= newest;
@@ -47,7 +50,7 @@ impl Replica {
             && self.applied.is_some_and(is_near)
     }
 
-    /// Why it is no copy.
+    /// Describes why the replica is not a copy.
     fn lack(&self, newest: u64) -> String {
         let host = &self.host;
         if let Some(fetching) = &self.fetching {
@@ -72,7 +75,7 @@ impl Replica {
     }
 }
 
-/// `: 43 % of 1000.0 MiB`.
+/// Formats transfer progress, such as `: 43 % of 1000.0 MiB`.
 fn amount(fetching: &crate::services::group::fetching::Fetching) -> String {
     match (fetching.percent(), fetching.total_bytes) {
         (Some(percent), Some(total)) => format!(": {percent} % of {}", mebibytes(total)),
@@ -94,7 +97,7 @@ mod tests {
     fn check(replicas: &Value, copies: usize, missing: &[&str]) {
         let group = json!({ "service": "orders", "partition": 0, "leader": "alpha", "term": 3, "replicas": replicas });
         let mut group: GroupPart = serde_json::from_value(group).expect("a group");
-        // Of a host that does not count them.
+        // A report from a host that does not count copies.
         assert!(group.is_complete() && group.missing().is_empty());
         group.count_copies(3);
         assert_eq!(group.copies, copies);

@@ -1,4 +1,4 @@
-//! How far the slices of a service are divided among its partitions.
+//! Progress of distributing a service's slices among its partitions.
 
 use super::GroupPart;
 use crate::config::{GroupName, ServiceConfig};
@@ -7,17 +7,17 @@ use crate::values::partition::{SLICES, Slice};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The slices of one partition.
+/// Slice counts of one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Slices {
-    /// How many it serves.
+    /// Number of slices that the partition serves.
     pub owned: usize,
-    /// How many it is to serve, by the cluster file.
+    /// Number of slices assigned to it by the cluster file.
     pub wanted: usize,
 }
 
 impl Slices {
-    /// By the replica that is furthest.
+    /// Reads the counts from the most up-to-date replica.
     pub(super) fn of<'a>(
         service: &ServiceConfig,
         name: &GroupName,
@@ -33,7 +33,7 @@ impl Slices {
     }
 }
 
-/// The services whose slices are still moving, each with how far that is.
+/// Returns the services whose slices are still moving, each with a progress message.
 #[must_use]
 pub fn unsettled(groups: &[GroupPart]) -> BTreeMap<&str, String> {
     let mut missing: BTreeMap<&str, usize> = BTreeMap::new();

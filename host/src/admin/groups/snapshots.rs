@@ -1,4 +1,5 @@
-//! `POST /v1/groups/SERVICE/snapshot`: every replica folds what it has into its state store now. `…/backup` and `…/chunk`: a state of it is read.
+//! `POST /v1/groups/SERVICE/snapshot` makes every replica checkpoint into its state store
+//! immediately. `…/backup` and `…/chunk` pin and read a state for a backup.
 
 use super::{ask, group_here, leader_of, members, replicated};
 use crate::admin::{Admin, AdminError};
@@ -12,42 +13,43 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a replica may take for a checkpoint: as much as was applied since the last one has to be written, and that of all groups of its host.
+/// Checkpoint timeout. A checkpoint writes everything applied since the previous one, for all
+/// groups on the host.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long it may take until there is a state that is not older than the question, and until a part of it is read.
+/// Timeout for obtaining a state at least as new as the request, and for reading one chunk.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(10);
-/// A part of a state on its way into a backup, in bytes of its JSON.
+/// Size of a backup chunk, in bytes of JSON.
 const CHUNK_BYTES: usize = 2 << 20;
 
-/// What a pair takes in [`ChunkPart`]: two digits a byte, and `["",""],`.
+/// Returns a pair's encoded size in [`ChunkPart`]: two digits per byte, plus `["",""],`.
 fn in_hexadecimal(key: &[u8], value: &[u8]) -> usize {
     2 * (key.len() + value.len()) + 8
 }
 
-/// What a replica answers to a snapshot.
+/// One replica's result for a snapshot request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Taken {
-    /// Its host.
+    /// The replica's host.
     pub host: String,
-    /// Where its entries are now.
+    /// The replica's log positions after the checkpoint.
     pub positions: Option<Positions>,
-    /// Why it made none.
+    /// The reason why the checkpoint failed.
     pub error: Option<String>,
 }
 
-/// What all replicas of a service answer to it.
+/// The results from all replicas of a service.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Snapshots {
     /// The service.
     pub service: String,
-    /// By host.
+    /// One result per host.
     pub replicas: Vec<Taken>,
 }
 
-/// Has every replica of a service make a checkpoint.
+/// Makes every replica of a service write a checkpoint.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service. What a replica could not do is part of the answer.
+/// [`AdminError::NotFound`]: the service is unknown. Failures of individual replicas are reported in the result.
 pub async fn everywhere(admin: &Admin, service: &str) -> Result<Snapshots, AdminError> {
     let group = members(admin, service).await?;
     let mut replicas: Vec<Taken> = Vec::new();
@@ -89,60 +91,62 @@ pub async fn everywhere(admin: &Admin, service: &str) -> Result<Snapshots, Admin
     })
 }
 
-/// Has the replica on this host make a checkpoint.
+/// Makes this host's replica write a checkpoint.
 ///
 /// # Errors
-/// [`AdminError::Refused`]: why it could not.
+/// [`AdminError::Refused`]: the checkpoint failed.
 pub async fn here(admin: &Admin, service: &str) -> Result<Positions, AdminError> {
     replicated(admin, service)?;
     let made = group_here(admin, service)?.checkpoint().await;
     made.map_err(AdminError::Refused)
 }
 
-/// A state that is kept for a backup.
+/// A state pinned for a backup.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Kept {
-    /// The host that keeps it.
+    /// The host on which it is pinned.
     pub host: String,
-    /// The entry that it is of.
+    /// Log index of the state.
     pub index: u64,
-    /// The term in which that was known to be committed.
+    /// The term in which that index was known to be committed.
     pub term: u64,
     /// The hosts of the members.
     pub members: Vec<String>,
-    /// What the service stores, in bytes.
+    /// Size of the service's data in bytes.
     pub data_bytes: u64,
 }
 
-/// Which part of a state.
+/// A request for one chunk of a pinned state.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ChunkAsked {
-    /// The host that keeps it.
+    /// The host on which the state is pinned.
     pub host: String,
-    /// The entry that it is of.
+    /// Log index of the state.
     pub index: u64,
-    /// The key that it comes after, in hexadecimal; none for the first.
+    /// Hex-encoded key to continue after. `None` for the first chunk.
     pub after: Option<String>,
 }
 
-/// A part of a state.
+/// One chunk of a state.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ChunkPart {
-    /// Keys and values, in hexadecimal.
+    /// Hex-encoded keys and values.
     pub pairs: Vec<(String, String)>,
-    /// Whether nothing follows.
+    /// Whether this is the last chunk.
     pub is_last: bool,
 }
 
-/// The name under which a state is kept for a backup. Those for other replicas come and go as these need them, and have names of services.
+/// Returns the pin name for a backup. Pins for other replicas use the plain service name and have
+/// their own lifetime.
 fn pin_name(service: &str) -> String {
     format!("{service} backup")
 }
 
-/// Has the leader of a service keep the state as it is now.
+/// Makes the service's leader pin its current state.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: no such service. [`AdminError::Refused`]: why it cannot.
+/// - [`AdminError::NotFound`]: the service is unknown.
+/// - [`AdminError::Refused`]: the state cannot be pinned.
 pub async fn keep(admin: &Admin, service: &str) -> Result<Value, AdminError> {
     let group = members(admin, service).await?;
     let leader = leader_of(&group)?;
@@ -153,10 +157,10 @@ pub async fn keep(admin: &Admin, service: &str) -> Result<Value, AdminError> {
     ask(admin, &leader, &path, Some(&json!({})), BACKUP_TIMEOUT).await
 }
 
-/// Keeps the state that this host's replica has, which is not older than the question.
+/// Pins the state of this host's replica. The state is at least as new as the request.
 ///
 /// # Errors
-/// As [`keep`].
+/// See [`keep`].
 pub async fn keep_here(admin: &Admin, service: &str) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     let group = group_here(admin, service)?;
@@ -189,10 +193,10 @@ pub async fn keep_here(admin: &Admin, service: &str) -> Result<Value, AdminError
     Ok(json!(kept))
 }
 
-/// A part of a state that a host keeps.
+/// Returns one chunk of a pinned state.
 ///
 /// # Errors
-/// [`AdminError::Refused`]: it is not kept, or not any more.
+/// [`AdminError::Refused`]: the state is not pinned, or is no longer pinned.
 pub async fn chunk(admin: &Admin, service: &str, asked: ChunkAsked) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     if asked.host != admin.host.as_str() {

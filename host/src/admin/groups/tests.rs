@@ -1,4 +1,4 @@
-//! Who is asked to lead next.
+//! Tests for choosing the target of a leadership transfer.
 
 use super::*;
 

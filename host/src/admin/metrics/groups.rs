@@ -1,4 +1,4 @@
-//! The replicas of this host: who leads, how far they are, and what they keep.
+//! Metrics for this host's replicas: leadership, progress and state size.
 
 use crate::admin::Admin;
 use crate::admin::groups::ReplicaPart;
@@ -6,10 +6,11 @@ use crate::os::clock::timeout_at;
 use crate::telemetry::exposition::Page;
 use std::time::Duration;
 
-/// How long all groups together may take to say who their members are: each executes one command at a time. What is not said by then is left out.
+/// Total time limit for reading the memberships of all groups, each of which executes one command
+/// at a time. Groups that miss the deadline are omitted.
 const WITHIN: Duration = Duration::from_millis(500);
 
-/// What each replica says of itself.
+/// Writes each replica's own metrics.
 pub fn replicas(page: &mut Page, groups: &[ReplicaPart]) {
     type Table<'a> = &'a [(&'a str, &'a str, fn(&ReplicaPart) -> u64)];
     let table: Table = &[
@@ -70,7 +71,7 @@ pub fn replicas(page: &mut Page, groups: &[ReplicaPart]) {
     }
 }
 
-/// What the other replicas lack of each group that is led here, as the leader knows it.
+/// Writes the replication lag of the other replicas in each group that this host leads.
 pub async fn lags(page: &mut Page, admin: &Admin) {
     let clock = admin.os.clock.as_ref();
     let until = clock.monotonic().saturating_add(WITHIN);

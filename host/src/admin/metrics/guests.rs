@@ -1,18 +1,19 @@
-//! What services count and measure themselves, by `bookshop:platform/telemetry`.
+//! Metrics that services record through `bookshop:platform/telemetry`.
 
 use crate::telemetry::exposition::Page;
 use crate::telemetry::metrics::{Kind, MetricError, MetricSnapshot, Value};
 use crate::telemetry::{Metrics, ServiceLog};
 use std::collections::BTreeMap;
 
-/// What stands before the names that guests choose, so that none is one of the host's.
+/// Prefix for guest metric names, which prevents collisions with host metrics.
 const PREFIX: &str = "bookshop_guest_";
 const HELP: &str = "Recorded by the code of services.";
 
-/// Services by their names, with what they record and where they hear of mistakes.
+/// A service's name, its metrics, and the log that receives its metric errors.
 pub type Service<'a> = (&'a str, &'a Metrics, &'a ServiceLog);
 
-/// The metrics of all of them. Those of equal names are one, so they have to be of one kind: that of the first service.
+/// Writes the metrics of all services. Metrics with the same name form one family, so they must
+/// have the same kind as in the first service that uses the name.
 pub fn own<'a>(page: &mut Page, services: impl Iterator<Item = Service<'a>>) {
     let mut families = BTreeMap::<String, (Kind, Vec<(&str, MetricSnapshot)>)>::new();
     for (service, metrics, log) in services {

@@ -1,4 +1,4 @@
-//! What came of the calls of services, and what they cost.
+//! Metrics for the results and resource usage of service calls.
 
 use crate::admin::Admin;
 use crate::admin::console::share::Calls;
@@ -7,10 +7,10 @@ use crate::telemetry::exposition::Page;
 use crate::telemetry::{CountersSnapshot, FiguresSnapshot};
 use std::time::Duration;
 
-/// Figures of one family each, by the name of the family, what it has, and how to find it.
+/// Metric families, each with its name, help text and accessor.
 type Table<'a, T> = &'a [(&'a str, &'a str, fn(&T) -> u64)];
 
-/// Rate, errors and duration of the calls that were executed here, by service.
+/// Writes the rate, errors and duration of calls executed on this host, by service.
 pub fn results(page: &mut Page, services: &[ServicePart]) {
     let here = || services.iter().filter(|it| it.state != "elsewhere");
     let mut up = page.gauge(
@@ -46,7 +46,8 @@ pub fn results(page: &mut Page, services: &[ServicePart]) {
     }
 }
 
-/// The same of calls that began on this host, by who called whom, with the way to another host.
+/// Writes the same metrics for calls that originated on this host, by caller and callee. Durations
+/// include the transit to other hosts.
 pub fn links(page: &mut Page, links: &[Calls]) {
     let labels = |link: &'_ Calls| [("caller", link.from.clone()), ("service", link.to.clone())];
     let labels: Vec<_> = links.iter().map(labels).collect();
@@ -100,7 +101,7 @@ fn calls<const N: usize>(
     }
 }
 
-/// What services take of the host now, and what their calls cost.
+/// Writes the services' current resource usage and the cumulative cost of their calls.
 pub fn costs(page: &mut Page, services: &[ServicePart]) {
     let here: Vec<_> = services
         .iter()
@@ -182,10 +183,10 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
         .for_each(|it| given_up.is(&named(it), it.given_up));
 }
 
-/// The engine's pool, from which all services get their instances.
+/// Writes metrics for wasmtime's instance pool, which all services share.
 pub fn pool(page: &mut Page, admin: &Admin) {
     let version = admin.services.iter().find_map(|slot| slot.running());
-    // Where the kernel refused the address space, there is none.
+    // There is no pool if the kernel refused to reserve the address space.
     let Some(pool) = version.and_then(|it| it.pre.engine().pooling_allocator_metrics()) else {
         return;
     };

@@ -1,6 +1,8 @@
-//! An optional port for orchestrators and Prometheus: `/livez`, `/readyz` and `/metrics` over plain HTTP, without a token, and nothing else.
+//! An optional port for orchestrators and Prometheus. It serves only `/livez`, `/readyz` and
+//! `/metrics`, over plain HTTP and without a token.
 //!
-//! The address comes from the environment, because it belongs to a deployment and not to the application.
+//! The address comes from the environment because it belongs to the deployment, not the
+//! application.
 
 use super::{Answer, STRANGERS_HEADER_TIMEOUT, text};
 use crate::admin::health::Probe;
@@ -24,10 +26,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const VARIABLE: &str = "BOOKSHOP_METRICS_ADDRESS";
-/// How long a client has to send its request and read the answer.
+/// Time limit for a client to send its request and read the response.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Serves the port, if one is asked for, until the task is dropped. A host that cannot open it logs why and keeps serving.
+/// Serves the port, if configured, until the task is dropped. If the port cannot be opened, the
+/// host logs the error and keeps running.
 pub fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     let address = process::variable(VARIABLE).filter(|address| !address.is_empty())?;
     let parsed = address.parse::<SocketAddr>();
@@ -69,7 +72,7 @@ async fn connection(admin: Arc<Admin>, stream: TcpStream, _seat: Seat) {
         .header_read_timeout(STRANGERS_HEADER_TIMEOUT)
         .keep_alive(false)
         .serve_connection(TokioIo::new(stream), service);
-    // A client that left or stalled cannot be told anything.
+    // Errors cannot be reported to a client that disconnected or stalled.
     let _ = timeout(clock.as_ref(), CONNECTION_TIMEOUT, connection).await;
 }
 

@@ -1,13 +1,13 @@
-//! What all hosts say of a service, as one.
+//! Merges the per-host reports of each service.
 
 use super::{CanaryPart, DaemonPart, HostPart, ServicePart};
 use crate::telemetry::{CountersSnapshot, FiguresSnapshot};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// Every service once, in the order of the cluster file.
+/// Returns one entry per service, in cluster file order.
 pub fn services(parts: &[HostPart]) -> Vec<serde_json::Value> {
-    // Every host lists all services in the same order: that of the configuration.
+    // Every host lists all services in configuration order.
     let mut order = Vec::new();
     let mut by_name: BTreeMap<&str, Vec<(&str, &ServicePart)>> = BTreeMap::new();
     for part in parts {
@@ -33,7 +33,7 @@ fn merged(name: &str, parts: &[(&str, &ServicePart)]) -> serde_json::Value {
         figures.merge(&part.figures);
         recent.merge(&part.recent);
     }
-    // The state is the best one any host has: calls are what people care about.
+    // Report the best state on any host, because users care whether calls succeed.
     let rank = |state: &str| {
         [
             "running",

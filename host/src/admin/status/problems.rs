@@ -1,4 +1,5 @@
-//! The one list of what is wrong in a cluster. `status`, `top`, the console and the metric `bookshop_problems` all show this list.
+//! The single list of cluster problems, shown by `status`, `top`, the console and the
+//! `bookshop_problems` metric.
 
 use super::{HostPart, host_status};
 use crate::admin::Admin;
@@ -18,7 +19,7 @@ mod services;
 pub enum Severity {
     /// Calls fail, or a host or data is at risk.
     Critical,
-    /// The cluster serves, but needs attention.
+    /// The cluster is serving but needs attention.
     #[default]
     Warning,
 }
@@ -34,19 +35,19 @@ impl Severity {
     }
 }
 
-/// Something that an operator should do something about.
+/// A condition that needs an operator's attention.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
-    /// The host, service or group that has it, or `cluster`.
+    /// The affected host, service or group, or `cluster`.
     pub about: String,
-    /// What is wrong.
+    /// Description of the problem.
     pub message: String,
-    /// What to do.
+    /// Suggested action.
     pub remedy: String,
     /// A stable name for programs and alert rules. `docs/observe.md` lists them.
     #[serde(default)]
     pub kind: String,
-    /// How urgent it is.
+    /// Urgency of the problem.
     #[serde(default)]
     pub severity: Severity,
 }
@@ -78,17 +79,17 @@ fn critical(
     }
 }
 
-/// What is known about the cluster at one moment.
+/// A snapshot of the known cluster state.
 #[derive(Default)]
 struct Facts<'a> {
     /// Every host of the cluster file.
     hosts: Vec<HostStatus>,
-    /// The reports of the hosts that answered.
+    /// Reports from the hosts that responded.
     parts: Vec<&'a HostPart>,
     groups: Vec<GroupPart>,
     /// Each service with the hosts that it is placed on.
     placements: Vec<(&'a str, Vec<&'a str>)>,
-    /// Each queue with its number of dead entries.
+    /// Each queue with its dead letter count.
     dead: Vec<(String, u64)>,
 }
 
@@ -97,13 +98,14 @@ impl Facts<'_> {
         self.parts.iter().copied().find(|it| it.host.name == host)
     }
 
-    /// Whether a host answers probes but sent no report. That is normal where admin addresses are on loopback of separate machines.
+    /// Returns whether a host responds to probes but sent no report. This is normal when hosts on
+    /// separate machines have loopback admin addresses.
     fn is_unreported(&self, host: &str) -> bool {
         let mut links = self.parts.iter().flat_map(|part| &part.links);
         self.part(host).is_none() && links.any(|link| link.to == host && link.state == "up")
     }
 
-    /// All problems: critical ones first, and causes before their effects.
+    /// Returns all problems: critical ones first, and causes before their effects.
     fn problems(&self) -> Vec<Problem> {
         let mut problems = hosts::find(self);
         problems.extend(revisions::find(self));
@@ -114,7 +116,7 @@ impl Facts<'_> {
     }
 }
 
-/// The problems of the cluster, given the reports of the hosts that answered.
+/// Returns the cluster's problems, given the reports from the hosts that responded.
 pub async fn of(admin: &Admin, parts: Vec<&HostPart>) -> Vec<Problem> {
     let dead = queue::dead(admin).await;
     let config = &admin.config;

@@ -1,7 +1,9 @@
-//! Whether this host should get requests: the rule behind `/readyz` and `status --ready`.
+//! Decides whether this host should receive requests: the rule behind `/readyz` and
+//! `status --ready`.
 //!
-//! A host is ready when its services are loaded and its groups have leaders. Something that has never served does not count against a host that serves
-//! other things, because every host would turn unready at once and a load balancer would drop the whole application.
+//! A host is ready when its services are loaded and its groups have leaders. A service or group
+//! that has never served does not count against a host that serves others. Otherwise every host
+//! would become unready simultaneously, and a load balancer would drop the whole application.
 
 use crate::admin::Admin;
 use crate::config::GroupName;
@@ -12,7 +14,7 @@ use crate::transport::peers::Health;
 use crate::values::partition::Slice;
 use std::sync::atomic::Ordering;
 
-/// Why this host is not ready; empty if it is.
+/// Returns the reasons why this host is not ready. Empty if it is ready.
 #[must_use]
 pub fn waits(admin: &Admin) -> Vec<String> {
     let was_ready = admin.was_ready.load(Ordering::Relaxed);
@@ -35,13 +37,14 @@ pub fn waits(admin: &Admin) -> Vec<String> {
     waits
 }
 
-/// What has yet to start on this host. `run` waits for it before it reports that the cluster is up.
+/// Returns what has yet to start on this host. `run` waits until this is empty before it reports
+/// that the cluster is up.
 pub(super) fn starting(admin: &Admin) -> Vec<String> {
     let slots = admin.services.iter();
     slots.flat_map(|slot| awaited(slot, |_, _| false)).collect()
 }
 
-/// The groups of this host that have not been founded.
+/// Returns this host's groups that have not been founded.
 pub(super) fn unfounded(admin: &Admin) -> Vec<String> {
     let mut names = Vec::new();
     for slot in admin.services.iter() {
@@ -52,7 +55,8 @@ pub(super) fn unfounded(admin: &Admin) -> Vec<String> {
     names
 }
 
-/// What a service needs until it takes all calls here, apart from groups that are `exempt`.
+/// Returns what a service is waiting for before it can accept all calls here, ignoring `exempt`
+/// groups.
 fn awaited(slot: &Slot, exempt: impl Fn(&GroupName, &GroupHandle) -> bool) -> Vec<String> {
     if matches!(&*slot.state(), State::Starting) {
         return vec![format!("{} is starting", slot.service.name)];
@@ -65,7 +69,8 @@ fn awaited(slot: &Slot, exempt: impl Fn(&GroupName, &GroupHandle) -> bool) -> Ve
             Role::Removed => true,
         }
     };
-    // A new partition has no leader until the last host has restarted with it, and no call needs it until it has a slice.
+    // A new partition has no leader until the last host has restarted with it, and no call needs it
+    // until it has a slice.
     let is_needed = |partition| Slice::all().any(|slice| slot.locate(Some(slice)) == partition);
     let groups = slot.service.config.groups().zip(&slot.groups);
     groups
@@ -75,7 +80,7 @@ fn awaited(slot: &Slot, exempt: impl Fn(&GroupName, &GroupHandle) -> bool) -> Ve
         .collect()
 }
 
-/// Whether the group has never had a leader, as far as this host and its peers know.
+/// Returns whether the group has never had a leader, as far as this host and its peers know.
 fn is_unfounded(admin: &Admin, slot: &Slot, name: &GroupName, group: &GroupHandle) -> bool {
     // The founding members start at entry 1, in term 1. The first election raises both.
     let heard = *admin.peers.lead(slot.service.id, name.place()).borrow();
@@ -87,7 +92,8 @@ fn is_unfounded(admin: &Admin, slot: &Slot, name: &GroupName, group: &GroupHandl
         && heard.leader.is_none()
 }
 
-/// Whether the service is being added to a cluster that already serves, as opposed to the first start of all hosts.
+/// Returns whether the service is being added to a cluster that is already serving, as opposed to
+/// the first start of all hosts.
 fn is_addition(admin: &Admin, slot: &Slot) -> bool {
     let hosts = slot.service.config.hosts.iter();
     let mut peers = hosts.filter_map(|host| admin.peers.find(host.as_str()));

@@ -1,7 +1,8 @@
-//! The calls of one or more traces as a tree, each below what caused it, on one line of time.
+//! Arranges the calls of one or more traces as a tree on a single timeline, each call below its
+//! parent.
 //!
-//! A call that went to another host is remembered by both; it is shown once. Clocks of hosts differ: a call on another host is moved into the time that its
-//! caller waited for it, by no more than it has to be.
+//! A remote call is recorded by both hosts but shown once. To correct for clock skew, it is shifted
+//! by the smallest amount that places it within the time its caller waited.
 
 use crate::telemetry::traces::{Entry, Name, Span, SpanId, TraceId};
 use serde::{Deserialize, Serialize};
@@ -9,67 +10,68 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Calls that are shown. More than that nobody reads.
+/// Maximum number of calls shown. A larger tree is unreadable.
 const CALLS_MAX: usize = 2_000;
-/// Calls below each other, beyond which they are left out: messages that cause messages have no other bound.
+/// Maximum tree depth. Deeper calls are omitted, because chains of messages have no other bound.
 const DEPTH_MAX: u32 = 256;
 
-/// See the module.
+/// A call tree on a single timeline.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Way {
-    /// What was asked for.
+    /// The requested ID.
     pub id: String,
-    /// When the first call began, in milliseconds since 1970.
+    /// Start of the first call, in Unix milliseconds.
     pub began_ms: u64,
-    /// From there to the end of the last.
+    /// Time from the start of the first call to the end of the last.
     pub took_us: u64,
-    /// Each call behind what caused it, otherwise in the order of time.
+    /// The calls in depth-first order, with siblings in chronological order.
     pub calls: Vec<Call>,
-    /// Hosts that did not answer: what only they know is missing.
+    /// Hosts that did not respond. Their spans are missing.
     pub silent: Vec<String>,
 }
 
 /// One call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
-    /// Its trace.
+    /// Trace ID.
     pub trace: TraceId,
-    /// Its identity there.
+    /// Span ID within the trace.
     pub span: SpanId,
-    /// How many calls it is below one that nothing caused.
+    /// Depth in the tree. A root call has depth 0.
     pub depth: u32,
-    /// Who was called.
+    /// The called service.
     pub service: Arc<str>,
-    /// What was called.
+    /// The called function.
     pub function: Name,
-    /// Who called.
+    /// The caller.
     pub caller: Arc<str>,
-    /// Where it was carried out, or should have been.
+    /// The host that executed the call, or was meant to.
     pub host: Arc<str>,
-    /// The ordinal of the version that ran; none if none is known to have.
+    /// Number of the version that ran, if known.
     pub version: Option<u32>,
-    /// When it began, after the first call.
+    /// Start time, relative to the first call.
     pub start_us: u64,
-    /// How long it took until its caller had the answer.
+    /// Time until the caller received the result.
     pub took_us: u64,
-    /// How long of that it waited for its turn.
+    /// The part of that time spent waiting for admission.
     pub waited_us: u64,
-    /// How often it was sent to another host.
+    /// Number of times the call was sent to another host.
     pub attempts: u32,
-    /// When another host had it, if it went to one.
+    /// Timing on the remote host, for a remote call.
     pub served: Option<Served>,
-    /// Whether it began when its caller had answered: a message, or what a service does after its answer.
+    /// Whether the call started after its parent had responded: a message, or work after a
+    /// response.
     pub is_later: bool,
-    /// The code of its error.
+    /// Error code, if the call failed.
     pub error: Option<Cow<'static, str>>,
 }
 
-/// The time of a call on the host that carried it out, without the way there and back.
+/// Timing of a call on the executing host, excluding transit time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Served {
-    /// When it arrived, after the first call.
+    /// Arrival time, relative to the first call.
     pub start_us: u64,
-    /// How long it took there.
+    /// Duration on that host.
     pub took_us: u64,
 }
 
@@ -79,7 +81,7 @@ struct Spans {
 }
 
 impl Way {
-    /// Puts spans in order. There is at least one.
+    /// Builds the tree. `spans` must not be empty.
     #[must_use]
     pub fn new(id: &str, spans: Vec<Span>, silent: Vec<String>) -> Self {
         let spans = Spans::new(spans);
@@ -125,7 +127,7 @@ impl Spans {
         Self { all, below }
     }
 
-    /// Those that nothing caused, as far as it is known.
+    /// Returns the root spans: those without a known parent.
     fn first(&self) -> Vec<usize> {
         let known: BTreeSet<SpanId> = self.all.iter().map(|span| span.span).collect();
         let is_first = |index: &usize| {
@@ -139,7 +141,8 @@ impl Spans {
         self.below.get(&span.span).map_or(&[], Vec::as_slice)
     }
 
-    /// Adds a call and all that it caused. `ahead_us` is how far the line of time is ahead of the clock of its host, `caller` when its caller began and ended.
+    /// Adds a call and its descendants. `ahead_us` is the timeline's offset from the clock of the
+    /// call's host. `caller` is the parent's start and end time.
     fn place(
         &self,
         index: usize,
@@ -160,13 +163,13 @@ impl Spans {
         if let ([only], 1) = (below, span.attempts)
             && self.all[*only].enters == Entry::Host
         {
-            // The same call, as its host saw it.
+            // The server-side span of the same call.
             let served = &self.all[*only];
             ahead_us = fitted(served, ahead_us, (start, end));
             call.host = Arc::clone(&served.host);
             call.version = Some(served.version).filter(|it| *it > 0);
             call.waited_us = served.waited_us.into();
-            // After its caller's beginning, for now.
+            // Relative to the caller's start until `Way::new` adjusts it.
             let (arrived, _) = times(served, ahead_us);
             call.served = Some(Served {
                 start_us: u64::try_from(arrived - start).unwrap_or_default(),
@@ -186,19 +189,21 @@ impl Spans {
     }
 }
 
-/// When a call began and ended on the line of time.
+/// Returns a call's start and end on the timeline.
 fn times(span: &Span, ahead_us: i64) -> (i64, i64) {
     let start = i64::try_from(span.began_us).unwrap_or(i64::MAX / 2) + ahead_us;
     (start, start + i64::from(span.took_us))
 }
 
-/// How far the line of time is ahead of the clock of a host that carried out a call while its caller waited from `start` to `end`.
+/// Returns the timeline's offset from the clock of a host that executed a call while the caller
+/// waited from `start` to `end`.
 fn fitted(served: &Span, ahead_us: i64, (start, end): (i64, i64)) -> i64 {
     let (began, ended) = times(served, ahead_us);
     if began < start {
         ahead_us + (start - began)
     } else if ended > end {
-        // Not before its caller, should it have gone on when that had given up.
+        // Never shift it before the caller's start. The call may have continued after the caller
+        // gave up.
         ahead_us - (ended - end).min(began - start)
     } else {
         ahead_us

@@ -1,4 +1,5 @@
-//! The cases here are those of `wit/platform/call-error.wit`, and say truthfully whether a call had an effect.
+//! Checks that the cases match `wit/platform/call-error.wit` and correctly report whether a call
+//! may have had an effect.
 
 use std::path::Path;
 

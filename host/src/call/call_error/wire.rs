@@ -1,31 +1,33 @@
-//! A [`CallError`] between programs: a status and a JSON object, both ways without loss.
+//! Lossless conversion between a [`CallError`] and an HTTP status with a JSON object.
 //!
-//! The one place where this mapping is made: what the `api` endpoint answers, what its client reads, and what hosts tell one another.
+//! The `api` endpoint, its client and calls between hosts all use this one mapping.
 //!
-//! `{"code": …, "message": …}`, with `service`, `maybe_executed` and `retry_after_ms` where the case has them.
+//! The object is `{"code": …, "message": …}`, plus `service`, `maybe_executed` and `retry_after_ms`
+//! for the variants that have them.
 
 use super::CallError;
 use http::StatusCode;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// The JSON is not that of a [`CallError`].
+/// The JSON does not represent a [`CallError`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
-    /// The code is none of a failed call: the answer is about something else, for example the request itself.
+    /// The code is not a call error code. The response reports another failure, such as an invalid
+    /// request.
     #[error("{0:?} is not the code of a failed call")]
     Code(String),
-    /// The code is known and a part of that case is missing.
+    /// The code is known, but a required field is missing.
     #[error("an error {code} needs {part}")]
     Part {
         /// The code.
         code: String,
-        /// The key, and what belongs there.
+        /// The field's name and expected type.
         part: &'static str,
     },
 }
 
-/// The status of an answer that says this error.
+/// Returns the HTTP status for this error.
 #[must_use]
 pub fn status(error: &CallError) -> StatusCode {
     match error {
@@ -34,28 +36,30 @@ pub fn status(error: &CallError) -> StatusCode {
         CallError::Incompatible { .. } => StatusCode::BAD_REQUEST,
         CallError::DeadlineExceeded { .. } => StatusCode::GATEWAY_TIMEOUT,
         CallError::Trapped { .. } => StatusCode::BAD_GATEWAY,
-        // There is no registered status for a call that was cancelled; whoever still reads this may try again.
+        // There is no registered status for a cancelled call. A client that still reads the
+        // response may retry.
         CallError::Overloaded { .. }
         | CallError::Cancelled
         | CallError::Unavailable { .. }
         | CallError::Redirected { .. } => StatusCode::SERVICE_UNAVAILABLE,
         CallError::HopLimit { .. } => StatusCode::LOOP_DETECTED,
-        // The request is right in itself; what the service remembers of its key is in the way.
+        // The request is valid, but conflicts with the service's record of its key.
         CallError::KeyReused { .. } | CallError::KeyExpired { .. } => StatusCode::CONFLICT,
     }
 }
 
-/// The whole seconds of a `Retry-After` header, for errors that pass by themselves.
+/// Returns the `Retry-After` value in seconds, for transient errors.
 #[must_use]
 pub fn retry_after_seconds(error: &CallError) -> Option<u64> {
     let CallError::Overloaded { retry_after, .. } = error else {
         return None;
     };
-    // Rounding down would invite the caller back too early.
+    // Rounding down would make the caller retry too early.
     u64::try_from(retry_after.as_millis().div_ceil(1_000)).ok()
 }
 
-/// The error as an object. Times are in whole milliseconds, rounded up, as guests see them.
+/// Converts the error to a JSON object. Times are rounded up to whole milliseconds, the unit that
+/// guests see.
 #[must_use]
 pub fn to_json(error: &CallError) -> Value {
     let code = error.code();
@@ -92,7 +96,7 @@ pub fn to_json(error: &CallError) -> Value {
     }
 }
 
-/// The error that [`to_json`] wrote.
+/// Parses the output of [`to_json`].
 ///
 /// # Errors
 /// See [`WireError`].

@@ -1,54 +1,59 @@
-//! The headers of W3C Trace Context: `traceparent`, what a trace is called from one program to the next, and `tracestate`, what they want to find again.
+//! The W3C Trace Context headers: `traceparent` identifies a trace across systems, and `tracestate`
+//! carries vendor data.
 
 use http::HeaderMap;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// The name of the header.
+/// Name of the header that identifies the trace.
 pub const HEADER: &str = "traceparent";
-/// The name of the header that others note something in.
+/// Name of the header that carries vendor data.
 pub const STATE_HEADER: &str = "tracestate";
-/// A longer one is left out. The standard wants at least so much passed on.
+/// Longer values are dropped. The standard requires propagating at least this many bytes.
 const STATE_BYTES_MAX: usize = 512;
 
-/// A trace and the call in it that caused what follows. Neither is ever zero.
+/// A trace ID and a parent span ID. Neither is ever zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TraceParent {
-    /// The trace.
+    /// Trace ID.
     pub trace_id: u128,
-    /// The call in it.
+    /// Parent span ID.
     pub span_id: u64,
-    /// Whether whoever began it records it, and wants to know what belongs to it.
+    /// Whether the trace's originator records it.
     pub is_sampled: bool,
 }
 
-/// The flag for that; others mean nothing in version 0.
+/// The `sampled` flag. Version 0 defines no others.
 const SAMPLED: u8 = 1;
 
-/// The text is no `traceparent`. Whoever gets one like this begins a trace of its own, as the standard wants it.
+/// The string is not a valid `traceparent`. The standard requires the receiver to start a new
+/// trace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a traceparent of W3C Trace Context")]
 pub struct NotATrace;
 
-/// `VERSION-TRACE-SPAN-FLAGS`: 2, 32, 16 and 2 digits. A later version may go on after another dash.
+/// `VERSION-TRACE-SPAN-FLAGS`: 2, 32, 16 and 2 digits. Later versions may append fields after
+/// another dash.
 const LENGTH: usize = 55;
 
 impl TraceParent {
-    /// What the headers of a request say caused it; none if they do not, or say nonsense, which the standard wants ignored.
+    /// Reads a request's `traceparent`. Returns `None` if it is missing or invalid, since the
+    /// standard requires ignoring invalid values.
     #[must_use]
     pub fn of(headers: &HeaderMap) -> Option<Self> {
         headers.get(HEADER)?.to_str().ok()?.parse().ok()
     }
 }
 
-/// What the headers of a request have in `tracestate`, in one line; none if that is nothing, no text, or too long.
+/// Joins a request's `tracestate` headers into one line. Returns `None` if the value is empty, not
+/// ASCII, or too long.
 #[must_use]
 pub fn state(headers: &HeaderMap) -> Option<Arc<str>> {
     let mut lines = headers.get_all(STATE_HEADER).iter();
     let mut all = lines.next()?.to_str().ok()?.to_owned();
     for line in lines {
-        // Checked for each, since there may be very many.
+        // Check on every iteration, because there may be very many headers.
         if all.len() > STATE_BYTES_MAX {
             return None;
         }

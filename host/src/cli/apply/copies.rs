@@ -1,4 +1,5 @@
-//! Waits until services that a file gives further hosts have their state there too: a file with three replicas is not what it says while there is one.
+//! Waits until services have their state on the hosts that a file adds. A file that specifies three
+//! replicas is not fully in effect while only one exists.
 
 use crate::admin::groups::{GroupPart, unsettled};
 use crate::admin::parent::HostStatus;
@@ -10,11 +11,11 @@ use crate::os::{Os, console};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// How often the hosts are asked.
+/// Polling interval.
 const POLL: Duration = Duration::from_millis(250);
-/// How often it is said how far they are, if nothing but that changes.
+/// Minimum interval between progress messages.
 const SAY_EVERY: Duration = Duration::from_secs(5);
-/// They ask each other, and one that has just restarted may not answer yet.
+/// Request timeout. Hosts query each other, and one that has just restarted may not respond yet.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 #[derive(Default, Deserialize)]
@@ -25,7 +26,8 @@ struct Status {
 }
 
 impl Status {
-    /// Whether hosts do not answer because their admin addresses are for their own machines. Nobody sees their copies from here.
+    /// Returns whether some hosts are unreachable because their admin addresses are local to their
+    /// machines. Their replicas cannot be observed from here.
     fn is_blind(&self, config: &Config) -> bool {
         self.hosts.iter().any(|host| {
             let known = config.host(&host.name);
@@ -34,7 +36,7 @@ impl Status {
     }
 }
 
-/// Groups whose state is to be on more hosts than before, or in more partitions.
+/// Returns the groups of services that gain hosts or partitions.
 pub fn grown(before: &Config, after: &Config) -> Vec<String> {
     let has_more = |service: &&ServiceConfig| {
         let before = before.service(service.name.as_str());
@@ -51,10 +53,11 @@ pub fn grown(before: &Config, after: &Config) -> Vec<String> {
     groups.map(|group| group.to_string()).collect()
 }
 
-/// Returns once these services have all their copies, and says on standard error how far they are.
+/// Waits until these services have all their replicas, printing progress to standard error.
 ///
 /// # Errors
-/// Some are still being made at `until`, which is no reason to go back: that is said by an exit code of its own.
+/// Replicas are still being created at `until`. This is no reason to roll back, so it has a
+/// dedicated exit code.
 pub async fn wait(
     mut services: Vec<String>,
     until: Duration,
@@ -119,7 +122,7 @@ pub async fn wait(
     Ok(())
 }
 
-/// What any host shows; nothing if nobody answers.
+/// Returns the status from the first host that responds, or an empty status if none does.
 async fn status(config: &Config, admin: &Admin, os: &Os) -> Status {
     let own = config.hosts.iter().map(|host| Admin::of(config, host));
     for admin in std::iter::once(admin.clone()).chain(own) {

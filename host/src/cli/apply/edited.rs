@@ -1,4 +1,5 @@
-//! The file that `run` was given, and what is active: a file that was edited since is put in force, after showing what that changes.
+//! Compares the file passed to `run` with the active revision. If the file was edited, shows the
+//! changes and applies it.
 
 use crate::cli::admin::Admin;
 use crate::cli::apply::{Proposal, lines};
@@ -10,7 +11,8 @@ use crate::control::registry::Value;
 use crate::os::{Os, console};
 use std::path::Path;
 
-/// Puts the file at `path` in force if it never was, by the host with this admin interface, and says what came of it.
+/// Applies the file at `path` through `admin`, unless it has been applied before, and prints the
+/// outcome.
 pub async fn put_in_force(path: &Path, admin: Admin, os: &Os) {
     let said = match compare(path, admin, os).await {
         Ok(Some(said)) => said,

@@ -1,4 +1,4 @@
-//! A cluster file with its components, which may take the place of what is active.
+//! A cluster file and its components, proposed as the next revision.
 
 use crate::admin::data::Data;
 use crate::admin::registry::{Apply, Candidate, ControlPart, Done, Fits, Kept, Missing, Wanted};
@@ -22,32 +22,33 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The host asks the leader, who may have to be elected, several things, and other hosts for each component.
+/// Request timeout. The host sends several requests to the leader, which may need electing first,
+/// and contacts peers for each component.
 const WITHIN: Duration = Duration::from_secs(60);
-/// The largest component, and a disk that is slow to make it last.
+/// Upload timeout, sized for the largest component and a slow fsync.
 const COMPONENT_WITHIN: Duration = Duration::from_secs(60);
-/// What the registry keeps of a name.
+/// Maximum length of an author name in the registry.
 const BY_BYTES_MAX: usize = 128;
 
 /// A file with the components that it names.
 pub struct Proposal {
-    /// The file, read.
+    /// The parsed file.
     pub config: Config,
     text: String,
     components: Vec<Component>,
-    /// Where components are that hosts may lack.
+    /// Local paths of components that hosts may lack.
     files: BTreeMap<Digest, PathBuf>,
-    /// What it was read from, which may have unpacked them there.
+    /// The source of the file. A packed application's components are unpacked there.
     opened: Option<Opened>,
-    /// The state that hosts have, if it was requested.
+    /// The state stored on the hosts, if it was requested.
     data: Option<Data>,
 }
 
 impl Proposal {
-    /// The file at `path`, with the components that are built now.
+    /// Reads the file at `path` and its currently built components.
     ///
     /// # Errors
-    /// The file is wrong, or a component is missing.
+    /// The file is invalid, or a component is missing.
     pub async fn read(path: &Path, os: &Os) -> Result<Self, Failure> {
         let opened = Opened::read(path, os)?;
         fetch::components(&opened.config, os).await?;
@@ -70,10 +71,10 @@ impl Proposal {
         })
     }
 
-    /// What was active before, with the components of then, which hosts keep.
+    /// Proposes an earlier revision with its components, which the hosts still store.
     ///
     /// # Errors
-    /// This version cannot read it.
+    /// This version cannot parse the revision's file.
     pub fn again(value: Value) -> Result<Self, Failure> {
         let path = PathBuf::from(format!("revision {}", value.revision));
         Ok(Self {
@@ -86,10 +87,11 @@ impl Proposal {
         })
     }
 
-    /// What is active with another component of one service, or another canary; `file` has the one with that digest, unless hosts have it.
+    /// Proposes the active revision with one service's component or canary replaced. `file` locates
+    /// the new component, unless the hosts already have it.
     ///
     /// # Errors
-    /// This version cannot read what is active.
+    /// This version cannot parse the active file.
     pub fn with_component(
         value: Value,
         component: Component,
@@ -104,29 +106,32 @@ impl Proposal {
         Ok(proposal)
     }
 
-    /// Makes [`changes`](Self::changes) compare with the actual state. Earlier versions of the host do not report it.
+    /// Makes [`changes`](Self::changes) compare with the actual state. Earlier versions of the host
+    /// do not report it.
     pub async fn with_data(self, admin: &Admin, os: &Os) -> Self {
         let data = admin.get(os, "/v1/data", WITHIN).await.ok();
         Self { data, ..self }
     }
 
-    /// Whether this says the same as what is active, or was.
+    /// Returns whether this proposal is identical to a revision.
     #[must_use]
     pub fn is(&self, value: &Value) -> bool {
         self.text == value.config && self.components == value.components
     }
 
-    /// What becomes another, if all of it can; `kept_in` is the folder in which the hosts keep their data, as they say.
+    /// Returns the changes relative to `value`, if all of them are allowed. `kept_in` is the data
+    /// directory that the hosts report.
     ///
     /// # Errors
-    /// Something cannot be changed while the cluster runs; each such thing with its place in the file.
+    /// Some settings cannot change while the cluster runs. The error lists each with its position
+    /// in the file.
     pub fn changes(
         &self,
         value: &Value,
         losses: Losses,
         kept_in: Option<&Path>,
     ) -> Result<Vec<Change>, Failure> {
-        // Read as if it were in the same place, so that relative paths mean the same.
+        // Parse it under the same path so that relative paths resolve the same way.
         let before = Config::parse(&self.config.path, &value.config).map_err(|error| {
             Failure::failed(format!(
                 "this version cannot read the active file, revision {}; use the version that applied it: {error}",
@@ -135,9 +140,9 @@ impl Proposal {
         })?;
         let mut after = self.config.clone();
         if let Some(opened) = self.opened.as_ref().filter(|opened| opened.is_packed()) {
-            // It does not say where data is kept: that is up to who runs it.
+            // A packed application does not specify a data directory. The operator chooses it.
             after.keep_in(&before.cluster.data);
-            // What people have, and not where it was unpacked for this.
+            // Report the user's file, not the temporary unpacked copy.
             after.path.clone_from(&opened.path);
         }
         let data = self.data.clone().unwrap_or_else(|| Data {
@@ -165,10 +170,10 @@ impl Proposal {
         Ok(changes)
     }
 
-    /// Hands a host the components that it lacks; it passes them on.
+    /// Uploads the components that the host lacks. The host distributes them to its peers.
     ///
     /// # Errors
-    /// It does not take them, or one changed since this was read.
+    /// The host refuses an upload, or a file changed after it was read.
     async fn hand_over(&self, admin: &Admin, os: &Os) -> Result<(), Failure> {
         let named = self.components.iter().flat_map(Component::named);
         let digests: Vec<Digest> = named.map(|it| it.digest).collect();
@@ -176,7 +181,8 @@ impl Proposal {
         let wanted = json!(Wanted { digests });
         let Missing { missing } = admin.post(os, path, &wanted, WITHIN).await?;
         for digest in &missing {
-            // What is in no file here, other hosts may have; if not, the host says so.
+            // Without a local file, a peer may have the component. If none does, the host reports
+            // an error.
             let Some(file) = self.files.get(digest) else {
                 continue;
             };
@@ -198,11 +204,12 @@ impl Proposal {
         Ok(())
     }
 
-    /// Hands the components over, and asks the host whether each that is another than in `current` could take the place of that one, if nothing else differs:
-    /// what is more is tried as a whole.
+    /// Uploads the components. If a single component is the only difference from `current`, has the
+    /// host check that it can replace the old one. Larger changes are validated as a whole during
+    /// rollout.
     ///
     /// # Errors
-    /// One could not, and why; or no host answers.
+    /// The component is incompatible, or the host does not respond.
     pub async fn check_fits(&self, current: &Value, admin: &Admin, os: &Os) -> Result<(), Failure> {
         self.hand_over(admin, os).await?;
         let others = self
@@ -223,11 +230,12 @@ impl Proposal {
         Ok(())
     }
 
-    /// Hands the components over and puts it in force in place of revision `base`; returns its own. That may be the revision of another command which
-    /// applied the same a moment earlier, as `run` does with a file that was edited.
+    /// Uploads the components, applies the proposal on top of revision `base`, and returns the new
+    /// revision. Another command may have created that revision by applying the same proposal just
+    /// before, as `run` does with an edited file.
     ///
     /// # Errors
-    /// No host answers, or it refuses.
+    /// The host does not respond, or refuses.
     pub async fn put_in_force(
         self,
         base: u64,
@@ -258,7 +266,7 @@ impl Proposal {
         }
     }
 
-    /// The active revision, if it is later than `base` and says the same as this.
+    /// Returns the active revision if it is newer than `base` and identical to this proposal.
     async fn active_after(&self, base: u64, admin: &Admin, os: &Os) -> Option<u64> {
         let state: ControlPart = admin.get(os, "/v1/control", WITHIN).await.ok()?;
         let current = state.current?;
@@ -266,7 +274,7 @@ impl Proposal {
     }
 }
 
-/// The name of the user, for the history.
+/// Returns the user name to record in the history.
 fn who() -> String {
     let named = ["USER", "LOGNAME"].into_iter().find_map(process::variable);
     let name = named.unwrap_or_else(|| "operator".into());

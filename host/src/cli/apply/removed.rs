@@ -9,10 +9,12 @@ use crate::os::{Os, console};
 use std::time::Duration;
 
 const POLL: Duration = Duration::from_millis(100);
-/// Deleting takes a few syncs. It takes longer only while a host of an earlier version leads `control`.
+/// Deletion takes a few syncs. It takes longer only while a host of an older version leads
+/// `control`.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// Returns when no reachable host has a replica of a service that `before` has and `after` lacks, or says that some still do.
+/// Waits until no reachable host has a replica of a service that is in `before` but not in `after`.
+/// Prints a notice on timeout.
 pub async fn wait(before: &Config, after: &Config, os: &Os) {
     let mut removed = StoredService::assumed(before);
     removed.retain(|it| {

@@ -1,4 +1,4 @@
-//! Warns when a cluster file lowers `limits.storage` below what a service or store already keeps.
+//! Warns when a cluster file lowers `limits.storage` below the current usage of a service or store.
 
 use crate::cli::admin::Admin;
 use crate::cli::output;
@@ -8,10 +8,10 @@ use crate::os::{Os, console};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// The host asks all others, and one may be down.
+/// Request timeout. The host queries all peers, and one may be down.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-/// The part of `/v1/status` that says how much is stored.
+/// The storage usage fields of `/v1/status`.
 #[derive(Deserialize)]
 struct Status {
     services: Vec<Service>,
@@ -42,7 +42,8 @@ struct Replica {
 }
 
 impl Status {
-    /// The most that a service stores under one limit: in one partition, or on one host if its storage is volatile.
+    /// Returns a service's highest usage under a single limit: per partition, or per host if its
+    /// storage is volatile.
     fn bytes(&self, service: &str) -> Option<u64> {
         let groups = self
             .groups

@@ -1,4 +1,4 @@
-//! Watches the hosts take up what is active, one after another.
+//! Follows the rollout of the active revision, host by host.
 
 use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
@@ -11,21 +11,21 @@ use clap::Args;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How often the hosts are asked.
+/// Polling interval.
 const POLL: Duration = Duration::from_millis(250);
-/// A host that restarts does not answer for a moment; another does.
+/// Request timeout. A restarting host is briefly unresponsive, so the next host is tried.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
-/// How long commands wait that nobody told how long.
+/// Default time to wait for a rollout.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Whether and how long a command waits for the hosts.
 #[derive(Debug, Args)]
 pub struct Waiting {
-    /// How long to wait until all hosts run it
+    /// How long to wait for the rollout to all hosts
     #[arg(long, value_name = "TIME", default_value = "2min", value_parser = duration::parse)]
     wait: Duration,
-    /// Do not wait until hosts run it
+    /// Do not wait for the rollout
     #[arg(long, conflicts_with = "wait")]
     no_wait: bool,
 }
@@ -40,22 +40,23 @@ impl Default for Waiting {
 }
 
 impl Waiting {
-    /// Whether to wait.
+    /// Returns whether to wait.
     #[must_use]
     pub fn is_wanted(&self) -> bool {
         !self.no_wait
     }
 
-    /// How long to wait for the hosts.
+    /// Returns how long to wait for the hosts.
     #[must_use]
     pub fn patience(&self) -> Duration {
         self.wait
     }
 
-    /// Returns once all hosts of a file run `revision`, or at once if nobody is to wait.
+    /// Waits until all hosts in `config` run `revision`. Returns immediately if waiting is
+    /// disabled.
     ///
     /// # Errors
-    /// A host cannot run it, or some have not taken it up in time.
+    /// A host cannot run the revision, or some hosts did not switch in time.
     pub async fn wait(
         &self,
         config: &Config,
@@ -70,23 +71,23 @@ impl Waiting {
     }
 }
 
-/// How far the hosts of a file are with a revision.
+/// Rollout progress of a revision across the hosts.
 #[derive(Debug, PartialEq, Eq)]
 struct Progress {
-    /// Hosts that run it, or a newer one.
+    /// Hosts that run the revision or a newer one.
     running: BTreeSet<String>,
-    /// Hosts that could, and wait for their turn.
+    /// Hosts that are ready and waiting for their turn.
     ready: BTreeSet<String>,
-    /// Those that cannot, and why.
+    /// Hosts that cannot run it, with the reason.
     failed: Vec<(String, String)>,
-    /// Those that have said nothing yet.
+    /// Hosts that have not reported yet.
     missing: Vec<String>,
 }
 
-/// Returns once all hosts of a file run `revision`, and says on standard error which do.
+/// Waits until all hosts in `config` run `revision`, printing progress to standard error.
 ///
 /// # Errors
-/// A host cannot run it, or some have not taken it up within `patience`.
+/// A host cannot run the revision, or some hosts did not switch within `patience`.
 async fn wait(
     config: &Config,
     revision: u64,
@@ -96,7 +97,7 @@ async fn wait(
 ) -> Result<(), Failure> {
     let until = os.clock.monotonic().saturating_add(patience);
     let (mut said, mut were_ready, mut is_begun) = (BTreeSet::new(), BTreeSet::new(), false);
-    // As last heard: while nobody answers, the hosts are no less far.
+    // Keep the last known progress while no host responds.
     let mut standings = Vec::new();
     loop {
         let state = state(config, admin, os).await;
@@ -152,14 +153,14 @@ async fn wait(
     }
 }
 
-/// What a host withdrew of `revision`, and why.
+/// Returns the withdrawal, if a host rolled back part of `revision`.
 fn withdrawn(state: &ControlPart, revision: u64) -> Option<&Withdrawal> {
     let mut history = state.history.iter();
     let next = history.find(|it| it.revision == revision + 1)?;
     next.withdrawal.as_ref()
 }
 
-/// The cluster's state, as any host knows it; none if nobody answers.
+/// Returns the control state from the first host that responds, or `None` if no host does.
 async fn state(config: &Config, admin: &Admin, os: &Os) -> Option<ControlPart> {
     let own = config.hosts.iter().map(|host| Admin::of(config, host));
     for admin in std::iter::once(admin.clone()).chain(own) {

@@ -1,4 +1,4 @@
-//! Runs of cargo, one for each package that is stale.
+//! Runs cargo once for each stale package.
 
 use crate::cli::build::{BuildError, Made, stale};
 use crate::cli::progress::Progress;
@@ -10,19 +10,19 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-/// What components are compiled to.
+/// The compilation target for components.
 pub const TARGET: &str = "wasm32-wasip2";
-/// The profile of the workspace that ships.
+/// The workspace's release profile for components.
 const PROFILE: &str = "component";
-/// Flags that somebody has set for native programs: a linker, a processor. Those of components are in the workspace, or in
-/// `CARGO_TARGET_WASM32_WASIP2_RUSTFLAGS`.
+/// Variables that may hold flags for native builds, such as a linker or CPU. Flags for components
+/// belong in the workspace or in `CARGO_TARGET_WASM32_WASIP2_RUSTFLAGS`.
 pub const NATIVE_FLAGS: &[&str] = &[
     "RUSTFLAGS",
     "CARGO_ENCODED_RUSTFLAGS",
     "CARGO_BUILD_RUSTFLAGS",
 ];
 
-/// Makes sure that `workspace` can be built to WebAssembly.
+/// Ensures that `workspace` can be built for WebAssembly.
 ///
 /// # Errors
 /// There is no workspace, or its toolchain cannot compile to WebAssembly.
@@ -35,10 +35,11 @@ pub async fn prepare(workspace: &Path, os: &Os, progress: &dyn Progress) -> Resu
     ensure_target(workspace, os.disk.as_ref(), progress).await
 }
 
-/// Builds `package` of `workspace` into the folder `target`. Whether it compiled: cargo has printed why not.
+/// Builds `package` of `workspace` into the directory `target`. Returns whether it compiled. Cargo
+/// prints any errors itself.
 ///
-/// One package at a time: cargo joins the features that several packages want of a dependency, so a component's bytes,
-/// and with them its digest, would depend on what else was stale.
+/// Packages are built one at a time because cargo unifies dependency features across packages.
+/// Otherwise a component's bytes and digest would depend on which other packages were stale.
 ///
 /// # Errors
 /// Cargo cannot be run.
@@ -52,7 +53,8 @@ pub async fn build(workspace: &Path, target: &Path, package: &str) -> Result<boo
     Ok(status.success())
 }
 
-/// What came of a build of `package` into `target` that began at `started` and ended well.
+/// Checks and records the output of a successful build of `package` into `target` that began at
+/// `started`.
 pub fn made(
     os: &Os,
     wasm: &Path,
@@ -91,10 +93,10 @@ fn cargo(workspace: &Path, target: &Path, package: &str) -> io::Result<Program> 
     ]
     .map(OsString::from)
     .into();
-    // Cargo runs in another folder, where a relative path would mean something else.
+    // Cargo runs in another directory, so the path must be absolute.
     arguments.push(std::path::absolute(target)?.into());
     arguments.extend(["-p".into(), package.into()]);
-    // Set by a cargo that runs this program; the one on the path may be of another toolchain.
+    // Set when this binary runs under cargo. The cargo on `PATH` may belong to another toolchain.
     let cargo = process::variable("CARGO").map_or_else(|| PathBuf::from("cargo"), PathBuf::from);
     Ok(Program {
         folder: Some(workspace.to_owned()),
@@ -103,10 +105,10 @@ fn cargo(workspace: &Path, target: &Path, package: &str) -> io::Result<Program> 
     })
 }
 
-/// Adds what components are compiled to to the toolchain that `workspace` uses, if it lacks it.
+/// Installs the component target into the toolchain of `workspace` if it is missing.
 ///
 /// # Errors
-/// There is no compiler, or it cannot be added.
+/// There is no compiler, or the target cannot be installed.
 pub async fn ensure_target(
     workspace: &Path,
     disk: &dyn Disk,
@@ -120,7 +122,7 @@ pub async fn ensure_target(
     let folder = output(&rustc)
         .await
         .map_err(|source| BuildError::Rustc { source })?;
-    // The compiler says where the target's library would be, whether it is there or not.
+    // rustc prints the target's library directory even if it is not installed.
     if folder.is_some_and(|folder| {
         disk.list(Path::new(folder.trim()))
             .is_ok_and(|files| !files.is_empty())
@@ -156,7 +158,7 @@ fn program<const N: usize>(name: &str, arguments: [&str; N], folder: &Path) -> P
     }
 }
 
-/// What a program prints to standard output; `None` if it fails.
+/// Returns a program's standard output, or `None` if it fails.
 async fn output(program: &Program) -> io::Result<Option<String>> {
     let output = program.start()?.wait_with_output().await?;
     Ok(output

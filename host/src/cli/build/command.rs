@@ -1,4 +1,5 @@
-//! Components that any toolchain makes: its command runs in a shell, and says on the terminal what it has to say.
+//! Builds components with any toolchain, by running a shell command whose output goes to the
+//! terminal.
 
 use crate::cli::build::record::{self, Record, Sources};
 use crate::cli::build::{Made, Reason, cargo, tools, watched};
@@ -12,14 +13,15 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-/// Why the component `wasm` has to be made again; `None` if this command made it of what is there now.
+/// Returns the reason why the component `wasm` must be rebuilt, or `None` if this command built it
+/// from the current sources.
 pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reason> {
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
     };
     let files = watched::look(disk, &build.watch).files;
     let Some(record) = Record::read(disk, wasm) else {
-        // It was made by hand, or by a released version of this program.
+        // The component was built manually, or by a released version that kept no such record.
         let is_newer = |file: &PathBuf| disk.modified(file).is_ok_and(|changed| changed > made);
         return files
             .into_iter()
@@ -44,7 +46,8 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reas
         })
 }
 
-/// Records the sources of an up-to-date component that has no record, so that later changes are found by content.
+/// Records the sources of an up-to-date component that has no record, so that later changes are
+/// found by content.
 pub fn adopt(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) {
     if Record::read(disk, wasm).is_none() {
         let files = watched::look(disk, &build.watch).files;
@@ -69,16 +72,17 @@ fn note(disk: &dyn Disk, wasm: &Path, build: &BuildCommand, sources: Sources) {
     }
 }
 
-/// Where a command says what it has to say.
+/// How a build command's output is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Voice {
-    /// On the terminal, at once.
+    /// Streamed to the terminal.
     Own,
-    /// When it is done, in one piece: others run beside it.
+    /// Printed in one piece at the end, because other builds run concurrently.
     Shared,
 }
 
-/// Runs the command that makes the component `wasm` of `service`, and the one that installs its tools if they are missing.
+/// Runs the command that builds the component `wasm` of `service`. First runs the install command
+/// if tools are missing.
 pub async fn build(
     service: &str,
     build: &BuildCommand,
@@ -97,7 +101,7 @@ pub async fn build(
     }
 }
 
-/// The error is what the command has not said itself.
+/// The error holds a message only if the command has not reported the failure itself.
 async fn attempt(
     service: &str,
     build: &BuildCommand,
@@ -135,7 +139,7 @@ async fn attempt(
         let prepared = cargo::ensure_target(&build.folder, disk, progress).await;
         prepared.map_err(|error| Some(chain(&error)))?;
     }
-    // Read before the command runs: what is edited meanwhile makes the component stale again.
+    // Read the sources first, so that edits during the build make the component stale again.
     let files = watched::look(disk, &build.watch).files;
     let sources = Sources::read(disk, &build.folder, &files);
     if let Some(before) = Record::read(disk, wasm) {
@@ -157,10 +161,11 @@ async fn attempt(
     Ok(())
 }
 
-/// Whether `command` ended well, and what it said if nobody has heard it. Everything that it prints goes to standard error, as that of cargo does: results of this program are alone on standard output.
+/// Returns whether `command` succeeded, and its output if it was captured. All its output goes to
+/// standard error, like cargo's, so that standard output holds only the CLI's results.
 async fn run(command: &str, folder: &Path, voice: Voice) -> Result<(bool, String), Option<String>> {
     let script = format!("exec 1>&2; PATH=\"$PATH:$1\"\n{command}");
-    // Commands may use this program by its name, wherever it was started from.
+    // Put this binary on `PATH` so that commands can call it by name.
     let own = process::current_program().ok();
     let own = own
         .as_deref()

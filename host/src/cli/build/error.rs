@@ -1,4 +1,4 @@
-//! Why nothing can be built, and with which exit code that ends.
+//! Errors that prevent a build, and their exit codes.
 
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch::FetchError;
@@ -6,21 +6,21 @@ use crate::control::code::CodeError;
 use std::io;
 use std::path::PathBuf;
 
-/// Why nothing can be built.
+/// An error that prevents a build.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// The configuration has no such service.
     #[error("no service {name} in the configuration; it has {known}")]
     UnknownService {
-        /// What was asked for.
+        /// The requested service.
         name: String,
-        /// What there is.
+        /// The configured services.
         known: String,
     },
-    /// There is nothing that cargo could build.
+    /// There is no cargo workspace.
     #[error("cannot build: there is no Cargo.toml in {}, the folder above that of the cluster file", .folder.display())]
     NoWorkspace {
-        /// Where it was looked for.
+        /// The directory that was searched.
         folder: PathBuf,
     },
     /// There is no compiler.
@@ -37,7 +37,7 @@ pub enum BuildError {
     Target {
         /// The target.
         target: &'static str,
-        /// Why not.
+        /// The reason why it could not be added.
         reason: String,
     },
     /// Cargo cannot be run.
@@ -47,16 +47,16 @@ pub enum BuildError {
         #[source]
         source: io::Error,
     },
-    /// The engine does not run here.
+    /// wasmtime cannot start on this machine.
     #[error("cannot start the engine: {0}")]
     Engine(String),
-    /// What is part of this program cannot be put where hosts load it from.
+    /// A built-in component cannot be written to where hosts load it from.
     #[error(transparent)]
     Code(#[from] CodeError),
-    /// A component that the configuration names by registry cannot be had.
+    /// A component cannot be fetched from its registry.
     #[error(transparent)]
     Fetch(#[from] FetchError),
-    /// Components that a cluster is to run cannot be built.
+    /// Some of the cluster's components failed to build.
     #[error("cannot build {0}; the reason is above")]
     Components(String),
 }

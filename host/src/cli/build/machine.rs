@@ -1,4 +1,4 @@
-//! Machine code of components: found in the cache, or made now, with progress.
+//! Compiles components to machine code, with caching and progress output.
 
 use crate::cli::progress::Progress;
 use crate::component::compile::Compiler;
@@ -15,7 +15,8 @@ pub struct Failed {
     pub error: LoadError,
 }
 
-/// Makes sure that there is machine code for each of `files`; says how many had to be compiled, and which could not be.
+/// Ensures that machine code exists for each of `files`. Returns the number of files compiled and
+/// the failures.
 pub async fn compile(
     files: &[PathBuf],
     engine: &Engine,
@@ -40,7 +41,7 @@ pub async fn compile(
     }
     let mut compiled = 0;
     progress.begin(missing.len());
-    // One after the other: each compilation uses all cores by itself.
+    // Compile sequentially, because each compilation already uses all cores.
     for (wasm, digest) in missing {
         let name = wasm.file_stem().unwrap_or_default().to_string_lossy();
         progress.step(&name);

@@ -1,7 +1,9 @@
-//! Makes the components of a cluster file: wasm by cargo or a command where the file says so, then machine code for all.
+//! Builds the components of a cluster file: wasm through cargo or a configured command, then
+//! machine code for all of them.
 //!
-//! `bookshop-host build` is its command; the launcher calls [`prepare`] before it starts hosts. Nothing here links or runs a component.
-//! What is up to date costs one read of its sources.
+//! This implements `bookshop-host build`, and the launcher calls [`prepare`] before it starts
+//! hosts. Nothing here links or runs a component. An up-to-date component costs one read of its
+//! sources.
 
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
@@ -41,21 +43,21 @@ pub use error::BuildError;
 pub use report::BuildReport;
 pub use stale::Reason;
 
-/// What follows `build` on the command line.
+/// Arguments of `build`.
 #[derive(Debug, Args)]
 pub struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
-    /// Only these services
+    /// Build only these services
     #[arg(value_name = "SERVICE")]
     services: Vec<String>,
 }
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// The configuration is wrong, or something cannot be built or compiled.
+/// The configuration is invalid, or a component cannot be built or compiled.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let config = check::read(&arguments.config, os)?;
     let services = (!arguments.services.is_empty()).then_some(arguments.services.as_slice());
@@ -72,12 +74,15 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// Builds and compiles everything a cluster needs before it starts. Says nothing if everything is up to date.
+/// Builds and compiles everything that a cluster needs before it starts. Prints nothing if
+/// everything is up to date.
 ///
-/// A component that cargo built and the engine refuses is left to the hosts: they run all the others.
+/// A component that builds but that wasmtime rejects only causes a warning. The hosts still run all
+/// other components.
 ///
 /// # Errors
-/// Cargo cannot build a component: its author is at work, and an older one would only mislead.
+/// A component fails to build. Its author is working on it, so running an older build would be
+/// misleading.
 pub async fn prepare(config: &Config, os: &Os) -> Result<(), BuildError> {
     let report = build(config, &target(config), None, os, &Console::default()).await?;
     if !report.unbuilt.is_empty() {
@@ -92,7 +97,7 @@ pub async fn prepare(config: &Config, os: &Os) -> Result<(), BuildError> {
     Ok(())
 }
 
-/// Builds what is stale, for hosts elsewhere: nothing is compiled for this machine.
+/// Builds stale components for remote hosts, without compiling machine code for this machine.
 ///
 /// # Errors
 /// A component cannot be built.
@@ -120,7 +125,8 @@ pub async fn components(config: &Config, os: &Os) -> Result<(), BuildError> {
     }
 }
 
-/// Why the component of `service` has to be built before it is what its sources say; `None` if it is that, or is made elsewhere.
+/// Returns the reason why the component of `service` is stale, or `None` if it is up to date or
+/// built externally.
 pub fn staleness(config: &Config, service: &ServiceConfig, os: &Os) -> Option<Reason> {
     stale_in(config, &target(config), service, os)
 }
@@ -133,7 +139,8 @@ fn stale_in(config: &Config, target: &Path, service: &ServiceConfig, os: &Os) ->
     }
 }
 
-/// A number that changes when a source of `service` is written, added, renamed or removed; of a component that is made elsewhere, when that is.
+/// Returns a fingerprint that changes when a source of `service` is written, added, renamed or
+/// removed. For an externally built component, it tracks the component file.
 pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
     let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(&target(config)));
     fingerprint(&match &service.build {
@@ -143,7 +150,7 @@ pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
     })
 }
 
-/// The same of what `service` reads by `files` and `stdin`.
+/// Like [`changed`], for the files that `service` reads through `files` and `stdin`.
 pub fn given(service: &ServiceConfig, os: &Os) -> u64 {
     let around = &service.surroundings;
     let paths: Vec<PathBuf> = around.files.iter().chain(&around.stdin).cloned().collect();
@@ -160,13 +167,14 @@ fn fingerprint(files: &[PathBuf]) -> u64 {
     hasher.finish()
 }
 
-/// Where cargo builds the workspace of `config`.
+/// Returns cargo's target directory for the workspace of `config`.
 pub fn target(config: &Config) -> PathBuf {
     config.cargo_target(process::variable("CARGO_TARGET_DIR"))
 }
 
-/// Builds what is stale of `services` (all by default) into cargo's folder `target`, then compiles what has no machine code.
-/// One component that fails keeps no other from being built: the report has them all.
+/// Builds the stale components of `services` (all by default) into cargo's `target` directory, then
+/// compiles those without machine code. One failure does not stop the other builds, and the report
+/// lists every failure.
 ///
 /// # Errors
 /// Nothing could be built at all.
@@ -215,13 +223,13 @@ fn choose<'a>(
     names.iter().map(find).collect()
 }
 
-/// What became of a component that was to be made.
+/// The outcome of building one component.
 enum Made {
-    /// It is what its sources say.
+    /// The component is up to date.
     Well,
-    /// A compiler refused it, and has printed why.
+    /// The compiler failed and has printed its errors.
     Refused,
-    /// This is why not.
+    /// The build failed for this reason.
     Not(String),
 }
 
@@ -275,7 +283,8 @@ async fn wasm(
                         progress.say(&warning);
                     }
                 }
-                // What is edited while cargo runs is newer than this, and so stale again.
+                // Files edited while cargo runs are newer than this, so they make the component
+                // stale again.
                 let started = os.clock.wall();
                 let is_built = match packages.get(package.as_str()) {
                     Some(is_built) => *is_built,
@@ -314,7 +323,7 @@ async fn machine_code(
         os.clone(),
     );
     if services.iter().any(|service| service.replicated.is_some()) {
-        // Hosts that start together would each compile it otherwise.
+        // Otherwise each host would compile it separately when they start together.
         Engines::kept(&compiler).map_err(|error| BuildError::Engine(error.to_string()))?;
     }
     let is_reported = |service: &ServiceConfig| {

@@ -1,4 +1,5 @@
-//! What a component was made from, by content. Modification times miss deleted sources, and sources that were replaced by older ones.
+//! Records a component's sources by content. Modification times miss sources that were deleted or
+//! replaced by older files.
 
 use crate::cli::build::Reason;
 use crate::component::digest;
@@ -8,7 +9,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-/// Digests of source files, by their path from the folder of the build, so that the folder can be moved.
+/// Digests of source files, keyed by path relative to the build directory so that the directory can
+/// be moved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sources(BTreeMap<String, String>);
 
@@ -24,14 +26,14 @@ impl Sources {
         self.0.remove(&key(folder, file));
     }
 
-    /// The first difference from the sources `before`.
+    /// Returns the first difference from the sources `before`.
     pub fn difference(&self, before: &Self, folder: &Path) -> Option<Reason> {
         let changed = self.changed(before, folder).next().map(Reason::Changed);
         let removed = before.0.keys().find(|file| !self.0.contains_key(*file));
         changed.or_else(|| removed.map(|file| Reason::Removed(folder.join(file))))
     }
 
-    /// The files that are new or have other contents than `before`.
+    /// Returns the files that are new or differ from `before`.
     pub fn changed(&self, before: &Self, folder: &Path) -> impl Iterator<Item = PathBuf> {
         let files = self.0.iter();
         let changed = files.filter(move |(file, digest)| before.0.get(*file) != Some(*digest));
@@ -44,37 +46,39 @@ fn key(folder: &Path, file: &Path) -> String {
     relative.to_string_lossy().into_owned()
 }
 
-/// The hidden file beside a component that says how it was made.
+/// A hidden file next to a component that records how it was built.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Record {
     /// `build.command`; empty for cargo.
     pub command: String,
-    /// Identifies the component that this describes.
+    /// Identifies the component that this record describes.
     pub output: String,
-    /// What it was made from.
+    /// The sources that it was built from.
     pub sources: Sources,
 }
 
 impl Record {
-    /// Where the record of `wasm` is. Released versions keep only the command there.
+    /// Returns the path of the record for `wasm`. Released versions store only the command there.
     pub fn path(wasm: &Path) -> PathBuf {
         let name = wasm.file_name().unwrap_or_default().to_string_lossy();
         wasm.with_file_name(format!(".{name}.command"))
     }
 
-    /// The record of `wasm`, if it has one.
+    /// Reads the record of `wasm`, if it has one.
     pub fn read(disk: &dyn Disk, wasm: &Path) -> Option<Self> {
         serde_json::from_slice(&disk.read(&Self::path(wasm)).ok()?).ok()
     }
 
-    /// Writes it. Without it a later build falls back on modification times, so a failure is ignored.
+    /// Writes the record. Failures are ignored, because a later build falls back on modification
+    /// times.
     pub fn write(&self, disk: &dyn Disk, wasm: &Path) {
         let text = serde_json::to_vec(self).expect("it is made of texts");
         let _ = disk.write_atomic(&Self::path(wasm), &text);
     }
 }
 
-/// Sets the modification time of changed files that are older than `wasm`: cargo and make would skip them. Returns a warning for each failure.
+/// Sets the modification time of changed files that are older than `wasm`: cargo and make would
+/// skip them. Returns a warning for each failure.
 pub fn touch(
     disk: &dyn Disk,
     changed: impl Iterator<Item = PathBuf>,

@@ -1,28 +1,28 @@
-//! What a build did, for the caller and in one line for a person.
+//! Build results, with a one-line summary.
 
 use crate::cli::build::Reason;
 use crate::cli::output;
 use std::time::Duration;
 
-/// What [`build`] did.
+/// The result of [`build`].
 #[derive(Debug, Default)]
 pub struct BuildReport {
-    /// Services whose component cargo built, and why.
+    /// Services whose component was built, with the reason.
     pub built: Vec<(String, Reason)>,
-    /// Services whose component cargo could not build; it has printed why.
+    /// Services whose component failed to build. The errors have already been printed.
     pub unbuilt: Vec<String>,
     /// Services whose component could not be read or compiled, with the reason.
     pub failed: Vec<(String, String)>,
-    /// Files for which machine code was made.
+    /// Number of files compiled to machine code.
     pub compiled: usize,
-    /// All services that were looked at.
+    /// Number of services checked.
     pub services: usize,
-    /// Time it took.
+    /// Total duration.
     pub took: Duration,
 }
 
 impl BuildReport {
-    /// The whole in one line.
+    /// Returns a one-line summary.
     #[must_use]
     pub fn summary(&self) -> String {
         let failed: Vec<&str> = self

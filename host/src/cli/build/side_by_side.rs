@@ -1,4 +1,4 @@
-//! Builds of several services by their commands, at the same time.
+//! Runs the build commands of several services concurrently.
 
 use crate::cli::build::command::{self, Voice};
 use crate::cli::build::{Made, Reason};
@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::task::Poll;
 
-/// Runs the commands of all services that have one, as many at a time as there are cores: most of them install something first, or use one core.
+/// Runs the build commands of all services that have one, one per core at a time. Most commands
+/// install something first or use a single core.
 pub async fn build(
     target: &Path,
     stale: &[(&ServiceConfig, &Build, Reason)],
@@ -44,7 +45,7 @@ pub async fn build(
     together(builds, task::cores()).await.into_iter().collect()
 }
 
-/// Does these side by side, so many at a time. The results are in their order.
+/// Runs up to `at_once` futures concurrently and returns their results in input order.
 async fn together<F: Future>(works: Vec<F>, at_once: usize) -> Vec<F::Output> {
     let mut works: Vec<Pin<Box<F>>> = works.into_iter().map(Box::pin).collect();
     let mut done: Vec<Option<F::Output>> = works.iter().map(|_| None).collect();

@@ -1,6 +1,7 @@
-//! Decides whether a component that cargo makes has to be built again, without running cargo.
+//! Decides whether a cargo-built component must be rebuilt, without running cargo.
 //!
-//! Contents decide where this program has recorded them. After a build that somebody else started, modification times do.
+//! File contents are compared if this tool recorded them. After an external build, modification
+//! times are compared instead.
 
 use crate::cli::build::record::{self, Record, Sources};
 use crate::cli::build::watched;
@@ -11,18 +12,18 @@ use std::fmt;
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
-/// Why a component has to be built.
+/// The reason why a component must be built.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reason {
-    /// It is not there.
+    /// The component does not exist.
     Missing,
-    /// Cargo's record of what it was made from is not there.
+    /// Cargo's dep-info file for it does not exist.
     NoRecord,
-    /// Something it was made from is gone.
+    /// A source was removed.
     Removed(PathBuf),
-    /// Something it was made from is new or has changed.
+    /// A source was added or changed.
     Changed(PathBuf),
-    /// Another command made it than the one that the cluster file has now.
+    /// It was built by a different command than the one in the cluster file.
     Command,
 }
 
@@ -39,7 +40,7 @@ impl fmt::Display for Reason {
     }
 }
 
-/// A path without detours, as people say it: `config/../hello/./app.py` is `hello/app.py`.
+/// Normalizes a path for display: `config/../hello/./app.py` becomes `hello/app.py`.
 fn direct(path: &Path) -> PathBuf {
     path.components().fold(PathBuf::new(), |mut direct, part| {
         match (part, direct.components().next_back()) {
@@ -51,26 +52,27 @@ fn direct(path: &Path) -> PathBuf {
     })
 }
 
-/// Something a component is made from.
+/// A build input of a component.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Input {
     path: PathBuf,
     modified: Option<SystemTime>,
-    /// Whether there has to be such a file.
+    /// Whether the file must exist.
     is_required: bool,
 }
 
-/// Files of a workspace that can change what any of its packages becomes.
+/// Workspace files that can affect the output of any package.
 const WORKSPACE_FILES: [&str; 4] = [
     "Cargo.toml",
     "Cargo.lock",
     "rust-toolchain.toml",
     ".cargo/config.toml",
 ];
-/// The same for one package.
+/// Package files that can affect the output of that package.
 const PACKAGE_FILES: [&str; 2] = ["Cargo.toml", "build.rs"];
 
-/// Why the component in `wasm`, which cargo builds in `workspace`, has to be built; `None` if it is up to date.
+/// Returns the reason why the component `wasm`, which cargo builds in `workspace`, must be built.
+/// Returns `None` if it is up to date.
 pub fn reason(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Reason> {
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
@@ -84,11 +86,11 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Reason> 
     }
 }
 
-/// The files that the component in `wasm` is made from, or would be if they existed, by absolute paths.
+/// Returns the absolute paths of the input files of the component `wasm`, including optional ones.
 pub fn files(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Vec<PathBuf> {
     let inputs = inputs(disk, wasm, &resolved(workspace)).unwrap_or_default();
     let paths: Vec<PathBuf> = inputs.into_iter().map(|input| input.path).collect();
-    // Build scripts name whole folders too.
+    // Build scripts can also list whole directories.
     watched::look(disk, &paths).files
 }
 
@@ -96,7 +98,8 @@ fn sources(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Sources {
     Sources::read(disk, &resolved(workspace), &files(disk, wasm, workspace))
 }
 
-/// Identifies a build: cargo writes the component anew whenever it compiles something.
+/// Identifies a build by modification time. Cargo rewrites the component whenever it compiles
+/// anything.
 fn build_of(disk: &dyn Disk, wasm: &Path) -> Option<String> {
     let made = disk
         .modified(wasm)
@@ -110,14 +113,16 @@ fn recorded(disk: &dyn Disk, wasm: &Path) -> Option<Sources> {
     (record.output == build_of(disk, wasm)?).then_some(record.sources)
 }
 
-/// Records the sources of an up-to-date component that has no record, so that later changes are found by content.
+/// Records the sources of an up-to-date component that has no record, so that later changes are
+/// found by content.
 pub fn adopt(disk: &dyn Disk, wasm: &Path, workspace: &Path) {
     if recorded(disk, wasm).is_none() {
         note(disk, wasm, workspace, |_| false);
     }
 }
 
-/// Records the current sources of the component, except for those that were edited while it was built.
+/// Records the current sources of the component, except for those that were edited while it was
+/// built.
 pub fn note(disk: &dyn Disk, wasm: &Path, workspace: &Path, is_edited: impl Fn(&Path) -> bool) {
     let (folder, files) = (resolved(workspace), files(disk, wasm, workspace));
     let mut sources = Sources::read(disk, &folder, &files);
@@ -144,9 +149,9 @@ pub fn touch(disk: &dyn Disk, wasm: &Path, workspace: &Path, now: SystemTime) ->
     record::touch(disk, sources.changed(&before, &folder), wasm, now)
 }
 
-/// All that a component is made from; `None` without cargo's record of it.
+/// Returns all inputs of a component, or `None` if cargo's dep-info file is missing.
 fn inputs(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Vec<Input>> {
-    // Cargo writes it beside every artifact: all files it was made from.
+    // Cargo writes a dep-info file next to every artifact, listing all its source files.
     let record = disk.read(&wasm.with_extension("d")).ok()?;
     let sources: Vec<PathBuf> = record_sources(&String::from_utf8_lossy(&record))
         .into_iter()
@@ -166,7 +171,7 @@ fn inputs(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Vec<Input>> 
     Some(required.chain(optional).collect())
 }
 
-/// The decision itself. A file as old as the component was there when it was made.
+/// Compares modification times. A file with the same time as the component counts as unchanged.
 fn decide(made: SystemTime, inputs: impl IntoIterator<Item = Input>) -> Option<Reason> {
     inputs.into_iter().find_map(|input| match input.modified {
         Some(modified) if modified > made => Some(Reason::Changed(input.path)),
@@ -175,7 +180,8 @@ fn decide(made: SystemTime, inputs: impl IntoIterator<Item = Input>) -> Option<R
     })
 }
 
-/// The files after the colon of a line `output: file file`, in which a space of a name is written `\ `.
+/// Parses the files after the colon in a line `output: file file`. Spaces in names are escaped as
+/// `\ `.
 fn record_sources(record: &str) -> Vec<PathBuf> {
     let Some((_, sources)) = record.lines().next().and_then(|line| line.split_once(": ")) else {
         return Vec::new();
@@ -197,7 +203,8 @@ fn record_sources(record: &str) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Manifests and build scripts of the packages that the sources belong to: cargo's record does not have them.
+/// Returns the manifests and build scripts of the sources' packages, which cargo's dep-info file
+/// omits.
 fn package_files(disk: &dyn Disk, sources: &[PathBuf]) -> Vec<PathBuf> {
     let mut seen = BTreeSet::new();
     let mut files = Vec::new();
@@ -222,7 +229,7 @@ mod tests {
     use expect_test::{Expect, expect};
     use std::time::{Duration, UNIX_EPOCH};
 
-    /// `made` and the inputs are seconds; `-` is a file that is not there, `?` after a name one that need not be.
+    /// Times are in seconds. `-` is a missing file, and `?` after a name marks an optional one.
     #[track_caller]
     fn check(made: u64, inputs: &str, expected: Expect) {
         let moment = |seconds: u64| UNIX_EPOCH + Duration::from_secs(seconds);

@@ -6,7 +6,7 @@ use expect_test::{Expect, expect};
 use std::sync::Mutex;
 use std::time::Duration;
 
-/// An empty folder of this process.
+/// Creates an empty directory private to this process.
 #[allow(
     clippy::disallowed_methods,
     reason = "a test of real files makes a folder for them"
@@ -18,7 +18,7 @@ pub fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// What was said.
+/// Captures progress output.
 #[derive(Default)]
 struct Said(Mutex<Vec<String>>);
 
@@ -35,7 +35,8 @@ impl Progress for Said {
     fn end(&self) {}
 }
 
-/// Runs a build in a folder with `a.txt`, and compares what is said, with the folder as `HERE`.
+/// Runs a build in a directory containing `a.txt` and checks its output, with the directory
+/// replaced by `HERE`.
 async fn check_command(name: &str, command: &str, install: Option<&str>, expected: Expect) -> bool {
     let (folder, os, said) = (folder(name), Os::real(), Said::default());
     RealDisk

@@ -1,9 +1,9 @@
-//! Which program a command lacks, and how to get it.
+//! Detects missing build tools and suggests how to install them.
 
 use crate::os::{Disk, process};
 use std::path::Path;
 
-/// Programs that build components, with what installs them.
+/// Known build tools and their installation hints.
 const KNOWN: &[(&str, &str)] = &[
     ("cargo", "install Rust from https://rustup.rs"),
     ("rustc", "install Rust from https://rustup.rs"),
@@ -30,7 +30,7 @@ const KNOWN: &[(&str, &str)] = &[
     ("cargo-component", "cargo install --locked cargo-component"),
 ];
 
-/// Words that a shell knows itself, or that only come before a program; and this program.
+/// Shell builtins and keywords, plus this binary.
 const SHELL: [&str; 19] = [
     "cd",
     "export",
@@ -53,10 +53,11 @@ const SHELL: [&str; 19] = [
     "bookshop-host",
 ];
 
-/// The first program of `command`, run in `folder`, that is not there. What a shell would have to work out first counts as there.
+/// Returns the first program in `command` that does not exist when run in `folder`. Names that need
+/// shell expansion are assumed to exist.
 pub fn missing<'a>(disk: &dyn Disk, command: &'a str, folder: &Path) -> Option<&'a str> {
     let search = process::variable("PATH").unwrap_or_default();
-    // Folders of this name may lie on the way.
+    // A directory on `PATH` may contain a subdirectory with the same name.
     let is_file = |path: &Path| disk.modified(path).is_ok() && disk.list(path).is_err();
     let is_there = |program: &str| match program.contains('/') {
         true => is_file(&folder.join(program)),
@@ -67,7 +68,7 @@ pub fn missing<'a>(disk: &dyn Disk, command: &'a str, folder: &Path) -> Option<&
     programs(command).find(|program| !is_there(program))
 }
 
-/// The programs that a command line names in so many words.
+/// Returns the programs that a command line names literally.
 fn programs(command: &str) -> impl Iterator<Item = &str> {
     command
         .split(['\n', ';', '|', '&', '(', ')', '{', '}'])
@@ -78,7 +79,7 @@ fn programs(command: &str) -> impl Iterator<Item = &str> {
         })
 }
 
-/// How to get `program`, as far as that is known.
+/// Returns a message that `program` is missing, with an installation hint if one is known.
 pub fn remedy(program: &str) -> String {
     let name = program.rsplit('/').next().unwrap_or(program);
     match KNOWN.iter().find(|(known, _)| *known == name) {

@@ -1,33 +1,35 @@
-//! Finds the files that a component is made from, or that a service reads.
+//! Finds a component's source files, or the files that a service reads.
 
 use crate::os::Disk;
 use crate::os::disk::Entry;
 use std::path::{Path, PathBuf};
 
-/// Files looked at for one component. `dev` looks five times a second, and whoever has more means a few of them.
+/// Maximum number of files scanned per component. `dev` scans five times a second, and a larger
+/// tree has only a few real sources.
 const FILES_MAX: usize = 10_000;
-/// Folders within folders. Links can lead in circles.
+/// Maximum directory depth. Symlinks can form cycles.
 const DEPTH_MAX: usize = 32;
-/// What tools write beside the sources that they read.
+/// Directories that tools generate next to the sources.
 const WRITTEN: [&str; 3] = ["node_modules", "target", "__pycache__"];
 
-/// What a component is made from, as it is now.
+/// The current sources of a component.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Watched {
     /// The files.
     pub files: Vec<PathBuf>,
-    /// Something that the cluster file names and that is not there.
+    /// A path listed in the cluster file that does not exist.
     pub missing: Option<PathBuf>,
-    /// Whether there is more than is looked at.
+    /// Whether the scan hit a limit.
     pub is_cut_off: bool,
 }
 
-/// Finds the sources in `watch`, and in the folders there.
+/// Finds the sources in `watch`, recursing into directories.
 pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> Watched {
     find(disk, watch, FILES_MAX, is_source)
 }
 
-/// Finds up to `files_max` files in `watch`. Inside its folders only what is `wanted` counts.
+/// Finds up to `files_max` files in `watch`. Within directories, only paths that satisfy `wanted`
+/// are included.
 pub fn find(
     disk: &dyn Disk,
     watch: &[PathBuf],
@@ -52,10 +54,10 @@ pub fn find(
             break;
         }
         match disk.modified(&path) {
-            // Reading a pipe may never end.
+            // Reading a pipe may block forever.
             Ok(_) if matches!(disk.entry(&path), Ok(Entry::Other)) => {}
             Ok(_) => watched.files.push(path),
-            // A link that leads nowhere, or a file that an editor just replaces.
+            // A dangling symlink, or a file that an editor is replacing.
             Err(_) if depth > 0 => {}
             Err(_) => watched.missing = Some(path),
         }
@@ -63,7 +65,7 @@ pub fn find(
     watched
 }
 
-/// Whether somebody writes this by hand, as far as its name says.
+/// Returns whether the name looks like that of a hand-written file.
 fn is_source(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_component = path

@@ -22,7 +22,7 @@ pub struct Arguments {
 /// Prints the faults.
 ///
 /// # Errors
-/// No host answers, or faults cannot be injected at all.
+/// The host does not respond, or chaos is not enabled.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let faults: Faults = arguments.admin.get(os, "/v1/chaos", super::WITHIN).await?;
     if arguments.json {
@@ -70,7 +70,7 @@ fn time(milliseconds: u64) -> String {
     duration::format(Duration::from_millis(milliseconds))
 }
 
-/// What is left: with digits that a person can read before they change.
+/// Formats the remaining time, rounding long times to seconds so that they stay readable.
 fn rest(milliseconds: u64) -> String {
     if milliseconds < 10_000 {
         time(milliseconds)
@@ -79,7 +79,7 @@ fn rest(milliseconds: u64) -> String {
     }
 }
 
-/// Nothing for a fault that is not there, and for the time of one that lasts until it is healed.
+/// Shows a dash for an absent fault, and for the duration of a fault that lasts until healed.
 fn or_nothing(text: Option<String>) -> Cell {
     text.map_or_else(|| Cell::new(Paint::Dim, "-"), Into::into)
 }

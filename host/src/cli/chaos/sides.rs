@@ -1,21 +1,21 @@
-//! The two ends of links, as they are typed: `alpha beta,gamma`.
+//! Parses the two sides of a set of links, such as `alpha beta,gamma`.
 
 use crate::admin::chaos::Link;
 use crate::cli::failure::Failure;
 use crate::config::{HostName, InvalidValue};
 use std::str::FromStr;
 
-/// Hosts at one end: at least one, each once.
+/// The hosts on one side: at least one, without duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Side(Vec<HostName>);
 
-/// Why a text is not one side.
+/// An error parsing a side.
 #[derive(Debug, thiserror::Error)]
 pub enum SideError {
-    /// A part of it cannot be the name of a host.
+    /// An element is not a valid host name.
     #[error(transparent)]
     Name(#[from] InvalidValue),
-    /// A host is named more than once.
+    /// A host is listed more than once.
     #[error("{0} is named twice; remove one")]
     Twice(HostName),
 }
@@ -36,7 +36,8 @@ impl FromStr for Side {
     }
 }
 
-/// The links from each host of `one` to each of `other`, and those back unless it is one way.
+/// Returns the links from each host in `one` to each host in `other`, and the reverse links unless
+/// `is_one_way`.
 ///
 /// # Errors
 /// A host is on both sides.

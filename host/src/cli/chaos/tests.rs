@@ -14,7 +14,7 @@ fn parse(line: &str) -> Result<Command, String> {
         .map_err(|error| error.to_string())
 }
 
-/// The request that a line becomes, or the first line of what is said of it.
+/// Checks the request that a command line produces, or the first line of its error.
 #[track_caller]
 fn check(line: &str, expected: Expect) {
     let request = |command| match command {
@@ -39,7 +39,7 @@ fn check(line: &str, expected: Expect) {
     expected.assert_eq(&actual);
 }
 
-/// Without what was left out, and links as arrows.
+/// Formats a request without omitted fields, and with links as arrows.
 fn compact(request: &serde_json::Value) -> String {
     let mut parts = Vec::new();
     let Some(fields) = request.as_object() else {

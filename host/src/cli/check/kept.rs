@@ -1,4 +1,5 @@
-//! Whether the cluster file fits what the hosts of this machine keep: what they would refuse to start with.
+//! Checks the cluster file against the data stored on this machine, to find conflicts that would
+//! stop a host from starting.
 
 use crate::cli::storage;
 use crate::config::Config;
@@ -6,8 +7,11 @@ use crate::os::Os;
 use crate::replica::keyspace::Meta;
 use std::collections::BTreeMap;
 
-/// What is wrong with services, by their names. Hosts that run are not looked at: `apply` says what they refuse. What cannot be read is for `storage
-/// check` to explain. Looking takes as long as there is much: without partitions in the file nobody looks, and a host that kept some says so when it starts.
+/// Returns the conflicts by service name.
+///
+/// Running hosts are skipped, because `apply` reports their conflicts. Unreadable data is left to
+/// `storage check`. The scan takes time proportional to the data, so it is skipped if the file has
+/// no partitions. A host with partitioned data then reports the conflict at startup.
 pub(super) fn misfits(config: &Config, os: &Os) -> BTreeMap<String, String> {
     let mut misfits = BTreeMap::new();
     let mut replicated = config

@@ -1,10 +1,11 @@
-//! `docs/configuration.md`, written from the table that `config-keys` prints: a section for each table of a cluster file.
+//! Generates `docs/configuration.md` from the `config-keys` reference, with one section per table
+//! of a cluster file.
 
 use crate::config::{Absent, Config, KeyDoc, Kind, reference};
 use expect_test::expect_file;
 use std::path::Path;
 
-/// The smallest file of two hosts and a service.
+/// A minimal file with two hosts and one service.
 const SMALLEST: &str = r#"[cluster]
 name = "greetings"
 
@@ -26,7 +27,7 @@ admin = "127.0.0.1:9102"
 wasm = "greeter.wasm"
 "#;
 
-/// What no single key says.
+/// Rules that apply to all keys.
 const RULES: &str = "\
 - Relative paths start at the folder of the cluster file.
 - Sizes are texts with `B`, `KiB`, `MiB` or `GiB` (`\"32MiB\"`), times with `us`, `ms`, `s`, `min` or `h` (`\"250ms\"`).
@@ -86,7 +87,8 @@ fn row(key: &KeyDoc) -> String {
     )
 }
 
-/// `UPDATE_EXPECT=1 cargo test --release -p bookshop-host --lib configuration_page` writes the page again.
+/// `UPDATE_EXPECT=1 cargo test --release -p bookshop-host --lib configuration_page` regenerates the
+/// page.
 #[test]
 fn the_configuration_page_has_every_key() {
     expect_file!["../../../../docs/configuration.md"].assert_eq(&page());

@@ -1,27 +1,28 @@
-//! The applications of docs/courses.md. They keep the addresses of their files, which that page names.
+//! The applications of docs/courses.md. They use the addresses in their cluster files, which that
+//! page documents.
 
 use super::embedded;
 use crate::cli::pack::Application;
 use clap::ValueEnum;
 use std::path::Path;
 
-/// The program that talks to the echo server.
+/// The client for the echo server.
 const CLIENT: &str = "socket_client.wasm";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Course {
-    /// An api, a worker and a database, of which any may be down
+    /// An API, a worker and a database, any of which may be down
     Lab1,
-    /// The same with PostgreSQL, at DATABASE_URL
+    /// The same application with PostgreSQL, at DATABASE_URL
     Lab1Postgres,
     /// Two TCP servers and a client
     Sockets,
-    /// Nodes that fail, on a network that loses messages
+    /// Failing nodes on a network that loses messages
     Day1,
 }
 
 impl Course {
-    /// That of its cluster file, and of its folder.
+    /// Returns the name of the course's cluster file and directory.
     pub fn name(self) -> &'static str {
         match self {
             Self::Lab1 => "lab1",
@@ -31,7 +32,7 @@ impl Course {
         }
     }
 
-    /// `None` when it is not inside this program.
+    /// Returns the application, or `None` if it is not embedded in this binary.
     pub fn application(self) -> Option<Application> {
         let mut application = embedded::application(self.name())?;
         if self == Self::Sockets {
@@ -42,7 +43,7 @@ impl Course {
         Some(application)
     }
 
-    /// A first command to type once it runs in `folder`.
+    /// Returns a first command to try once the application runs in `folder`.
     pub fn first_command(self, folder: &Path) -> String {
         match self {
             Self::Lab1 | Self::Lab1Postgres => "curl localhost:8280/process".into(),

@@ -1,4 +1,5 @@
-//! The applications inside this program, if it was built with the feature `demo`: cluster files and components, which `host/build.rs` puts there.
+//! Applications embedded in the binary by `host/build.rs` when the `demo` feature is enabled:
+//! cluster files and components.
 
 use crate::cli::pack::{Application, Parts, packed, part};
 use crate::config::Config;
@@ -17,7 +18,7 @@ mod built {
     pub const COMPONENTS: &[(&str, &[u8])] = &[];
 }
 
-/// The application of `config/NAME.toml`; `None` when it is not inside.
+/// Returns the application of `config/NAME.toml`, or `None` if it is not embedded.
 pub fn application(name: &str) -> Option<Application> {
     let (_, text) = built::CLUSTERS.iter().find(|it| it.0 == name)?;
     let config = Config::parse(Path::new(name), text).expect("the tests run this file");
@@ -35,7 +36,7 @@ pub fn application(name: &str) -> Option<Application> {
     Some(Application { text, files })
 }
 
-/// A component by the name of its file; `None` when it is not inside.
+/// Returns a component by file name, or `None` if it is not embedded.
 pub fn component(file: impl AsRef<Path>) -> Option<Bytes> {
     let found = built::COMPONENTS
         .iter()

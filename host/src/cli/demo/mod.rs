@@ -1,4 +1,5 @@
-//! `bookshop-host demo`: the bookshop on three hosts of this machine, or an application of a course, from what is inside the program.
+//! `bookshop-host demo`: runs the embedded bookshop on three local hosts, or an embedded course
+//! application.
 
 use crate::cli::failure::Failure;
 use crate::cli::launcher;
@@ -22,27 +23,29 @@ const SHOP: &str = "cluster";
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Run this application, which `pack` made, instead of the shop inside
+    /// Run this application, created by `pack`, instead of the embedded shop
     #[arg(hide = true)]
     application: Option<PathBuf>,
-    /// Run an application of a course instead of the shop
+    /// Run a course application instead of the shop
     #[arg(long, value_name = "NAME", conflicts_with_all = ["application", "port", "listen"])]
     course: Option<Course>,
-    /// Where the shop answers; its other addresses have the eleven ports after this. By default those of the manual, or free ones if they are taken
+    /// HTTP port of the shop; the next eleven ports are used too. Defaults to the ports in the
+    /// manual, or to free ports if those are taken
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=i64::from(Ports::FIRST_MAX)))]
     port: Option<u16>,
-    /// The address for customers: 0.0.0.0 lets other machines in
+    /// Address on which the shop listens; 0.0.0.0 accepts connections from other machines
     #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     listen: IpAddr,
-    /// Keep everything here instead of below the home of this user
+    /// Data directory; defaults to one under your home directory
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 }
 
-/// Runs until it is told to stop.
+/// Runs the demo until it is stopped.
 ///
 /// # Errors
-/// This program was built without the shop, there is no place for what it keeps, or it does not start.
+/// The binary was built without the shop, there is no data directory, or the cluster fails to
+/// start.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     if let Some(course) = arguments.course {
         let name = course.name();
@@ -65,7 +68,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
             Failure::failed("no ports are free; name the first of twelve with --port")
         })?,
     };
-    // What a shop keeps belongs to the addresses of its hosts.
+    // A shop's data is tied to its hosts' addresses.
     let folder = folder(arguments.data, &ports.name())?;
     let first = |host: &Host| {
         format!(
@@ -76,7 +79,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     launch(&ports.assign(shop, arguments.listen), &folder, first, os).await
 }
 
-/// Unpacks and runs it. `first` says what to do at its first host.
+/// Unpacks and runs the application. `first` returns a getting-started hint for its first host.
 async fn launch(
     application: &Application,
     folder: &Path,

@@ -1,32 +1,34 @@
-//! Where the hosts of the demonstration listen.
+//! Port selection for the demo's hosts.
 
 use crate::cli::pack::{Application, addressed};
 use crate::os::Os;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-/// Hosts of the shop, and what each of them listens for.
+/// Number of hosts in the shop, and the address keys of each host.
 const HOSTS: u16 = 3;
 const KEYS: [&str; 4] = ["http", "peer", "api", "admin"];
 
-/// The first ports of each kind, in the order of [`KEYS`]; one host after the other has the next.
+/// The first port of each kind, in the order of [`KEYS`]. The hosts use consecutive ports from
+/// there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ports([u16; 4]);
 
 impl Ports {
-    /// Those of the cluster file and the manual, with which commands find the shop of themselves.
+    /// The ports in the cluster file and the manual, which commands use by default.
     pub const USUAL: Self = Self([8080, 7101, 7201, 9101]);
-    /// The last that has room for all others after it.
+    /// The highest first port that leaves space for all the others.
     pub const FIRST_MAX: u16 = u16::MAX - HOSTS * 4;
-    /// Where others are looked for: below those that systems give to connections.
+    /// Search range for fallback ports, below the ephemeral range.
     const OTHERS: std::ops::Range<u16> = 8100..9100;
 
-    /// All ports in a row.
+    /// Returns consecutive ports starting at `first`.
     #[must_use]
     pub fn from(first: u16) -> Self {
         Self([0, 1, 2, 3].map(|kind| first + kind * HOSTS))
     }
 
-    /// The usual ones if nobody listens there, or else the first in a row; none if there are none.
+    /// Returns the default ports if they are free, otherwise the first free consecutive set, or
+    /// `None`.
     #[must_use]
     pub fn free(os: &Os) -> Option<Self> {
         let others = Self::OTHERS.step_by(20).map(Self::from);
@@ -40,7 +42,7 @@ impl Ports {
         addresses.all(|address| os.network.listen(address).is_ok())
     }
 
-    /// The name of the folder of a shop with these ports.
+    /// Returns the data directory name for a shop with these ports.
     #[must_use]
     pub fn name(self) -> String {
         match self {
@@ -49,7 +51,7 @@ impl Ports {
         }
     }
 
-    /// The application with these ports, and this address for customers.
+    /// Rewrites the application to use these ports, and `http` as the shop's listen address.
     #[must_use]
     pub fn assign(self, application: Application, http: IpAddr) -> Application {
         let port = |host: u16, key: &str| {

@@ -14,18 +14,18 @@ use serde_json::json;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The service, or one of its partitions as `status` names them
+    /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
     #[command(flatten)]
     place: Place,
-    /// The host whose replica is deleted
+    /// The host whose replica to delete
     #[arg(long, value_name = "NAME", value_parser = str::parse::<HostName>)]
     host: HostName,
-    /// Lose what only this replica has
+    /// Accept losing data that exists only on this replica
     #[arg(long)]
     accept_data_loss: bool,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -33,7 +33,7 @@ pub struct Arguments {
 /// Deletes the replica.
 ///
 /// # Errors
-/// The flag is missing, the host runs, or it has no such replica.
+/// The flag is missing, the host is running, or it has no such replica.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let (host, service) = (storage::host(&config, &arguments.host)?, &arguments.service);

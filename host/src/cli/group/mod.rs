@@ -1,4 +1,4 @@
-//! `bookshop-host group`: the replicas of a service, which of them leads, and who belongs to them.
+//! `bookshop-host group`: manages the replicas, leadership and membership of a service.
 
 use crate::admin::groups::GroupPart;
 use crate::admin::groups::snapshots::Snapshots;
@@ -18,11 +18,11 @@ use std::time::Duration;
 mod discard;
 pub(super) mod recover;
 
-/// The host asks all others, or waits for an election.
+/// Request timeout. The host queries all peers or waits for an election.
 const WITHIN: Duration = Duration::from_secs(15);
-/// A leader that is to be removed hands over first.
+/// Timeout for a membership change. A leader transfers leadership before it is removed.
 const CHANGE_WITHIN: Duration = Duration::from_secs(30);
-/// All replicas after each other write what they have.
+/// Timeout for a snapshot. The replicas write their checkpoints sequentially.
 const SNAPSHOT_WITHIN: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Subcommand)]
@@ -30,22 +30,23 @@ pub enum Command {
     /// Show the replicas of a service
     #[command(after_help = "Example:\n  bookshop-host group members database")]
     Members(Members),
-    /// Give a host a replica of a service again
+    /// Add a removed host back to a service's group
     #[command(
         after_help = "The cluster file has to place the service on the host. It gets a new replica, which has a vote once it has caught up.\nHosts that are new in the file, or lost their disk, join by themselves; this is for one that was removed.\n\nExample:\n  bookshop-host group add database gamma"
     )]
     Add(Change),
-    /// Take the replica of a host out of the group of a service
+    /// Remove a host's replica from a service's group
     #[command(
         after_help = "What it has stays on its disk, and the host goes on without it. It joins again only after `group add`.\nIf it leads, another replica does first. To change where a service lives for good, change the cluster file as well.\n\nExample:\n  bookshop-host group remove database gamma"
     )]
     Remove(Change),
-    /// Have every replica of a service write what it has into its state store, so that the log can be cut
+    /// Checkpoint every replica of a service into its state store, so that the log can be compacted
     #[command(
         after_help = "Hosts do so by themselves (`cluster.checkpoint-interval`). The exit code is 1 if a replica could not.\n\nExample:\n  bookshop-host group snapshot database"
     )]
     Snapshot(Snapshot),
-    /// Go on with what one host has, when a majority is gone for good: what only the others knew is lost
+    /// Recover a group from one replica after permanently losing the majority; data that only the
+    /// others had is lost
     #[command(
         after_help = "The last resort. The host must not run: stop it first (`bookshop-host stop-host NAME`). Its replica becomes the only member of a new group with all that it has; after its start the others,\nalso those that come back with their disks, give up what they have and join it. Choose the host that has most: `storage check` shows it. Refused while a majority answers.\n\nExample:\n  bookshop-host group recover database config/cluster.toml --host beta --accept-data-loss"
     )]
@@ -55,7 +56,7 @@ pub enum Command {
         after_help = "Resolves a conflict between two foundings of a group: discard the replicas of the founding that you do not want. At its next start, the host joins the other one.\nIt also frees the space of a service that was taken out of a cluster file without `apply`.\n\nExample:\n  bookshop-host group discard database config/cluster.toml --host gamma --accept-data-loss"
     )]
     Discard(discard::Arguments),
-    /// Let another replica of a service lead
+    /// Transfer a service's leadership to another replica
     #[command(
         after_help = "Examples:\n  bookshop-host group transfer database\n  bookshop-host group transfer database --to gamma"
     )]
@@ -70,7 +71,7 @@ struct Status {
 
 #[derive(Debug, Args)]
 pub struct Members {
-    /// The service, or one of its partitions as `status` names them
+    /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
     /// Print everything as JSON
@@ -82,13 +83,13 @@ pub struct Members {
 
 #[derive(Debug, Args)]
 pub struct Transfer {
-    /// The service, or one of its partitions as `status` names them
+    /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
-    /// The host that is to lead; the replica that is furthest by default
+    /// The new leader's host; defaults to the most up-to-date follower
     #[arg(long, value_name = "HOST", value_parser = str::parse::<HostName>)]
     to: Option<HostName>,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -97,13 +98,13 @@ pub struct Transfer {
 
 #[derive(Debug, Args)]
 pub struct Change {
-    /// The service, or one of its partitions as `status` names them
+    /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
     /// The host
     #[arg(value_name = "HOST", value_parser = str::parse::<HostName>)]
     host: HostName,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -112,7 +113,7 @@ pub struct Change {
 
 #[derive(Debug, Args)]
 pub struct Snapshot {
-    /// The service, or one of its partitions as `status` names them
+    /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
     /// Print the positions as JSON
@@ -122,10 +123,10 @@ pub struct Snapshot {
     admin: Admin,
 }
 
-/// Does what one of the commands says.
+/// Runs a `group` subcommand.
 ///
 /// # Errors
-/// No host answers, there is no such group, or it refuses.
+/// The host does not respond, the group is unknown, or the operation is refused.
 pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Members(Members {
@@ -185,7 +186,7 @@ pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// The groups of a service, or the one that was named.
+/// Returns all groups of a service, or only the named partition.
 async fn groups_of(name: &GroupName, admin: &Admin, os: &Os) -> Result<Vec<String>, Failure> {
     if name.partition.is_some() {
         return Ok(vec![name.to_string()]);
@@ -195,7 +196,7 @@ async fn groups_of(name: &GroupName, admin: &Admin, os: &Os) -> Result<Vec<Strin
     Ok(backup::groups_of(&name.service, &known))
 }
 
-/// Has each group of a service do something, and says what was done.
+/// Sends a request to each group of a service and prints the results.
 async fn post(
     service: &GroupName,
     verb: &str,
@@ -220,7 +221,7 @@ async fn post(
     Ok(())
 }
 
-/// Prints what there is of a service's only group, or a list with that of each.
+/// Prints a single group's result as a JSON object, or several as an array.
 fn one_or_all(all: &[impl Serialize]) -> std::io::Result<()> {
     match all {
         [one] => output::json(one),
@@ -258,7 +259,8 @@ fn text(group: &GroupPart, style: Style) -> String {
     for replica in &group.replicas {
         let hash = replica.state_hash.as_deref().map(|hash| {
             let hash = short_digest(hash);
-            // A large state is hashed now and then, and only hashes of one entry can be compared.
+            // A large state is hashed only occasionally, and hashes are comparable only at the same
+            // entry.
             match replica
                 .state_hash_at
                 .filter(|at| replica.applied != Some(*at))
@@ -345,7 +347,7 @@ fn snapshots(taken: &Snapshots, style: Style) -> String {
     lines.join("\n")
 }
 
-/// What a replica does, by how good that is.
+/// Returns a role's cell, coloured by health.
 fn role(role: &str) -> Cell {
     let paint = match role {
         "leader" => Paint::Good,

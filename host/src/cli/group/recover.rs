@@ -1,4 +1,5 @@
-//! `bookshop-host group recover`: one replica becomes the only one, when a majority is gone for good.
+//! `bookshop-host group recover`: makes one replica the sole member after the permanent loss of a
+//! majority.
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
@@ -15,31 +16,31 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How long another host may take to say whether it is there.
+/// Timeout for checking whether another host is up.
 const WITHIN: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The service, or one of its partitions as `status` names them
+    /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
     #[command(flatten)]
     place: Place,
-    /// The host whose replica goes on
+    /// The host whose replica survives
     #[arg(long, value_name = "NAME", value_parser = str::parse::<HostName>)]
     host: HostName,
-    /// Lose what only the others knew
+    /// Accept losing data that only the other replicas had
     #[arg(long)]
     accept_data_loss: bool,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
 
-/// Does it.
+/// Runs the recovery.
 ///
 /// # Errors
-/// The flag is missing, the host runs, it has nothing, or a majority answers.
+/// The flag is missing, the host is running or has no data, or a majority responds.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let host = crate::cli::storage::host(&config, &arguments.host)?;
@@ -78,7 +79,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     }
 }
 
-/// Makes the replica of one group the only one.
+/// Makes this host's replica the sole member of one group.
 async fn force(
     config: &Config,
     folder: &Path,
@@ -103,7 +104,7 @@ async fn force(
     Ok(survivor.force(Founding::draw(os.entropy.next()))?)
 }
 
-/// Locks the folder of a host, so that it cannot start meanwhile.
+/// Locks a host's data directory so that the host cannot start during the operation.
 pub(in crate::cli) fn lock(folder: &Path, host: &HostName, os: &Os) -> Result<FolderLock, Failure> {
     os.disk.lock(folder).map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => Failure::failed(format!(
@@ -118,7 +119,7 @@ pub(in crate::cli) fn lock(folder: &Path, host: &HostName, os: &Os) -> Result<Fo
     })
 }
 
-/// Those of the hosts whose replicas of a service take part.
+/// Returns the hosts that respond and have a participating replica of the service.
 pub(in crate::cli) async fn answering(
     config: &Config,
     service: &str,

@@ -1,4 +1,4 @@
-//! What a packed application is: the hosts and services of its cluster file, and the components that it brings.
+//! Describes a packed application: the hosts and services in its cluster file, and its components.
 
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
@@ -9,12 +9,12 @@ use bytes::Bytes;
 use serde::Serialize;
 use std::path::Path;
 
-/// What is known about an application.
+/// Description of a packed application.
 #[derive(Debug, Serialize)]
 pub struct Description {
-    /// The name of its cluster.
+    /// The cluster name.
     cluster: String,
-    /// By which registries know it.
+    /// The digest that identifies it in registries.
     digest: String,
     /// The size of the file.
     bytes: usize,
@@ -32,7 +32,7 @@ struct Service {
 /// Describes the application in `archive`, which was read from `path`.
 ///
 /// # Errors
-/// It is damaged, or this version cannot read its cluster file.
+/// The archive is corrupt, or this version cannot read its cluster file.
 pub fn describe(path: &Path, archive: &Bytes) -> Result<Description, Failure> {
     let unusable = |reason| Failure::failed(format!("cannot use {}: {reason}", path.display()));
     let image = Image::from_archive(archive).map_err(unusable)?;
@@ -59,7 +59,7 @@ pub fn describe(path: &Path, archive: &Bytes) -> Result<Description, Failure> {
     })
 }
 
-/// The description for people.
+/// Formats the description as text.
 #[must_use]
 pub fn text(description: &Description, style: Style) -> String {
     let mut table = Table::new(&["SERVICE", "SHA-256", ">SIZE"]);

@@ -1,4 +1,4 @@
-//! Takes a component apart: interfaces, functions, what it needs. Nothing is compiled or run.
+//! Decodes a component's interfaces, functions and requirements, without compiling or running it.
 
 use crate::component::imports::offered::{self, Given, Requirement};
 use crate::component::linker;
@@ -9,7 +9,7 @@ use std::path::Path;
 use wit_component::{DecodedWasm, WitPrinter};
 use wit_parser::{Function, PackageId, Resolve, WorldItem, WorldKey};
 
-/// What is known about a component.
+/// Description of a component.
 #[derive(Debug, Serialize)]
 pub struct Description {
     /// The file's name.
@@ -20,37 +20,37 @@ pub struct Description {
     pub bytes: usize,
     /// `http`, `daemon` or `service`.
     pub kind: &'static str,
-    /// What it offers.
+    /// Exported interfaces.
     pub exports: Vec<Interface>,
-    /// What it wants.
+    /// Imported interfaces.
     pub imports: Vec<Interface>,
-    /// Grants that it cannot run without, as the configuration writes them.
+    /// Required grants, in configuration syntax.
     pub grants: Vec<&'static str>,
-    /// A section for the configuration.
+    /// A suggested cluster file section.
     pub config: String,
-    /// The WIT of its own packages: all but WASI's.
+    /// The WIT of all its packages except WASI's.
     #[serde(skip)]
     pub own_wit: String,
     /// All of its WIT.
     pub wit: String,
 }
 
-/// An imported or exported interface, or function outside any interface.
+/// An imported or exported interface, or a top-level function.
 #[derive(Debug, Serialize)]
 pub struct Interface {
     /// Its full name.
     pub name: String,
-    /// Where an import comes from; `None` for an export.
+    /// The provider of an import. `None` for an export.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provider: Option<Provider>,
-    /// Why an import cannot link.
+    /// The reason why an import cannot be linked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Its functions with their types: `check: func(order: order) -> verdict`.
     pub functions: Vec<String>,
 }
 
-/// Where an import comes from.
+/// The provider of an import.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Provider {
@@ -60,16 +60,16 @@ pub enum Provider {
     Grant,
     /// Another service.
     Service,
-    /// Nobody: it has types only.
+    /// No provider is needed, because the interface has only types.
     Types,
-    /// Nobody: it cannot link.
+    /// No provider exists, so the import cannot be linked.
     Nobody,
 }
 
-/// Takes the component in `bytes` apart; `path` gives it a name.
+/// Describes the component in `bytes`. `path` provides its name.
 ///
 /// # Errors
-/// Why it cannot be, in words.
+/// Returns a message if the component cannot be decoded.
 pub fn describe(path: &Path, bytes: &[u8]) -> Result<Description, String> {
     let (resolve, world) = match wit_component::decode(bytes)
         .map_err(|error| format!("{error:#}"))?
@@ -143,7 +143,7 @@ fn interfaces<'a>(
                 own.map(|function| signature(resolve, function)).collect()
             }
             WorldItem::Function(function) => vec![signature(resolve, function)],
-            // A type that the world names for its own functions.
+            // A type that the world defines for its own functions.
             WorldItem::Type { .. } => return None,
         };
         let provider = provider(&name, functions.is_empty());
@@ -171,11 +171,11 @@ fn provider(name: &str, has_types_only: bool) -> Provider {
     }
 }
 
-/// A function as WIT writes it, with its name. Types keep their names, which stand in the WIT.
+/// Formats a function in WIT syntax, including its name. Named types are not expanded.
 fn signature(resolve: &Resolve, function: &Function) -> String {
     let type_name = |ty: &wit_parser::Type| {
         let mut printer = WitPrinter::default();
-        // A type that has no text cannot be in a component that was decoded.
+        // Every type in a decoded component is printable.
         printer
             .print_type_name(resolve, ty)
             .map_or_else(|_| "?".to_owned(), |()| printer.output.to_string())
@@ -199,7 +199,7 @@ fn signature(resolve: &Resolve, function: &Function) -> String {
     format!("{}: {is_async}func({parameters}){result}", function.name)
 }
 
-/// The WIT text of the component's world and of the packages that are `wanted`.
+/// Returns the WIT text of the component's world and of the `wanted` packages.
 fn wit(
     resolve: &Resolve,
     package: Option<PackageId>,
@@ -219,7 +219,7 @@ fn wit(
     Ok(printer.output.to_string())
 }
 
-/// The section that makes a service of the file: its name, and what it cannot do without.
+/// Returns a cluster file section that runs the file as a service, with its required settings.
 fn config_section(file: &str, is_http: bool, grants: &[&str], outside: &[&str]) -> String {
     let stem = file.rsplit_once('.').map_or(file, |(stem, _)| stem);
     let kebab: String = stem

@@ -1,4 +1,5 @@
-//! Asks the linker of hosts which imports cannot link. Only the declarations are compiled, not the code that follows them.
+//! Uses the host's linker to find imports that cannot be linked. Only the declarations are
+//! compiled, not the code after them.
 
 use super::describe::{Description, Provider};
 use crate::component::engine;
@@ -12,7 +13,7 @@ const IMPORT_SECTION: u8 = 10;
 /// Marks the imports of the component in `bytes` that no host would link.
 ///
 /// # Errors
-/// The engine refuses the component.
+/// wasmtime rejects the component.
 pub fn mark(description: &mut Description, bytes: &[u8]) -> wasmtime::Result<()> {
     let engine = engine::compiler()?;
     let component = Component::new(&engine, through_imports(bytes).unwrap_or(bytes))?;
@@ -26,7 +27,8 @@ pub fn mark(description: &mut Description, bytes: &[u8]) -> wasmtime::Result<()>
     Ok(())
 }
 
-/// A component up to the end of its last import section, which is a valid component too.
+/// Returns the component up to the end of its last import section. That prefix is itself a valid
+/// component.
 fn through_imports(bytes: &[u8]) -> Option<&[u8]> {
     let (mut at, mut end) = (HEADER_BYTES, HEADER_BYTES);
     while let Some(&section) = bytes.get(at) {

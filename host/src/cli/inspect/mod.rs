@@ -1,4 +1,5 @@
-//! `bookshop-host inspect`: what a component is and what it needs, or what is in a packed application, from their bytes alone.
+//! `bookshop-host inspect`: describes a component and its requirements, or a packed application,
+//! from the file alone.
 
 use crate::cli::failure::Failure;
 use crate::cli::{output, pack};
@@ -18,21 +19,21 @@ mod tests;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The component, or an application that `pack` made
+    /// A component, or an application created by `pack`
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Print everything as JSON
     #[arg(long)]
     json: bool,
-    /// Print only the WIT, and all of it
+    /// Print only the complete WIT
     #[arg(long, conflicts_with = "json")]
     wit: bool,
 }
 
-/// Prints what the component is.
+/// Prints a description of the file.
 ///
 /// # Errors
-/// The file cannot be read or is no component.
+/// The file is unreadable or is not a component.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let path = &arguments.file;
     let bytes = os

@@ -4,7 +4,7 @@ use crate::cli::output::Style;
 use expect_test::{Expect, expect};
 use std::path::Path;
 
-/// A component without code: what it exports is what it imports under another name.
+/// A component without code, which re-exports an import under another name.
 const SHOP: &str = r#"(component
   (import "shop:books/prices@0.1.0" (instance
     (type $book' (record (field "title" string) (field "copies" u32)))
@@ -28,7 +28,7 @@ fn check(file: &str, component: &str, expected: Expect) {
         |error| error,
         |description| text(&description, Style::PLAIN),
     );
-    // The digest stands for whatever bytes the text becomes.
+    // Skip the digest and size, which depend on how the WAT is encoded.
     let lines = shown
         .lines()
         .filter(|line| !line.starts_with("  sha256") && !line.starts_with("  size"));

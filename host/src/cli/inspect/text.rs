@@ -1,9 +1,10 @@
-//! A description of a component for people.
+//! Formats a component description as text.
 
 use crate::cli::inspect::describe::{Description, Interface, Provider};
 use crate::cli::output::{self, Paint, Style};
 
-/// The description in sections; the WIT without WASI's packages comes last, being the longest.
+/// Formats the description in sections. The WIT, without WASI's packages, comes last because it is
+/// the longest.
 pub fn text(description: &Description, style: Style) -> String {
     let mut lines = vec![
         style.bold(&description.file),

@@ -1,4 +1,4 @@
-//! All hosts of the file as child processes of this one.
+//! Runs all hosts of the cluster file as child processes.
 
 use crate::admin::parent::{FromParent, HostRequest, HostStatus};
 use crate::cli::admin::Admin;
@@ -20,25 +20,27 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
-/// Reports waiting to be read; keepers wait for room.
+/// Capacity of the report queue. Keepers wait when it is full.
 const REPORTS_MAX: usize = 64;
-/// A host of before that was told to stop, or lost its parent, holds folder and ports until it has drained. This much longer none holds them.
+/// A previous host that is stopping or orphaned holds its directory and ports until it has drained.
+/// After this extra time they are certain to be free.
 const LET_GO: Duration = Duration::from_secs(1);
 
 struct Cluster {
     config: Arc<Config>,
-    /// The hosts as they run, which the cluster's state may have changed since the file was written.
+    /// The hosts' effective settings, which the control state may have changed since the file was
+    /// written.
     running: Vec<config::Host>,
-    /// Says that the cluster is up, from when all hosts run.
+    /// Task that announces that the cluster is up. Started once all hosts are running.
     announcing: Option<Task<()>>,
-    /// What it adds to that.
+    /// Message appended to that announcement.
     greeting: Option<String>,
     os: Os,
     hosts: BTreeMap<String, Kept>,
     started: Duration,
     /// Whether any host has served yet.
     has_served: bool,
-    /// From then on it makes no sense to wait for the first host that starts.
+    /// Deadline for the first host to start.
     give_up_at: Duration,
 }
 
@@ -47,7 +49,7 @@ struct Kept {
     task: Task<()>,
     status: HostStatus,
     since: Duration,
-    /// Why it did not start, until it is tried again.
+    /// The reason for the last failed start, cleared on the next attempt.
     failure: Option<String>,
 }
 
@@ -153,8 +155,8 @@ impl Cluster {
         }
     }
 
-    /// Why no host starts, if none has ever served and that will not change by itself. Whoever runs this, a service manager above all, must not take it for a
-    /// cluster then.
+    /// Returns the hosts' startup errors if none has ever served and waiting will not help. The
+    /// caller, especially a service manager, must not mistake this for a running cluster.
     fn hopeless(&self, now: Duration) -> Option<String> {
         if self.has_served || now < self.give_up_at {
             return None;
@@ -174,7 +176,7 @@ impl Cluster {
             if state == "starting" {
                 kept.failure = None;
             }
-            // A host that restarts in place keeps its number and begins anew.
+            // A host that restarts in place keeps its PID, but its uptime is reset.
             if kept.status.pid != pid || kept.status.state == "restarting" {
                 kept.since = now;
             }
@@ -193,7 +195,7 @@ impl Cluster {
             .map(|kept| kept.status_at(now))
             .collect();
         for kept in self.hosts.values() {
-            // A full queue belongs to a host that does not read; it will hear of the next change.
+            // A full queue means that the host is not reading. It will receive the next update.
             let _ = kept
                 .orders
                 .try_send(Order::Tell(FromParent::Hosts(statuses.clone())));
@@ -204,7 +206,7 @@ impl Cluster {
         }
     }
 
-    /// Says that the cluster is up once it is, and compares the file with what is active.
+    /// Announces the cluster once it is up, then compares the file with the active revision.
     fn announce(&mut self) {
         let (config, os) = (Arc::clone(&self.config), self.os.clone());
         let (hosts, started) = (self.running.clone(), self.started);
@@ -243,7 +245,7 @@ impl Cluster {
             Order::Start(reply)
         };
         if target == from && is_stop {
-            // Answered first: a host that is stopped cannot hear that it was.
+            // Respond first, because a stopped host cannot receive the response.
             let others = self
                 .config
                 .hosts
@@ -264,7 +266,7 @@ impl Cluster {
         let orders = kept.orders.clone();
         let back = self.hosts.get(from).map(|kept| kept.orders.clone());
         let is_own = target == from;
-        // Waiting for a drain must not keep the other hosts waiting.
+        // Wait for the drain in a separate task so that other hosts are not blocked.
         task::spawn(async move {
             if orders.send(order).await.is_err() {
                 return;
@@ -280,19 +282,20 @@ impl Cluster {
 
     fn answer(&self, to: &str, number: u64, answer: Result<String, String>) {
         if let Some(kept) = self.hosts.get(to) {
-            // The queue of a host that has just asked something has room, unless the host does not read its answers anyway.
+            // A host that just sent a request has space in its queue, unless it is not reading
+            // responses anyway.
             let _ = kept
                 .orders
                 .try_send(Order::Tell(FromParent::Answer(number, answer)));
         }
     }
 
-    /// Drains all hosts at the same time and waits for the last.
+    /// Drains all hosts concurrently and waits for the last one.
     async fn quit(&mut self, reports: &mut mpsc::Receiver<(String, Report)>) {
         for kept in self.hosts.values() {
             let _ = kept.orders.send(Order::Quit).await;
         }
-        // Keepers end once their host has; until then they may have reports that nobody acts on any more.
+        // Keepers finish when their hosts exit. Discard their reports until then.
         while reports.recv().await.is_some() {}
         for kept in std::mem::take(&mut self.hosts).into_values() {
             let _ = kept.task.await;
@@ -317,11 +320,11 @@ fn say_up(config: &Config, hosts: &[config::Host], took: Duration) {
     }
 }
 
-/// The hosts of the file, each as it says itself that it runs.
+/// Returns the effective settings of each host in the file, according to its recorded revision.
 fn running(file: &Config, os: &Os) -> Vec<config::Host> {
     let running = |host: &config::Host| {
         let folder = file.cluster.data.join(host.name.as_str());
-        // Whatever is wrong with it, the host itself says so.
+        // The host itself reports any error in this file.
         let taken = RevisionFile::read(&folder, os).ok()?.taken;
         let config = effective(file, host.name.as_str(), &taken).ok()?;
         config.host(host.name.as_str()).cloned()

@@ -1,4 +1,5 @@
-//! Keeps one host's process alive: starts it, reads what it says, starts it again when it dies, stops it when asked.
+//! Supervises one host process: starts it, reads its output, restarts it when it dies, and stops it
+//! on request.
 
 use crate::admin::parent::{FromParent, HostRequest, ToParent, send};
 use crate::os::clock::timeout;
@@ -9,81 +10,83 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::sync::{mpsc, oneshot};
 
-/// Orders and messages waiting for one host; their senders wait too.
+/// Capacity of one host's order queue. Senders wait when it is full.
 const ORDERS_MAX: usize = 16;
-/// A host that ran this long and died is started again at once; one that dies young waits longer each time.
+/// A host that dies after running this long restarts immediately. Earlier deaths increase the
+/// backoff.
 const LIVED_LONG: Duration = Duration::from_secs(10);
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// What a draining host gets beyond its own drain timeout before it is killed.
+/// Time beyond the drain timeout after which a draining host is killed.
 pub const KILL_AFTER: Duration = Duration::from_secs(2);
-/// The last lines of a host that has ended are in its pipe; something that it started may hold the other end.
+/// Timeout for reading an exited host's last lines. A process that it started may keep the pipe
+/// open.
 const LAST_LINES: Duration = Duration::from_secs(1);
-/// What the line begins with by which the program says why it ends.
+/// Prefix of the line in which a host prints its fatal error.
 const REASON: &str = "error: ";
 
-/// What a keeper can be told.
+/// A command to a keeper.
 pub enum Order {
     /// Drain the host and leave it stopped.
     Stop(oneshot::Sender<Result<String, String>>),
-    /// Start it if it is stopped.
+    /// Start the host if it is stopped.
     Start(oneshot::Sender<Result<String, String>>),
-    /// Pass a message on to it.
+    /// Forward a message to the host.
     Tell(FromParent),
-    /// Drain the host, for good.
+    /// Drain the host and end the keeper.
     Quit,
 }
 
-/// What a keeper reports.
+/// An event reported by a keeper.
 pub enum Report {
     /// The host's state changed.
     State {
         /// One of the states of [`crate::admin::parent::HostStatus`].
         state: &'static str,
-        /// Its process, if it has one.
+        /// Process ID, if there is a process.
         pid: Option<u32>,
     },
-    /// The host ended before it served: why, as it said itself.
+    /// The host exited before serving, with this error message.
     NotStarted(String),
-    /// The host wants something of its parent.
+    /// The host sent a request to its parent.
     Request(u64, HostRequest),
 }
 
-/// How to keep a host.
+/// Settings for supervising a host.
 pub struct Keeping {
     /// The host's name.
     pub name: String,
-    /// What to run.
+    /// The command to run.
     pub program: Program,
-    /// Whether to start it again when it dies.
+    /// Whether to restart the host when it dies.
     pub restart: bool,
-    /// How long it may drain.
+    /// The host's drain timeout.
     pub drain_timeout: Duration,
-    /// Where to report: name and report.
+    /// Channel for reports, each with the host's name.
     pub reports: mpsc::Sender<(String, Report)>,
-    /// The outside.
+    /// Operating system access.
     pub os: Os,
 }
 
-/// Starts the host and the task that keeps it. The host dies with the task.
+/// Starts the host and its keeper task. Dropping the task kills the host.
 #[must_use]
 pub fn keep(keeping: Keeping) -> (mpsc::Sender<Order>, Task<()>) {
     let (orders, receiver) = mpsc::channel(ORDERS_MAX);
     (orders, task::spawn(keeping.run(receiver)))
 }
 
-/// How a process came to its end.
+/// How a host process ended.
 enum End {
-    /// By itself.
+    /// It exited unexpectedly.
     Died {
-        /// How.
+        /// Description of the exit.
         how: String,
-        /// Why, if it has never served.
+        /// The error message, if it never served.
         reason: Option<String>,
     },
-    /// The operator stopped it and waits to hear so.
+    /// The operator stopped it and is waiting for confirmation.
     Stopped(oneshot::Sender<Result<String, String>>),
-    /// Everything stops.
+    /// The launcher is shutting down.
     Quit,
 }
 
@@ -105,7 +108,7 @@ impl Keeping {
                 End::Quit => return,
                 End::Stopped(reply) => {
                     self.report("stopped", None).await;
-                    // The operator may have gone.
+                    // The operator may have disconnected.
                     let _ = reply.send(Ok(format!("host {} is stopped", self.name)));
                     false
                 }
@@ -133,7 +136,7 @@ impl Keeping {
                     .await;
                     if let Some(reason) = reason {
                         let report = Report::NotStarted(reason);
-                        // As in `report`.
+                        // Ignore the error, as in `report`.
                         let _ = self.reports.send((self.name.clone(), report)).await;
                     }
                     self.restart
@@ -146,7 +149,7 @@ impl Keeping {
         }
     }
 
-    /// Waits until the host is to be started (false) or everything is to end (true).
+    /// Waits until the host should start (`false`) or the launcher is shutting down (`true`).
     async fn pause(&self, pause: Duration, orders: &mut mpsc::Receiver<Order>) -> bool {
         let until = self.os.clock.monotonic().saturating_add(pause);
         loop {
@@ -170,7 +173,7 @@ impl Keeping {
         }
     }
 
-    /// Looks after one process until it has ended.
+    /// Supervises one process until it exits.
     async fn attend(&self, mut child: Child, orders: &mut mpsc::Receiver<Order>) -> End {
         let pid = child.id();
         self.report("starting", pid).await;
@@ -210,7 +213,8 @@ impl Keeping {
                     Some(Order::Start(reply)) => drop(reply.send(Ok(format!("host {} runs already", self.name)))),
                     Some(Order::Tell(message)) => {
                         if let Some(input) = &mut input {
-                            // A host that no longer listens is about to end, which is noticed above.
+                            // A host that has closed its input is about to exit, which is detected
+                            // above.
                             let _ = send(input, &message).await;
                         }
                     }
@@ -228,7 +232,8 @@ impl Keeping {
         }
     }
 
-    /// Closes the host's standard input, which asks it to drain, and waits; kills it if it takes too long.
+    /// Closes the host's standard input, which makes it drain, and waits. Kills the host on
+    /// timeout.
     async fn end(&self, mut child: Child, input: Option<ChildInput>, pid: Option<u32>) {
         self.report("stopping", pid).await;
         drop(input);
@@ -244,13 +249,13 @@ impl Keeping {
                 "{} | did not stop in time and was killed",
                 self.name
             ));
-            // It may have ended in this very moment.
+            // The process may have just exited.
             let _ = child.kill().await;
         }
     }
 
     async fn report(&self, state: &'static str, pid: Option<u32>) {
-        // Nobody listens any more only when everything is ending.
+        // The receiver is dropped only during shutdown.
         let _ = self
             .reports
             .send((self.name.clone(), Report::State { state, pid }))
@@ -258,7 +263,7 @@ impl Keeping {
     }
 }
 
-/// The next line a host writes to its standard output. Once that is closed there is none, ever.
+/// Reads the next line of a host's standard output. Never resolves after EOF.
 async fn next_line<R: AsyncRead + Unpin>(
     lines: &mut Option<tokio::io::Lines<BufReader<R>>>,
 ) -> Option<String> {
@@ -271,7 +276,7 @@ async fn next_line<R: AsyncRead + Unpin>(
     std::future::pending().await
 }
 
-/// Prints a host's log lines with its name. Returns why it ended, if it has said so.
+/// Prints a host's log lines, prefixed with its name. Returns its fatal error, if it printed one.
 async fn print(name: String, stderr: impl AsyncRead + Unpin) -> Option<String> {
     let mut lines = BufReader::new(stderr).lines();
     let mut reason = None;

@@ -1,4 +1,5 @@
-//! When a cluster that was started is up: its hosts run what is placed on them, its replicated services take writes, and its own state has a revision.
+//! Waits until a new cluster is up: its hosts run their services, its replicated services accept
+//! writes, and its control state has a revision.
 
 use crate::admin::registry::ControlPart;
 use crate::admin::status::HostPart;
@@ -10,14 +11,14 @@ use crate::os::{Os, console};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How often the hosts are asked: a start is over in some tenths of a second.
+/// Polling interval. A start takes a few tenths of a second.
 const POLL: Duration = Duration::from_millis(50);
-/// How long a host may take to say how it is.
+/// Timeout for a host's status response.
 const WITHIN: Duration = Duration::from_secs(5);
-/// What takes longer than a start usually does is said, and again when it is something else.
+/// If startup takes longer than this, the reason is printed, and printed again whenever it changes.
 const SILENT: Duration = Duration::from_secs(5);
 
-/// Returns once the cluster of these hosts is up, however long that takes.
+/// Waits, without a timeout, until the cluster of these hosts is up.
 pub async fn until_up(config: &Config, hosts: &[Host], os: &Os) {
     let clock = os.clock.as_ref();
     let (began, mut said) = (clock.monotonic(), String::new());
@@ -35,7 +36,7 @@ pub async fn until_up(config: &Config, hosts: &[Host], os: &Os) {
     }
 }
 
-/// What keeps the cluster from being up.
+/// Returns the reasons why the cluster is not up yet.
 async fn missing(config: &Config, hosts: &[Host], os: &Os) -> BTreeSet<String> {
     let mut missing = BTreeSet::new();
     for host in hosts {

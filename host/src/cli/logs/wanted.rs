@@ -1,4 +1,4 @@
-//! Which lines of a log are wanted, as people type it and as a host is asked.
+//! Log filter options and their conversion to a request query.
 
 use crate::cli::failure::Failure;
 use crate::config::{ServiceName, duration};
@@ -10,39 +10,40 @@ use time::{Date, Month, PrimitiveDateTime, Time};
 
 #[derive(Debug, Args)]
 pub struct Wanted {
-    /// Only lines since then: a time ago, as 10min, or a moment as lines begin with, also in part
+    /// Show only lines since this time: a duration such as 10min, or a full or partial UTC
+    /// timestamp
     #[arg(long, value_name = "WHEN", value_parser = since)]
     since: Option<Since>,
-    /// Only lines that matter so much, or more
+    /// Show only lines of this severity or higher
     #[arg(long, value_name = "LEVEL", value_parser = ["trace", "debug", "info", "warn", "error"])]
     level: Option<String>,
-    /// Only lines with this text in their sentence or fields, whatever its case
+    /// Show only lines whose message or fields contain this text, ignoring case
     #[arg(long, value_name = "TEXT")]
     grep: Option<String>,
 }
 
-/// From when on.
+/// A start time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Since {
-    /// So long ago.
+    /// Relative to now.
     Ago(Duration),
-    /// In milliseconds since 1970.
+    /// Absolute, in Unix milliseconds.
     Moment(u64),
 }
 
 impl Wanted {
-    /// Whether it is said when the lines begin, and so how many there are.
+    /// Returns whether a start time is set, which also determines the number of lines.
     #[must_use]
     pub fn has_begin(&self) -> bool {
         self.since.is_some()
     }
 
-    /// What to add to the query of a request.
+    /// Returns the query parameters to append to a request.
     ///
     /// # Errors
-    /// A text is too long to be looked for.
+    /// The search string is too long.
     pub fn query(&self, services: &[ServiceName], os: &Os) -> Result<String, Failure> {
-        /// No line has more.
+        /// The maximum length of a log line.
         const TEXT_BYTES_MAX: usize = 8 << 10;
         let mut query = String::new();
         if !services.is_empty() {
@@ -86,7 +87,7 @@ fn since(text: &str) -> Result<Since, String> {
     })
 }
 
-/// A moment of UTC from its day on, as far as it is written.
+/// Parses a UTC date with an optional, possibly partial, time.
 fn moment(text: &str) -> Option<u64> {
     let (day, time) = match text.trim_end_matches('Z').split_once(['T', ' ']) {
         Some((day, time)) => (day, time),

@@ -1,49 +1,50 @@
-//! An application: a folder with a cluster file, to which services are added.
+//! An application: a directory with a cluster file, to which services are added.
 
 use crate::cli::failure::Failure;
 use crate::config::{Build, Config, ServiceConfig};
 use crate::os::Disk;
 use std::path::{Path, PathBuf};
 
-/// Where the cluster file is, from the folder of the application: where all commands look unless they are told otherwise.
+/// Path of the cluster file within the application. All commands use it by default.
 pub const FILE: &str = "config/cluster.toml";
 
-/// The file that marks a folder as a cache: <https://bford.info/cachedir/>.
+/// The file that marks a directory as a cache: <https://bford.info/cachedir/>.
 const CACHE_TAG: &str = "CACHEDIR.TAG";
 
-/// An application that exists.
+/// An existing application.
 pub struct Application {
-    /// Its folder.
+    /// The application's directory.
     pub root: PathBuf,
-    /// Its cluster file as it was read.
+    /// The parsed cluster file.
     pub config: Config,
     text: String,
 }
 
 impl Application {
-    /// The innermost application that `folder` lies in, unless cargo builds its services together: to such a one, `new` adds only what it is told to.
+    /// Returns the innermost application that contains `folder`, unless its services form a cargo
+    /// workspace. `new` adds to such an application only on explicit request.
     ///
     /// # Errors
-    /// Its cluster file cannot be read or makes no sense.
+    /// The cluster file is unreadable or invalid.
     pub fn around(folder: &Path, disk: &dyn Disk) -> Result<Option<Self>, Failure> {
         let is_root = |folder: &&Path| disk.modified(&folder.join(FILE)).is_ok();
-        // What lies in a cache, such as cargo's target folder, is no part of what lies around that.
+        // A cache, such as cargo's target directory, is not part of the application around it.
         let is_kept = |folder: &&Path| disk.modified(&folder.join(CACHE_TAG)).is_err();
         let mut around = folder.ancestors().skip(1).take_while(is_kept);
         let Some(root) = around.find(is_root) else {
             return Ok(None);
         };
         let found = Self::read(&root.join(FILE), disk)?;
-        // Its services are packages of one workspace, which a service with tools of its own is not.
+        // Its services are packages of one workspace, but a new service has its own toolchain.
         let is_cargo = |service: &ServiceConfig| matches!(service.build, Some(Build::Cargo(_)));
         let is_workspace = found.config.own_services().any(is_cargo);
         Ok((!is_workspace).then_some(found))
     }
 
-    /// The application of a cluster file, which lies in a folder of it.
+    /// Reads the application whose cluster file is `file`, in a subdirectory of the application.
     ///
     /// # Errors
-    /// The file cannot be read or makes no sense.
+    /// The file is unreadable or invalid.
     pub fn read(file: &Path, disk: &dyn Disk) -> Result<Self, Failure> {
         let text = disk.read(file).map_err(|error| error.to_string());
         let text = text.and_then(|text| String::from_utf8(text).map_err(|error| error.to_string()));
@@ -57,7 +58,8 @@ impl Application {
         })
     }
 
-    /// The path at which one more service can answer HTTP: all if nobody else does, else below its name.
+    /// Returns an HTTP path for a new service: `/` if no other service handles HTTP, otherwise
+    /// `/NAME`.
     pub fn free_path(&self, name: &str) -> String {
         let taken: Vec<&str> = self
             .config
@@ -70,10 +72,10 @@ impl Application {
         }
     }
 
-    /// The text of its cluster file with one more section. Everything else stays as it is.
+    /// Returns the cluster file's text with `section` appended and everything else unchanged.
     ///
     /// # Errors
-    /// The file would make no sense any more.
+    /// The resulting file would be invalid.
     pub fn with(&self, section: &str) -> Result<String, Failure> {
         let text = appended(&self.text, section);
         let checked = Config::parse(&self.config.path, &text);
@@ -86,7 +88,7 @@ impl Application {
     }
 }
 
-/// `text` with `section` at its end, in the line ends that it has.
+/// Appends `section` to `text`, using the line endings of `text`.
 fn appended(text: &str, section: &str) -> String {
     let (newline, ends) = match text.contains("\r\n") {
         true => ("\r\n", section.replace('\n', "\r\n")),

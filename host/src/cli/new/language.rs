@@ -1,29 +1,29 @@
-//! What a service is written in: its files, what builds it, what tests it.
+//! Per-language templates, build commands and test commands.
 
 use clap::ValueEnum;
 
-/// A language that services can be written in at once.
+/// A language for which `new` has a template.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Language {
-    /// Rust, by cargo
+    /// Rust, built with cargo
     Rust,
-    /// Python, by componentize-py
+    /// Python, built with componentize-py
     #[value(alias = "py")]
     Python,
-    /// JavaScript, by componentize-qjs
+    /// JavaScript, built with componentize-qjs
     #[value(alias = "js")]
     Javascript,
-    /// TypeScript, by tsc and componentize-qjs
+    /// TypeScript, built with tsc and componentize-qjs
     #[value(alias = "ts")]
     Typescript,
-    /// Go, by its own compiler
+    /// Go, built with the standard compiler
     #[value(alias = "golang")]
     Go,
-    /// C, by zig's clang
+    /// C, built with zig's clang
     C,
 }
 
-/// Files of a template: where each goes, and its text.
+/// A template's files: destination path and contents.
 pub type Files = &'static [(&'static str, &'static str)];
 
 /// How a service is built.
@@ -35,15 +35,16 @@ pub struct Recipe {
     pub output: &'static str,
     /// `build.install`.
     pub install: Option<&'static str>,
-    /// `build.watch`; empty for the whole folder.
+    /// `build.watch`. Empty means the whole directory.
     pub watch: &'static [&'static str],
-    /// What is typed to test it.
+    /// The command that runs the tests.
     pub test: &'static str,
-    /// Whether an instance is too expensive for one call.
+    /// Whether instances are too expensive to create for each call.
     pub is_pooled: bool,
 }
 
-/// The files of a service in Rust. Its manifest has another name here: cargo leaves a folder with a `Cargo.toml` out of the package that this is part of.
+/// The files of a Rust service. The template's manifest has a different name, because cargo
+/// excludes any directory with a `Cargo.toml` from this package.
 macro_rules! rust {
     ($folder:literal, $interface:literal) => {
         &[
@@ -79,7 +80,7 @@ macro_rules! files {
 }
 
 impl Language {
-    /// How people write it.
+    /// Returns the display name.
     pub fn title(self) -> &'static str {
         match self {
             Self::Rust => "Rust",
@@ -91,13 +92,13 @@ impl Language {
         }
     }
 
-    /// What is typed for it.
+    /// Returns the value for `--lang`.
     pub fn argument(self) -> String {
         let value = self.to_possible_value();
         value.map_or_else(String::new, |value| value.get_name().to_owned())
     }
 
-    /// The files of a service that answers HTTP.
+    /// Returns the files of an HTTP service.
     pub fn http(self) -> Files {
         match self {
             Self::Rust => rust!("http", "src/http.rs"),
@@ -150,7 +151,7 @@ impl Language {
         }
     }
 
-    /// The files of a service with functions that others call.
+    /// Returns the files of a service that exports functions.
     pub fn functions(self) -> Files {
         match self {
             Self::Rust => rust!("export", "src/component.rs"),
@@ -206,7 +207,7 @@ impl Language {
         }
     }
 
-    /// How it is built and tested.
+    /// Returns the build and test settings.
     pub fn recipe(self) -> Recipe {
         let recipe = Recipe {
             command: "",

@@ -1,6 +1,8 @@
-//! `bookshop-host new`: an application, or one more service of the one around it, in any of several languages.
+//! `bookshop-host new`: creates an application, or adds a service to the enclosing one, in one of
+//! several languages.
 //!
-//! Everything is checked before anything is written, and no file that is there is touched but the cluster file, which gets one more section.
+//! Everything is validated before anything is written. The only existing file that changes is the
+//! cluster file, which gains one section.
 
 use crate::cli::failure::Failure;
 use crate::cli::output;
@@ -26,39 +28,41 @@ const CLUSTER: &str = include_str!("../../../templates/application/cluster.toml"
 const README: &str = include_str!("../../../templates/application/README.md");
 const IGNORED: &str = include_str!("../../../templates/application/gitignore");
 
-/// The first service of an application, unless its interface gives it a name.
+/// Name of an application's first service, unless it is named after its interface.
 const FIRST: &str = "hello";
-/// The version of an interface that is new.
+/// Version of a new interface.
 const VERSION: &str = "0.1.0";
-/// Folders between an application and the WIT of a service.
+/// Maximum directory depth from an application's root to a service's WIT.
 const WIT_DEPTH_MAX: usize = 3;
 
-/// What follows `new` on the command line.
+/// Arguments of `new`.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The folder to make: of an application, or inside one of a service, which is called like it
+    /// Directory to create, which also names the new application or, inside an application, the new
+    /// service
     folder: PathBuf,
-    /// What the service is written in; Rust unless set
+    /// Language of the service; defaults to Rust
     #[arg(long, value_name = "LANGUAGE")]
     lang: Option<Language>,
-    /// The service answers HTTP requests: what it does unless set
+    /// Create a service that handles HTTP requests (the default)
     #[arg(long, conflicts_with = "export")]
     http: bool,
-    /// The service has functions that others call, in an interface of this name: greeter, or shop:greeter/greeter
+    /// Create a service that exports this interface: greeter, or shop:greeter/greeter
     #[arg(long, value_name = "INTERFACE")]
     export: Option<String>,
-    /// Add it to this cluster file; unless set, to that of the application around it
+    /// Add the service to this cluster file; defaults to that of the enclosing application
     #[arg(long, value_name = "FILE")]
     into: Option<PathBuf>,
-    /// It calls another service, or the platform, by this interface
+    /// Import this interface from another service or the platform
     #[arg(long, value_name = "INTERFACE")]
     import: Vec<String>,
 }
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// A name does not fit, something is there already, or a file cannot be written. Then nothing was changed.
+/// A name is invalid, a file already exists, or a file cannot be written. The cluster file is then
+/// unchanged.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let disk = os.disk.as_ref();
     let folder = absolute(&arguments.folder)?;
@@ -90,7 +94,8 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The language, and whether the service answers HTTP: as typed, as answered, or Rust and yes.
+/// Returns the language and whether the service handles HTTP. Uses the arguments, then an
+/// interactive prompt, then the defaults: Rust and HTTP.
 fn choose(arguments: &Arguments) -> Result<(Language, bool), Failure> {
     let Arguments {
         lang, http, export, ..
@@ -116,7 +121,7 @@ fn choose(arguments: &Arguments) -> Result<(Language, bool), Failure> {
     }
 }
 
-/// Makes an application with one service.
+/// Creates an application with one service.
 fn make(
     root: &Path,
     name: ServiceName,
@@ -240,7 +245,8 @@ fn add(
     ))
 }
 
-/// The interface that the service is to have: as typed, with what is missing of its name from the application and the service.
+/// Returns the interface to export, completing a partial name from the application and service
+/// names.
 fn exported(
     arguments: &Arguments,
     application: &str,
@@ -270,7 +276,8 @@ fn exported(
     Ok(interface)
 }
 
-/// Two services with one interface need the same functions, and those are not for this command to invent.
+/// Refuses an interface that already exists. Two services with the same interface need the same
+/// functions, which the template does not provide.
 fn refuse_known(
     interface: &Interface,
     application: Option<&Application>,
@@ -292,7 +299,7 @@ fn refuse_known(
     )))
 }
 
-/// The interfaces that the service is to call: of this program, or of a service of the application.
+/// Resolves the imports against the application's services and the built-in interfaces.
 fn imported(
     arguments: &Arguments,
     application: Option<&Application>,
@@ -302,7 +309,7 @@ fn imported(
     let import = |name: &String| {
         let mut known = Vec::new();
         for folder in &folders {
-            // A package that is being written need not make sense yet; another may have what is asked for.
+            // Skip a package that does not parse yet. Another one may have the interface.
             let Ok((resolve, _)) = packages::read(disk, folder) else {
                 continue;
             };
@@ -331,7 +338,7 @@ fn imported(
     arguments.import.iter().map(import).collect()
 }
 
-/// Folders of an application that have WIT files.
+/// Returns the application's directories that contain WIT files.
 fn wit_folders(root: &Path, disk: &dyn Disk) -> Vec<PathBuf> {
     let (mut found, mut left) = (Vec::new(), vec![(root.to_owned(), 0)]);
     while let Some((folder, depth)) = left.pop() {
@@ -359,7 +366,7 @@ fn wit_folders(root: &Path, disk: &dyn Disk) -> Vec<PathBuf> {
     found
 }
 
-/// Writes files none of which is there.
+/// Writes the files, or fails first if any of them exists.
 fn write(files: &BTreeMap<PathBuf, String>, disk: &dyn Disk) -> Result<(), Failure> {
     if let Some(there) = files.keys().find(|path| disk.modified(path).is_ok()) {
         return Err(Failure::usage(format!(
@@ -376,7 +383,7 @@ fn write(files: &BTreeMap<PathBuf, String>, disk: &dyn Disk) -> Result<(), Failu
     Ok(())
 }
 
-/// A path from the root, without detours.
+/// Returns an absolute, lexically normalized path.
 fn absolute(folder: &Path) -> Result<PathBuf, Failure> {
     let path = std::path::absolute(folder).map_err(|error| Failure::operation(&error))?;
     Ok(path.components().fold(PathBuf::new(), |mut path, part| {
@@ -388,7 +395,7 @@ fn absolute(folder: &Path) -> Result<PathBuf, Failure> {
     }))
 }
 
-/// The name that a folder gives to what is in it.
+/// Derives the application or service name from a directory name.
 fn name(folder: &Path) -> Result<ServiceName, Failure> {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     name.parse().map_err(|error| {

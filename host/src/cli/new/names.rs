@@ -6,14 +6,15 @@ use wit_parser::Resolve;
 
 const RUST: &str = "abstract as async await become box break const continue crate do dyn else enum extern false final fn for gen if impl in let loop \
     macro match mod move mut override priv pub ref return self static struct super trait true try type typeof unsafe unsized use virtual where while yield";
-/// With `greet`, which the template imports.
+/// Includes `greet`, which the template imports.
 const JAVASCRIPT: &str = "arguments await break case catch class const continue debugger default delete do else enum eval export extends false finally \
     for function greet if implements import in instanceof interface let new null package private protected public return static super switch this \
     throw true try typeof var void while with yield";
 /// The template has a class with the capitalized name.
 const PYTHON: &str = "false none true";
 
-/// A name or `namespace:package/interface@version` as WIT source has it: with `%` before each keyword.
+/// Escapes a name or `namespace:package/interface@version` for WIT source, putting `%` before each
+/// keyword.
 pub fn in_wit(id: &str) -> String {
     let (path, version) = id.split_at(id.find('@').unwrap_or(id.len()));
     let separators = [':', '/'];
@@ -29,7 +30,7 @@ pub fn in_wit(id: &str) -> String {
     parts.collect::<String>() + version
 }
 
-/// The parser decides, since its versions add keywords.
+/// Uses the WIT parser, because new versions add keywords.
 fn is_identifier(name: &str) -> bool {
     let text = format!("package a:b; interface {name} {{}}");
     Resolve::default().push_str("name.wit", &text).is_ok()
@@ -38,7 +39,7 @@ fn is_identifier(name: &str) -> bool {
 /// Refuses an interface for which the template of `language` would not compile.
 ///
 /// # Errors
-/// The name that does not fit.
+/// Returns a message with the offending name.
 pub fn check(interface: &Interface, language: Language) -> Result<(), String> {
     let own = [interface.name.as_str()];
     let all: Vec<&str> = interface.package.split(':').chain(own).collect();

@@ -1,4 +1,4 @@
-//! A service that is to be written: its files, its section of the cluster file, and what is typed to try it.
+//! A service to generate: its files, its cluster file section and an example command.
 
 use crate::cli::new::language::{Language, Recipe};
 use crate::cli::new::names::in_wit;
@@ -9,30 +9,30 @@ use std::fmt;
 use std::net::SocketAddr;
 use wit_parser::{InterfaceId, Resolve};
 
-/// What lies in the folder of every service.
+/// The `.gitignore` of every service.
 const IGNORED: &str = include_str!("../../../templates/gitignore");
-/// What a service that answers HTTP exports.
+/// The interface that an HTTP service exports.
 const HANDLER: &str = "wasi:http/incoming-handler@0.2.12";
 
 /// See [`import_in_rust`].
 const BINDINGS: &str = include_str!("../../../templates/rust/bindings.rs");
 
-/// A service that is to be written.
+/// A service to generate.
 pub struct Plan {
-    /// Its name.
+    /// The service name.
     pub name: ServiceName,
-    /// What it is written in.
+    /// The implementation language.
     pub language: Language,
-    /// What it offers.
+    /// The service's exports.
     pub offers: Offers,
-    /// What it calls.
+    /// The service's imports.
     pub imports: Vec<Imported>,
 }
 
-/// What a service offers.
+/// The exports of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Offers {
-    /// It answers HTTP requests below this path.
+    /// An HTTP handler for requests under this path.
     Http(String),
     /// Functions that other services call.
     Functions(Interface),
@@ -41,11 +41,11 @@ pub enum Offers {
 /// The name of an interface: `shop:greeter/greeter@0.1.0`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Interface {
-    /// Namespace and name of its package: `shop:greeter`.
+    /// Namespace and name of the package: `shop:greeter`.
     pub package: String,
-    /// Its own name.
+    /// The interface name.
     pub name: String,
-    /// The version of its package.
+    /// The package version.
     pub version: String,
 }
 
@@ -60,7 +60,7 @@ impl fmt::Display for Interface {
     }
 }
 
-/// An interface of somebody else, with all packages around it.
+/// An imported interface and the packages that it was resolved in.
 pub struct Imported {
     /// The packages.
     pub resolve: Resolve,
@@ -69,7 +69,7 @@ pub struct Imported {
 }
 
 impl Imported {
-    /// The name by which a world imports it.
+    /// Returns the name by which a world imports the interface.
     pub fn name(&self) -> String {
         let name = self.resolve.id_of(self.interface);
         name.expect("interfaces that are looked up have a name")
@@ -77,10 +77,10 @@ impl Imported {
 }
 
 impl Plan {
-    /// Its files, by paths from its folder.
+    /// Returns the service's files, keyed by path relative to its directory.
     ///
     /// # Errors
-    /// An imported package cannot be written, in words.
+    /// Returns a message if an imported package cannot be written.
     pub fn files(self) -> Result<BTreeMap<String, String>, String> {
         let written = match &self.offers {
             Offers::Http(_) => self.language.http(),
@@ -118,7 +118,8 @@ impl Plan {
         Ok(made)
     }
 
-    /// What the component needs and offers. The crate that Rust services answer HTTP with has it in itself.
+    /// Returns the service's WIT world. A Rust HTTP service without imports needs none, because its
+    /// HTTP crate includes one.
     fn world(&self) -> Option<String> {
         let (head, export) = match &self.offers {
             Offers::Http(_) if self.language == Language::Rust && self.imports.is_empty() => {
@@ -158,7 +159,8 @@ impl Plan {
         ))
     }
 
-    /// Its section of the cluster file; `folder` is where it is, from there.
+    /// Returns the service's cluster file section. `folder` is its directory, relative to that
+    /// file.
     pub fn section(&self, folder: &str) -> String {
         let Recipe {
             command,
@@ -186,7 +188,7 @@ impl Plan {
         self.fill(&lines.join("\n")) + "\n"
     }
 
-    /// What is typed to try it, on a host with this address.
+    /// Returns an example command for a host with this HTTP address.
     pub fn example(&self, http: SocketAddr) -> String {
         match &self.offers {
             Offers::Http(path) => {
@@ -197,7 +199,7 @@ impl Plan {
         }
     }
 
-    /// A text of a template with the names of this service.
+    /// Fills this service's names into a template.
     pub fn fill(&self, text: &str) -> String {
         let name = self.name.as_str();
         let mut text = text
@@ -221,7 +223,8 @@ impl Plan {
     }
 }
 
-/// The crate by which Rust services answer HTTP knows no interfaces of others: they get bindings of their own, which tests can be linked with.
+/// Adds separate bindings for imports, because the HTTP crate for Rust services does not cover
+/// other interfaces. Tests can link against these bindings.
 fn import_in_rust(files: &mut BTreeMap<String, String>) {
     let mut edit = |file: &str, before: &str, added: &str| {
         let text = files.get_mut(file).expect("it is in the template");
@@ -240,7 +243,8 @@ fn import_in_rust(files: &mut BTreeMap<String, String>) {
     files.insert("src/bindings.rs".to_owned(), BINDINGS.to_owned());
 }
 
-/// An interface by its whole name, `wasi:http/types@0.2.12`, or without its version.
+/// Finds an interface by its full name, such as `wasi:http/types@0.2.12`, with or without the
+/// version.
 pub fn find(resolve: Resolve, name: &str) -> Option<Imported> {
     let is_meant = |id: InterfaceId| {
         resolve

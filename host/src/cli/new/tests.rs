@@ -10,7 +10,8 @@ struct Typed {
     arguments: Arguments,
 }
 
-/// Runs `new` in `root` with what is typed after its folder; the failure is as a person sees it, with the root as `HERE`.
+/// Runs `new` in `root` with these arguments. Returns the error as the user sees it, with `root`
+/// replaced by `HERE`.
 fn new(root: &Path, typed: &str) -> Result<(), String> {
     let mut words: Vec<String> = ["new".to_owned()].into();
     words.extend(typed.split_whitespace().map(str::to_owned));
@@ -32,7 +33,7 @@ fn text(path: &Path) -> String {
     String::from_utf8(bytes).expect("text")
 }
 
-/// All files below a folder, by paths from there.
+/// Returns the relative paths of all files under a directory.
 fn files(root: &Path) -> Vec<String> {
     let (mut found, mut left) = (Vec::new(), vec![root.to_owned()]);
     while let Some(path) = left.pop() {

@@ -1,6 +1,8 @@
-//! Finds the registry credentials that `docker login` or `podman login` stored, in a file or behind a credential helper.
+//! Finds the registry credentials that `docker login` or `podman login` stored, in a file or behind
+//! a credential helper.
 //!
-//! `docker_credential` decodes entries and runs helpers. This module chooses the file and the entry.
+//! `docker_credential` decodes entries and runs helpers. This module chooses the file and the
+//! entry.
 
 use super::registry::DOCKER_HUB;
 use crate::config::Artifact;
@@ -14,10 +16,11 @@ use std::path::PathBuf;
 /// The name under which Docker stores the credentials for Docker Hub.
 const DOCKER_HUB_KEY: &str = "https://index.docker.io/v1/";
 
-/// The credentials from the first file that has some for the artifact. May block while a helper runs.
+/// Returns the credentials from the first file that has any for the artifact. May block while a
+/// helper runs.
 ///
 /// # Errors
-/// No file has any, and a file or a helper failed.
+/// No file has credentials, and a file or a helper failed.
 pub fn find(artifact: &Artifact, disk: &dyn Disk) -> Result<Option<DockerCredential>, String> {
     let mut failure = None;
     for file in files() {
@@ -35,7 +38,7 @@ pub fn find(artifact: &Artifact, disk: &dyn Disk) -> Result<Option<DockerCredent
     failure.map_or(Ok(None), Err)
 }
 
-/// In the order in which podman reads them.
+/// Returns the credential files in the order in which podman reads them.
 fn files() -> Vec<PathBuf> {
     let variable = |name: &str| {
         let value = process::variable(name).filter(|value| !value.is_empty());
@@ -68,7 +71,7 @@ fn in_file(text: &[u8], artifact: &Artifact) -> Result<Option<DockerCredential>,
     let helper = helper.or(file["credsStore"].as_str()).unwrap_or_default();
     let helper = format!("the credential helper docker-credential-{helper}");
     match get_credential_from_reader(file.to_string().as_bytes(), &server) {
-        // Some helpers answer an unknown server with empty fields.
+        // Some helpers return empty fields for an unknown server.
         Ok(DockerCredential::UsernamePassword(_, password)) if password.is_empty() => Ok(None),
         Ok(found) => Ok(Some(found)),
         Err(CredentialRetrievalError::NoCredentialConfigured) => Ok(None),
@@ -85,7 +88,8 @@ fn in_file(text: &[u8], artifact: &Artifact) -> Result<Option<DockerCredential>,
     }
 }
 
-/// Docker writes `"auth": ""` beside a helper, and `"credsStore": ""` for none.
+/// Removes empty strings. Docker writes `"auth": ""` when it uses a helper, and `"credsStore": ""`
+/// when it has none.
 fn drop_empty_texts(value: &mut Value) {
     if let Value::Object(fields) = value {
         fields.retain(|_, field| field.as_str() != Some(""));
@@ -93,7 +97,8 @@ fn drop_empty_texts(value: &mut Value) {
     }
 }
 
-/// The key to look up: a helper for the registry, else the longest namespace that has an entry (`podman login HOST/team`), else the registry.
+/// Returns the key to look up: a helper for the registry, else the longest namespace that has an
+/// entry (`podman login HOST/team`), else the registry.
 fn server(file: &Value, artifact: &Artifact) -> String {
     let registry = artifact.registry.to_ascii_lowercase();
     let mut hosts = vec![artifact.registry.as_str(), registry.as_str()];
@@ -116,7 +121,7 @@ fn server(file: &Value, artifact: &Artifact) -> String {
 mod tests {
     use super::*;
 
-    /// `keys` have logins whose user name is the key.
+    /// Each of `keys` has a login whose user name is the key.
     #[track_caller]
     fn check(keys: &[&str], artifact: &str, expected: Option<&str>) {
         let entry = |key: &&str| {

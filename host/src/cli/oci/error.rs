@@ -1,4 +1,4 @@
-//! Why a registry operation failed, and whether trying again can help.
+//! Registry errors, classified by whether a retry can help.
 
 use crate::os::http::excerpt;
 use crate::os::trust;
@@ -19,7 +19,7 @@ pub struct RegistryError {
 }
 
 impl RegistryError {
-    /// Whether the registry is down or overloaded, as opposed to having refused.
+    /// Returns whether the registry is down or overloaded, as opposed to having refused.
     pub fn is_outage(&self) -> bool {
         matches!(self.fault, Fault::Unreachable(_) | Fault::Busy(..))
     }
@@ -31,13 +31,13 @@ pub enum Fault {
     /// There was no response.
     #[error("{0}")]
     Unreachable(String),
-    /// A status that is worth a retry, with the delay that the server asked for.
+    /// A retryable status, with the delay that the server requested.
     #[error("{0}")]
     Busy(String, Option<Duration>),
     /// The token or password was not accepted.
     #[error("access is denied")]
     Unauthorized,
-    /// Trying again will not help.
+    /// A retry will not help.
     #[error("{0}")]
     Refused(String),
 }
@@ -47,7 +47,7 @@ impl Fault {
         matches!(status.as_u16(), 408 | 429 | 500 | 502 | 503 | 504)
     }
 
-    /// `who` answered with an error status.
+    /// Classifies an error status returned by `who`.
     pub fn status(who: &str, status: StatusCode, body: &[u8], delay: Option<Duration>) -> Self {
         let body = serde_json::from_slice::<Value>(body).unwrap_or_default();
         let mut reason = format!("{who} answers {status}");
@@ -64,7 +64,7 @@ impl Fault {
         }
     }
 
-    /// A connection failed.
+    /// Converts a connection error.
     pub fn network(error: &dyn Error) -> Self {
         let mut reason = chain(error);
         if reason.contains("UnknownIssuer") {
@@ -73,7 +73,8 @@ impl Fault {
         Self::Unreachable(reason)
     }
 
-    /// Translates an error of `oci-client` about `wanted`. Its own messages contain URLs, which may be signed, and whole response bodies.
+    /// Translates an error of `oci-client` about `wanted`. Its own messages contain URLs, which may
+    /// be signed, and whole response bodies.
     pub fn of(error: OciDistributionError, wanted: impl Display) -> Self {
         use OciErrorCode::{BlobUnknown, ManifestUnknown, NameUnknown, NotFound, Toomanyrequests};
         let missing = || Self::Refused(format!("it has no {wanted}"));

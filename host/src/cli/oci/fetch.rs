@@ -1,4 +1,5 @@
-//! Fetches what `run` and other commands need from registries: the components that a cluster file names, and an application that is named by reference.
+//! Fetches what `run` and other commands need from registries: the components that a cluster file
+//! names, and an application that is named by reference.
 
 use super::registry::Registry;
 use super::{component, wasm};
@@ -11,7 +12,7 @@ use crate::os::{Os, console, listeners, trust};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-/// A component cannot be had.
+/// A component cannot be fetched.
 #[derive(Debug, thiserror::Error)]
 #[error("service {service}: cannot fetch {artifact}: {reason}")]
 pub struct FetchError {
@@ -26,10 +27,11 @@ impl From<FetchError> for Failure {
     }
 }
 
-/// Fetches the components that are not there yet. Each is fetched once: a tag that moves later changes nothing here.
+/// Fetches the components that are not cached yet. Each is fetched only once, so moving a tag later
+/// has no effect here.
 ///
 /// # Errors
-/// A registry does not have one, or it cannot be written.
+/// A registry does not have a component, or the component cannot be written.
 pub async fn components(config: &Config, os: &Os) -> Result<(), FetchError> {
     for service in &config.services {
         let Some(Pulled { artifact, path }) = &service.pulled else {
@@ -72,10 +74,11 @@ pub(super) async fn one_component(artifact: &Artifact, path: &Path, os: &Os) -> 
     Ok(())
 }
 
-/// If `given` is `oci://REFERENCE`, pulls that application into `data` and returns its file. While the registry is down, returns the copy of an earlier start.
+/// If `given` is `oci://REFERENCE`, pulls that application into `data` and returns its file. If the
+/// registry is down, returns the copy from an earlier start.
 ///
 /// # Errors
-/// The reference is invalid, `data` is missing, or there is neither a registry nor a copy.
+/// The reference is invalid, `data` is missing, or the registry is down and there is no copy.
 pub async fn application(given: PathBuf, data: Option<&Path>, os: &Os) -> Result<PathBuf, Failure> {
     let Some(text) = given.to_str().filter(|text| text.starts_with("oci://")) else {
         return Ok(given);
@@ -88,7 +91,8 @@ pub async fn application(given: PathBuf, data: Option<&Path>, os: &Os) -> Result
     // One file per reference, so that another application's copy is never started.
     let file = data.join("pulled.d").join(artifact.file());
     let file = file.with_extension("tar");
-    // During a restart in place, clients wait in the listening sockets.
+    // Reuse the copy during a restart in place, because clients are waiting on the listening
+    // sockets.
     if process::variable(listeners::VARIABLE).is_some() && is_file(&file, os) {
         return Ok(file);
     }
@@ -97,7 +101,8 @@ pub async fn application(given: PathBuf, data: Option<&Path>, os: &Os) -> Result
     Ok(file)
 }
 
-/// Runs `pull`, which may restart itself (see [`trust::restart_with_store`]) and whose memory a host should not keep.
+/// Runs `pull` in a child process, because it may restart itself (see
+/// [`trust::restart_with_store`]) and a host should not retain its memory.
 async fn pull_in_child(artifact: &Artifact, path: &Path, flag: &str) -> Result<(), String> {
     let mut output = OsString::from("--output=");
     output.push(path);

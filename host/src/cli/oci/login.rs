@@ -1,6 +1,7 @@
 //! Answers a registry's authentication challenge, and gives `oci-client` a password or a token.
 //!
-//! `oci-client` can fetch tokens itself, but it hides the token service's status, has no identity tokens, and sends a password to any realm, even unencrypted.
+//! `oci-client` can fetch tokens itself, but it hides the token service's status, has no identity
+//! tokens, and sends a password to any realm, even unencrypted.
 
 use super::credentials;
 use super::error::Fault;
@@ -19,10 +20,10 @@ use std::sync::Arc;
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const REDIRECTS_MAX: usize = 5;
 
-/// What is sent to a registry.
+/// Authentication for a registry.
 pub struct Login {
     pub auth: RegistryAuth,
-    /// What to tell the user if the registry refuses it.
+    /// Advice for the user if the registry refuses the login.
     pub advice: String,
 }
 
@@ -32,7 +33,8 @@ struct Token {
     access_token: Option<String>,
 }
 
-/// Logs in to the registry at `origin` for `scope`. Credentials are read only if the registry asks for them.
+/// Logs in to the registry at `origin` for `scope`. Credentials are read only if the registry
+/// requests them.
 ///
 /// # Errors
 /// The registry or its token service is unavailable, or refuses.
@@ -65,7 +67,7 @@ pub async fn log_in(
     }
     let (wanted, disk) = (artifact.clone(), Arc::clone(&os.disk));
     let found = task::blocking(move || credentials::find(&wanted, disk.as_ref())).await;
-    // A broken helper must not keep anyone from public artifacts.
+    // A broken helper must not block access to public artifacts.
     let (credential, advice) = match found.unwrap_or_else(|error| Err(error.to_string())) {
         Ok(None) => (None, format!("no login is stored; {advice}")),
         Ok(found) => (found, format!("the stored login is not accepted; {advice}")),
@@ -171,7 +173,7 @@ fn fault(who: &str, response: &Response<Bytes>, os: &Os) -> Fault {
     Fault::status(who, response.status(), response.body(), delay)
 }
 
-/// The URL that `to` names, unless it leads from HTTPS to something less safe.
+/// Resolves `to` against `from`, refusing any downgrade from HTTPS.
 fn resolve(from: &Url, to: &str) -> Result<Url, Fault> {
     let url = from.join(to).ok().filter(|_| !to.is_empty());
     let url = url.filter(|url| ["https", from.scheme()].contains(&url.scheme()));

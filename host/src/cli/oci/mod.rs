@@ -1,7 +1,8 @@
-//! `bookshop-host push` and `pull`: components and applications in registries, in the form that other tools know.
+//! `bookshop-host push` and `pull`: store components and applications in OCI registries, in
+//! standard formats.
 //!
-//! [`registry`] speaks with one, [`wasm`] is the form of a component, [`crate::cli::pack`] that of an application, and [`fetch`] gets what a cluster file
-//! names.
+//! [`registry`] is the registry client, [`wasm`] is the component format, [`crate::cli::pack`] is
+//! the application format, and [`fetch`] downloads the artifacts that a cluster file names.
 
 use crate::cli::failure::Failure;
 use crate::cli::pack::{self, Destination, Image, Unusable, image};
@@ -24,50 +25,51 @@ mod login;
 mod registry;
 mod wasm;
 
-/// All files of an application together: what `run` reads of a packed one.
+/// Size limit for all files of an application, matching the limit that `run` has for a packed one.
 const APPLICATION_BYTES_MAX: u64 = 1 << 30;
 
 #[derive(Debug, Args)]
 pub struct Push {
-    /// A component, a cluster file, or an application that `pack` made
+    /// A component, a cluster file, or an application created by `pack`
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Where to: HOST/NAME:TAG
+    /// Destination: HOST/NAME:TAG
     #[arg(value_name = "REFERENCE", value_parser = str::parse::<Artifact>)]
     to: Artifact,
-    /// Print what was pushed as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
 
 #[derive(Debug, Args)]
 pub struct Pull {
-    /// What: HOST/NAME:TAG or HOST/NAME@sha256:DIGEST
+    /// Source: HOST/NAME:TAG or HOST/NAME@sha256:DIGEST
     #[arg(value_name = "REFERENCE", value_parser = str::parse::<Artifact>)]
     from: Artifact,
-    /// The file to write, or - for standard output; by default the last part of the name, with `.wasm` or `.tar`, in this folder
+    /// Output file, or - for standard output; defaults to the last part of the name plus `.wasm` or
+    /// `.tar`, in the current directory
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// If the registry is down and the output file is already there and intact, keep it and succeed
+    /// If the registry is down and an intact output file already exists, keep it and succeed
     #[arg(long, requires = "output")]
     keep_if_down: bool,
-    /// Print what was pulled as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
-    /// Another command started this process to fetch the component of a service
+    /// Internal: fetch a service's component on behalf of another command
     #[arg(long, hide = true, requires = "output")]
     for_service: bool,
 }
 
-/// What was pushed or pulled.
+/// The result of a push or pull.
 #[derive(Debug, Serialize)]
 struct Moved {
-    /// By which it can be had again, always the same.
+    /// Immutable reference to the artifact.
     reference: String,
     file: PathBuf,
 }
 
-/// Why a pull failed.
+/// The reason why a pull failed.
 #[derive(Debug, thiserror::Error)]
 enum PullError {
     #[error(transparent)]
@@ -83,10 +85,10 @@ impl From<RegistryError> for Failure {
 }
 
 impl Push {
-    /// Pushes it.
+    /// Pushes the file.
     ///
     /// # Errors
-    /// The file is neither a component nor an application, or the registry does not take it.
+    /// The file is neither a component nor an application, or the registry rejects it.
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
         require_trust_store()?;
         let image = self.image(os).await?;
@@ -123,10 +125,10 @@ impl Push {
 }
 
 impl Pull {
-    /// Pulls it.
+    /// Pulls the artifact.
     ///
     /// # Errors
-    /// The registry does not have it, it is damaged or something else, or it cannot be written.
+    /// The artifact is missing, corrupt or of an unsupported type, or cannot be written.
     pub async fn run(self, os: &Os) -> Result<(), Failure> {
         require_trust_store()?;
         let (from, json) = (self.from, self.json);
@@ -158,7 +160,8 @@ impl Pull {
     }
 }
 
-/// Restarts this process with the bundled roots if the system has no trust store. Call it before anything else happens.
+/// Restarts this process with the bundled roots if the system has no trust store. Must be called
+/// first.
 fn require_trust_store() -> Result<(), Failure> {
     if trust::is_system_store_usable() {
         return Ok(());
@@ -169,7 +172,8 @@ fn require_trust_store() -> Result<(), Failure> {
     )))
 }
 
-/// The digest of the artifact's manifest, the content of its file, and the file's extension.
+/// Downloads an artifact. Returns the digest of its manifest, the file's contents and the file's
+/// extension.
 async fn download(from: &Artifact, os: &Os) -> Result<(String, Bytes, &'static str), PullError> {
     let mut registry = Registry::for_pull(from, os);
     let manifest = registry.manifest().await?;
@@ -180,12 +184,13 @@ async fn download(from: &Artifact, os: &Os) -> Result<(String, Bytes, &'static s
     }
     let blobs = blobs(&mut registry, &parsed).await?;
     let image = Image { manifest, blobs };
-    // Whether it is an application, and a whole one.
+    // Check that the image is a complete application.
     image.application()?;
     Ok((digest, image.to_archive().into(), "tar"))
 }
 
-/// Whether `file` can stand in for `artifact`: a whole application or a component. Only an application records the digest that a pinned reference needs.
+/// Returns whether `file` can substitute for `artifact`: it must be a complete application or a
+/// component. Only an application records the digest that a pinned reference needs.
 fn is_intact(file: &Path, artifact: &Artifact, os: &Os) -> bool {
     let bytes = Bytes::from(os.disk.read(file).unwrap_or_default());
     if bytes.starts_with(b"\0asm") {
@@ -213,7 +218,7 @@ fn report(artifact: &Artifact, file: PathBuf, json: bool) -> Result<(), Failure>
     Destination::new(&moved.file).report(&line, json.then_some(&moved))
 }
 
-/// The component that a layer describes.
+/// Downloads the component that a layer describes.
 async fn component(
     registry: &mut Registry<'_>,
     layer: &image::Descriptor,
@@ -228,7 +233,7 @@ fn too_large(bytes_max: u64) -> PullError {
     Unusable::new(format!("it is larger than {bytes_max} bytes")).into()
 }
 
-/// All that a manifest names.
+/// Downloads all blobs that a manifest references.
 async fn blobs(
     registry: &mut Registry<'_>,
     manifest: &Manifest,

@@ -1,6 +1,8 @@
-//! One repository of an OCI registry, accessed through `oci-client`. Adds logins, retries, time and size limits, and image indexes.
+//! One repository of an OCI registry, accessed through `oci-client`. Adds logins, retries, time and
+//! size limits, and image indexes.
 //!
-//! `oci-client` opens its own connections, with the proxies and trusted roots of the shared HTTP client. Everything that it downloads is checked against its digest.
+//! `oci-client` opens its own connections, with the proxies and trusted roots of the shared HTTP
+//! client. Everything that it downloads is checked against its digest.
 
 use super::error::{Fault, RegistryError};
 use super::login::{Login, log_in};
@@ -34,17 +36,17 @@ const ACCEPTED: [&str; 4] = [
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
 /// The time limit for a login or a manifest.
 const REQUEST_WITHIN: Duration = Duration::from_secs(30);
-/// The time limit for a blob: the largest component over a slow line.
+/// The time limit for a blob, sized for the largest component on a slow connection.
 const BLOB_WITHIN: Duration = Duration::from_secs(600);
-/// The pauses before the retries of a busy registry, in seconds.
+/// Backoff delays for a busy registry, in seconds.
 const PAUSES: [u64; 4] = [1, 2, 4, 8];
-/// A registry that asks for a longer pause is not waited for.
+/// If a registry requests a longer delay, the operation fails instead.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// Memory that one operation may take beyond its blob.
+/// Memory that one operation may use in addition to its blob.
 const MEMORY_BYTES_MAX: u64 = 256 << 20;
 const MEMORY_CHECK_EVERY: Duration = Duration::from_millis(50);
 
-/// See the module.
+/// A client for one repository of a registry.
 pub struct Registry<'a> {
     artifact: &'a Artifact,
     reference: Reference,
@@ -72,7 +74,7 @@ const SMALL: Limits = Limits {
 };
 
 impl<'a> Registry<'a> {
-    /// The repository of `artifact`, for reading. Makes no request yet.
+    /// Creates a read-only client for the repository of `artifact`, without making a request.
     pub fn for_pull(artifact: &'a Artifact, os: &'a Os) -> Self {
         Self {
             artifact,
@@ -83,7 +85,7 @@ impl<'a> Registry<'a> {
         }
     }
 
-    /// The same, for writing.
+    /// Like [`Self::for_pull`], with write access.
     pub fn for_push(artifact: &'a Artifact, os: &'a Os) -> Self {
         Self {
             actions: "pull,push",
@@ -96,10 +98,10 @@ impl<'a> Registry<'a> {
         RegistryError { registry, fault }
     }
 
-    /// The manifest of the artifact. An index is followed to its WebAssembly entry.
+    /// Fetches the artifact's manifest. An index is followed to its WebAssembly entry.
     ///
     /// # Errors
-    /// The registry does not have it, or sends another one than a digest names.
+    /// The registry does not have the manifest, or returns one that does not match its digest.
     pub async fn manifest(&mut self) -> Result<Bytes, RegistryError> {
         let artifact = self.artifact;
         let manifest = self.manifest_at(&artifact.version).await?;
@@ -126,10 +128,11 @@ impl<'a> Registry<'a> {
         .await
     }
 
-    /// The blob that `described` names. The caller has checked that its size is acceptable.
+    /// Fetches the blob that `described` names. The caller must have checked that its size is
+    /// acceptable.
     ///
     /// # Errors
-    /// The registry does not have it, or sends other bytes.
+    /// The registry does not have the blob, or returns different bytes.
     pub async fn blob(&mut self, described: &Descriptor) -> Result<Bytes, RegistryError> {
         let reference = &self.reference.clone();
         let (wanted, size) = (described.digest.as_str(), described.size);
@@ -165,10 +168,10 @@ impl<'a> Registry<'a> {
         .await
     }
 
-    /// Uploads a blob, unless the registry has it.
+    /// Uploads a blob, unless the registry already has it.
     ///
     /// # Errors
-    /// The registry does not take it.
+    /// The registry rejects it.
     pub async fn put_blob(&mut self, content: &Bytes) -> Result<(), RegistryError> {
         let (artifact, reference) = (self.artifact, &self.reference.clone());
         let (digest, size) = (&digest(content), content.len() as u64);
@@ -181,11 +184,12 @@ impl<'a> Registry<'a> {
             if let Ok(true) = client.blob_exists(reference, digest).await {
                 return Ok(());
             }
-            // Unlike `push_blob`, this takes empty files.
+            // Unlike `push_blob`, this accepts empty files.
             let body = futures_util::stream::iter([Ok(content.clone())]);
             let pushed = client.push_blob_stream(reference, body, digest, Some(size));
             match pushed.await {
-                // Some registries omit the blob's location. If the blob is missing, they refuse the manifest.
+                // Some registries omit the blob's location. If the blob is missing, they refuse the
+                // manifest.
                 Ok(_) | Err(OciDistributionError::RegistryNoLocationError) => Ok(()),
                 Err(error) => Err(Fault::of(error, artifact)),
             }
@@ -193,10 +197,10 @@ impl<'a> Registry<'a> {
         .await
     }
 
-    /// Uploads the manifest under the artifact's version. Its blobs must be there.
+    /// Uploads the manifest under the artifact's version. Its blobs must already be uploaded.
     ///
     /// # Errors
-    /// The registry does not take it.
+    /// The registry rejects it.
     pub async fn put_manifest(&mut self, manifest: &Bytes) -> Result<(), RegistryError> {
         let (artifact, reference) = (self.artifact, &self.reference.clone());
         self.run(SMALL, |client, _| async move {
@@ -212,7 +216,8 @@ impl<'a> Registry<'a> {
         .await
     }
 
-    /// Runs an operation, with retries while the registry is busy and one new login if a token has expired.
+    /// Runs an operation, with retries while the registry is busy and one new login if a token has
+    /// expired.
     async fn run<T, F: Future<Output = Result<T, Fault>>>(
         &mut self,
         limits: Limits,
@@ -282,7 +287,7 @@ impl<'a> Registry<'a> {
 
 /// Callers must have checked [`trust::is_system_store_usable`].
 fn client(protocol: ClientProtocol) -> Result<Client, OciDistributionError> {
-    // Fails only if a provider is installed already.
+    // Fails only if a provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let roots = trust::certificates().iter().map(|root| Certificate {
         encoding: CertificateEncoding::Der,
@@ -303,7 +308,8 @@ fn client(protocol: ClientProtocol) -> Result<Client, OciDistributionError> {
     })
 }
 
-/// Ends an operation that takes too much time or memory. `oci-client` reads manifests and error bodies without a limit, so the process's memory is watched.
+/// Aborts an operation that uses too much time or memory. `oci-client` reads manifests and error
+/// bodies without a limit, so this monitors the process's memory.
 async fn limited<T>(
     limits: Limits,
     operation: impl Future<Output = Result<T, Fault>>,
@@ -326,7 +332,8 @@ async fn limited<T>(
     }
 }
 
-/// `version` is a tag or a digest. Both are passed as a tag, because `oci-client` panics on some pushes by digest.
+/// `version` is a tag or a digest. Both are passed as a tag, because `oci-client` panics on some
+/// pushes by digest.
 fn reference(artifact: &Artifact, version: &str) -> Reference {
     let mut registry = artifact.registry.to_ascii_lowercase();
     let mut name = artifact.name.clone();
@@ -339,13 +346,14 @@ fn reference(artifact: &Artifact, version: &str) -> Reference {
     Reference::with_tag(registry, name, version.to_owned())
 }
 
-/// Digests from a registry become parts of URLs and of error messages.
+/// Validates a digest from a registry, since it becomes part of URLs and error messages.
 fn is_digest(text: &str) -> bool {
     let digits = text.strip_prefix("sha256:").unwrap_or_default();
     digits.len() == 64 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
 }
 
-/// The digest of the entry of an index to use: the newest WASI version among those for WebAssembly, else the only entry that has no platform.
+/// Returns the digest of the index entry to use: the WebAssembly entry with the newest WASI
+/// version, or else the only entry without a platform.
 fn choose(entries: &[Value]) -> Result<&str, String> {
     fn platform<'a>(entry: &'a Value, part: &str) -> &'a str {
         entry["platform"][part].as_str().unwrap_or_default()

@@ -1,4 +1,5 @@
-//! A component as registries and other tools know it: the Wasm OCI artifact of the CNCF (<https://tag-runtime.cncf.io/wgs/wasm/deliverables/wasm-oci-artifact/>).
+//! The standard registry format for a component: the CNCF Wasm OCI artifact
+//! (<https://tag-runtime.cncf.io/wgs/wasm/deliverables/wasm-oci-artifact/>).
 
 use crate::cli::inspect::describe::{Interface, describe};
 use crate::cli::pack::Unusable;
@@ -9,9 +10,10 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The component itself.
+/// Media type of the component layer.
 pub const WASM: &str = "application/wasm";
-/// The layer types under which tools store a component. The first is the standard one; wasm-to-oci, Spin and older versions of wash use others.
+/// The layer types under which tools store a component. The first is the standard one; wasm-to-oci,
+/// Spin and older versions of wash use others.
 const LAYERS: [&str; 5] = [
     WASM,
     "application/vnd.wasm.content.layer.v1+wasm",
@@ -19,13 +21,14 @@ const LAYERS: [&str; 5] = [
     "application/vnd.bytecodealliance.wasm.component.layer.v0+wasm",
     "application/vnd.w3c.wasm.module.v1+wasm",
 ];
-/// What it needs and offers.
+/// Media type of the config blob, which lists imports and exports.
 const CONFIG: &str = "application/vnd.wasm.config.v0+json";
 
-/// The artifact of the component in `bytes`, which was read from `path`. The same component gives the same artifact.
+/// Builds the artifact for the component in `bytes`, which was read from `path`. The result is
+/// reproducible.
 ///
 /// # Errors
-/// It is no component.
+/// The bytes are not a component.
 pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
     let description = describe(path, &bytes)?;
     let names = |interfaces: &[Interface]| -> Vec<String> {
@@ -36,7 +39,7 @@ pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
     };
     let layer = Descriptor::new(WASM, &bytes);
     let config = json!({
-        // It has to have one, and the same component is the same whenever it is packed.
+        // The field is required, and a fixed date keeps the artifact reproducible.
         "created": "1970-01-01T00:00:00Z",
         "architecture": "wasm",
         "os": "wasip2",
@@ -60,10 +63,10 @@ pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
     })
 }
 
-/// The layer that holds the component; none if the manifest is that of an application.
+/// Returns the layer that holds the component, or `None` if the manifest describes an application.
 ///
 /// # Errors
-/// It has no component, or several.
+/// The manifest has no component, or several.
 pub fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, Unusable> {
     if manifest.is_application() {
         return Ok(None);

@@ -1,4 +1,5 @@
-//! What an application is once it is packed: its cluster file, and beside it one folder with everything that the file names.
+//! The layout of a packed application: its cluster file, plus one directory with every file that it
+//! references.
 
 use super::Unusable;
 use crate::config::{ClusterName, Config, ConfigError};
@@ -9,25 +10,28 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Its cluster file.
+/// Name of the cluster file.
 pub const CLUSTER_FILE: &str = "cluster.toml";
-/// The folder with all other files. No host can have such a name, whose folder would be beside it.
+/// The directory with all other files. It is not a valid host name, so it cannot collide with a
+/// host's directory.
 pub const PARTS: &str = "cluster.d";
 
-/// An application that needs nothing but this program.
+/// A self-contained application.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Application {
-    /// The cluster file. Relative paths in it begin where the application is unpacked.
+    /// The cluster file. Its relative paths start at the directory into which the application is
+    /// unpacked.
     pub text: String,
-    /// All other files by their path from there, which begins with [`PARTS`]. A path that ends with `/` is an empty folder.
+    /// All other files by relative path, which starts with [`PARTS`]. A path that ends with `/` is
+    /// an empty directory.
     pub files: BTreeMap<String, Bytes>,
 }
 
 impl Application {
-    /// An application of these files.
+    /// Creates an application from these files.
     ///
     /// # Errors
-    /// One would be elsewhere than in its folder.
+    /// A path is outside [`PARTS`] or conflicts with another.
     pub fn new(text: String, files: BTreeMap<String, Bytes>) -> Result<Self, Unusable> {
         for name in files.keys() {
             let mut parts = name.strip_suffix('/').unwrap_or(name).split('/');
@@ -50,10 +54,10 @@ impl Application {
         Ok(Self { text, files })
     }
 
-    /// Its cluster file as it is read in `folder`, where the application is or could be unpacked.
+    /// Parses the cluster file as if the application were unpacked in `folder`.
     ///
     /// # Errors
-    /// Something in it is wrong; the places are in `archive`, which people have.
+    /// The file is invalid. Positions refer to `archive`, which is the user's file.
     pub fn config(&self, archive: &Path, folder: &Path) -> Result<Config, ConfigError> {
         self.read(archive)?;
         let mut config = self.read(&folder.join(CLUSTER_FILE))?;
@@ -61,10 +65,11 @@ impl Application {
         Ok(config)
     }
 
-    /// The folder of the application in `archive` unless another one is named: beside it, called as the cluster. So the next version finds what this one kept.
+    /// Returns the default directory for the application in `archive`: next to the archive and
+    /// named after the cluster. The next version therefore finds this version's data.
     ///
     /// # Errors
-    /// Something in its cluster file is wrong.
+    /// The cluster file is invalid.
     pub fn home(&self, archive: &Path) -> Result<PathBuf, ConfigError> {
         Ok(home(archive, &self.read(archive)?.cluster.name))
     }
@@ -73,15 +78,16 @@ impl Application {
         Config::read(path, |_| Ok(self.text.clone()))
     }
 
-    /// Writes its files into `folder`, the cluster file last. What is there and the same is left alone.
+    /// Writes the files into `folder`, the cluster file last. Existing identical files are not
+    /// rewritten.
     ///
     /// # Errors
-    /// The file that cannot be written, and why.
+    /// Returns the file that cannot be written, and the cause.
     pub fn unpack(&self, folder: &Path, disk: &dyn Disk) -> Result<(), (PathBuf, io::Error)> {
         self.write(folder, Durability::Synced, disk)
     }
 
-    /// The same, with the choice not to wait for the disk.
+    /// Like [`Self::unpack`], but can skip the fsync.
     pub(super) fn write(
         &self,
         folder: &Path,

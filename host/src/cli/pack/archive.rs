@@ -1,21 +1,21 @@
-//! The tar format, as far as a packed application needs it: plain files, in memory.
+//! The subset of tar that a packed application needs: plain files, in memory.
 //!
-//! What is written depends on names and contents alone. What is read comes from anybody: lengths are compared with what is there before anything is
-//! taken, nothing is copied, and nothing is written anywhere.
+//! The output depends only on names and contents. The input is untrusted: every length is checked
+//! against the available bytes before use, nothing is copied, and nothing is written to disk.
 
 use super::Unusable;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
-/// Everything in an archive takes whole blocks.
+/// Headers and contents are padded to whole blocks.
 const BLOCK: usize = 512;
-/// Files and folders of an archive.
+/// Maximum number of files and directories in an archive.
 const ENTRIES_MAX: usize = 20_000;
 
-/// The kind of a GNU entry whose content is the name of the next entry.
+/// The type flag of a GNU entry whose content is the name of the next entry.
 const LONG_NAME: u8 = b'L';
 
-/// Where the fields of a header are (POSIX.1-1988, "ustar").
+/// Offsets of the header fields (POSIX.1-1988, "ustar").
 mod field {
     use std::ops::Range;
 
@@ -31,12 +31,12 @@ mod field {
     pub const PREFIX: Range<usize> = 345..500;
 }
 
-/// Format and its version.
+/// Format magic and version.
 const MAGIC: &[u8] = b"ustar\x0000";
-/// What GNU's own format has there instead, which has no prefix of names.
+/// The part of the magic shared with GNU's format, which has no name prefix field.
 const MAGIC_BEGINS: &[u8] = b"ustar";
 
-/// Whether this begins as an archive does.
+/// Returns whether the bytes start with a tar header.
 #[must_use]
 pub fn is_archive(bytes: &[u8]) -> bool {
     bytes
@@ -44,7 +44,7 @@ pub fn is_archive(bytes: &[u8]) -> bool {
         .is_some_and(|magic| magic.starts_with(MAGIC_BEGINS))
 }
 
-/// An archive of files. A name that ends with `/` is a folder.
+/// Builds an archive. A name that ends with `/` is a directory.
 #[must_use]
 pub fn write<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Vec<u8> {
     let mut archive = Vec::new();
@@ -61,7 +61,7 @@ pub fn write<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Vec<u8
         }
         add(&name[..name.len().min(field::NAME.len())], kind, content);
     }
-    // Two empty blocks are the end.
+    // Two empty blocks mark the end.
     archive.resize(archive.len() + 2 * BLOCK, 0);
     archive
 }
@@ -82,7 +82,7 @@ fn header(name: &[u8], kind: u8, bytes: usize) -> [u8; BLOCK] {
     put(field::USER.start, b"0000000\0");
     put(field::GROUP.start, b"0000000\0");
     put(field::SIZE.start, format!("{bytes:011o}\0").as_bytes());
-    // No time of its own: packed again, the same is the same.
+    // A zero timestamp keeps the archive reproducible.
     put(field::TIME.start, b"00000000000\0");
     put(field::KIND, &[kind]);
     put(field::MAGIC.start, MAGIC);
@@ -91,24 +91,25 @@ fn header(name: &[u8], kind: u8, bytes: usize) -> [u8; BLOCK] {
     header
 }
 
-/// The sum of a header's bytes, its own field counted as spaces.
+/// Returns a header's checksum, counting the checksum field as spaces.
 fn sum(header: &[u8]) -> u64 {
     let others = header.iter().enumerate();
     let others = others.filter(|(at, _)| !field::SUM.contains(at));
     others.map(|(_, byte)| u64::from(*byte)).sum::<u64>() + 8 * u64::from(b' ')
 }
 
-/// The files of an archive by name.
+/// Returns the files of an archive by name.
 ///
 /// # Errors
-/// It is cut off or damaged, or has what a packed application has not: links, devices, names that lead elsewhere, a name twice.
+/// The archive is truncated or corrupt, or contains something not allowed in a packed application:
+/// links, devices, escaping paths or duplicate names.
 pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
     let mut files = read_with_folders(archive, ENTRIES_MAX)?;
     files.retain(|name, _| !name.ends_with('/'));
     Ok(files)
 }
 
-/// The same with its folders, whose names end with `/`.
+/// Like [`read`], but includes directories, whose names end with `/`.
 ///
 /// # Errors
 /// See [`read`].
@@ -149,7 +150,8 @@ pub fn read_with_folders(
             }
             b'5' => drop(files.insert(format!("{name}/"), Bytes::new())),
             LONG_NAME => long_name = Some(text(&archive[content])?),
-            // Times, owners and attributes of what follows: of no interest unless they rename it.
+            // Extended headers hold times, owners and attributes. Ignore them unless they rename an
+            // entry.
             b'x' | b'g' if !renames(&archive[content.clone()]) => {}
             b'x' | b'g' | b'K' => {
                 return Err(Unusable::new("it has names longer than 100 bytes"));
@@ -167,13 +169,13 @@ pub fn read_with_folders(
     )))
 }
 
-/// Whether an extended header has another name, length or target for what follows.
+/// Returns whether an extended header overrides the name, size or link target of an entry.
 fn renames(extended: &[u8]) -> bool {
     let has = |key: &[u8]| extended.windows(key.len()).any(|found| found == key);
     has(b" path=") || has(b" size=") || has(b" linkpath=")
 }
 
-/// A text that ends with its field or at a zero byte.
+/// Reads a string that ends at a NUL byte or at the end of its field.
 fn text(field: &[u8]) -> Result<String, Unusable> {
     let end = field.iter().position(|byte| *byte == 0);
     let text = std::str::from_utf8(&field[..end.unwrap_or(field.len())]);
@@ -192,11 +194,11 @@ fn name(header: &[u8]) -> Result<String, Unusable> {
     Ok(name)
 }
 
-/// The name as a path inside the archive.
+/// Normalizes a name, refusing paths that escape the archive.
 fn inside(name: String) -> Result<String, Unusable> {
     let shown = name.strip_prefix("./").unwrap_or(&name);
     let is_inside = |part: &str| part != ".." && part != ".";
-    // A folder's name ends with a slash.
+    // A directory's name ends with a slash.
     let inner = shown.strip_suffix('/').unwrap_or(shown);
     match inner.is_empty() || (!inner.starts_with('/') && inner.split('/').all(is_inside)) {
         true => Ok(inner.to_owned()),
@@ -204,7 +206,7 @@ fn inside(name: String) -> Result<String, Unusable> {
     }
 }
 
-/// A number as headers have it: octal digits between spaces, to a zero byte.
+/// Parses a header number: octal digits padded with spaces or NUL bytes.
 fn octal(field: &[u8]) -> Option<u64> {
     let text = std::str::from_utf8(field).ok()?;
     let digits = text.trim_matches(|c| c == ' ' || c == '\0');
@@ -277,7 +279,7 @@ mod tests {
             set(field::SIZE.start, b"77777777777"),
             expect!["a/b is longer than the archive"],
         );
-        // GNU's way of writing numbers that do not fit.
+        // GNU's base-256 encoding for large numbers.
         check(
             set(
                 field::SIZE.start,

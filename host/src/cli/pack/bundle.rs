@@ -1,18 +1,22 @@
-//! The folders of services as one layer of an image: a tar archive. A manifest has no room for a layer per file of a large site.
+//! Bundles the services' directories into one image layer, a tar archive. A manifest is too small
+//! for one layer per file of a large site.
 
 use super::{Unusable, archive};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
-/// The media type of that layer. It has no title, so versions that do not know it refuse the image.
+/// Media type of the bundle layer. The layer has no title, so versions that do not support it
+/// refuse the image.
 pub const BUNDLE: &str = "application/vnd.bookshop.files.v1.tar";
 
-/// Up to this many files keep a layer each, which registries deduplicate and all released versions read.
+/// Up to this many files get one layer each, which registries can deduplicate and all released
+/// versions can read.
 const LAYERS_MAX: usize = 256;
 
 type Files = BTreeMap<String, Bytes>;
 
-/// Splits the files of an application into those with a layer of their own, and the bundle of the others if one is needed.
+/// Splits an application's files into those with their own layer and, if needed, a bundle of the
+/// rest.
 pub fn split(files: &Files) -> (Files, Option<Bytes>) {
     let is_in_folder = |name: &str| name.matches('/').count() > 1;
     let all = files.clone().into_iter();
@@ -26,11 +30,11 @@ pub fn split(files: &Files) -> (Files, Option<Bytes>) {
     (single, Some(bundle.into()))
 }
 
-/// The files and empty folders of a bundle.
+/// Returns the files and empty directories of a bundle.
 ///
 /// # Errors
-/// It is damaged.
+/// The bundle is corrupt.
 pub fn read(bundle: &Bytes) -> Result<Files, Unusable> {
-    // Its size bounds the number of entries.
+    // The bundle's size bounds the number of entries.
     archive::read_with_folders(bundle, usize::MAX)
 }

@@ -1,4 +1,5 @@
-//! Where `--output` leads: a file that is replaced atomically, standard output, or a pipe or device that is written in place.
+//! The target of `--output`: a file that is replaced atomically, standard output, or a pipe or
+//! device that is written in place.
 
 use crate::cli::failure::Failure;
 use crate::cli::output;
@@ -12,16 +13,16 @@ use std::path::Path;
 pub struct Destination<'a>(&'a Path);
 
 impl<'a> Destination<'a> {
-    /// `-` is standard output.
+    /// Creates a destination. `-` is standard output.
     #[must_use]
     pub fn new(path: &'a Path) -> Self {
         Self(path)
     }
 
-    /// Writes `content` there.
+    /// Writes `content` to the destination.
     ///
     /// # Errors
-    /// It is a terminal, or cannot be written.
+    /// The destination is a terminal, or cannot be written.
     pub fn write(&self, content: &[u8], os: &Os) -> Result<(), Failure> {
         let path = self.0;
         let is_standard = stream::is_standard_output(path);
@@ -35,14 +36,15 @@ impl<'a> Destination<'a> {
                 stream.write_all(content)?;
                 stream.flush()
             }),
-            // A symbolic link stays, and its target is replaced.
+            // Keep a symbolic link and replace its target.
             false => os.disk.write_atomic(&resolved(path), content),
         };
         written
             .map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))
     }
 
-    /// Prints the result of the command, as `json` if that is given. It goes to standard error if the content went to standard output.
+    /// Prints the command's result, as `json` if given. Uses standard error if the content went to
+    /// standard output.
     ///
     /// # Errors
     /// Standard output is closed.

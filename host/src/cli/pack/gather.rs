@@ -1,4 +1,4 @@
-//! Finds all that a cluster file names, and makes an application of it.
+//! Collects every file that a cluster file references into an application.
 
 use super::Application;
 use super::application::PARTS;
@@ -19,13 +19,13 @@ use std::path::Path;
 
 type Files = BTreeMap<String, Bytes>;
 
-/// The application that a cluster file describes, with the components that are built now.
+/// Returns the application that a cluster file describes, with its currently built components.
 ///
 /// # Errors
-/// Something that it names is missing, no component, or too large.
+/// A referenced file is missing, too large, or not a component.
 pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, Failure> {
     let target = build::target(config);
-    // Says what is missing, and what to do about it.
+    // Reports missing components with a suggested fix.
     digests(config, &target, os).map_err(|error| Failure::operation(&error))?;
     let (mut files, mut parts) = (Files::new(), BTreeMap::new());
     let protected = Protected::of(config);
@@ -46,10 +46,11 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
     Application::new(text, files).map_err(|error| Failure::operation(&error))
 }
 
-/// Refuses an archive with files that `pack` refuses or leaves out. Released versions packed them.
+/// Refuses an archive with files that `pack` now refuses or omits. Released versions packed such
+/// files.
 ///
 /// # Errors
-/// It has such a file, or cannot be opened.
+/// The archive contains such a file, or cannot be opened.
 pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Result<(), Failure> {
     let refusal = |reason: &str| {
         Failure::failed(format!(
@@ -73,7 +74,7 @@ pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Resul
     Ok(())
 }
 
-/// Where the component of a service is, or another file of it.
+/// Returns the path of a service's component or other file within the application.
 #[must_use]
 pub fn part(service: &ServiceName, ending: &str) -> String {
     format!("{PARTS}/{service}.{ending}")
@@ -99,7 +100,8 @@ fn parts_of(
         ..Parts::default()
     };
     files.insert(parts.wasm.clone(), code);
-    // Named by what they contain: a host that runs another version of them must not take these for its own.
+    // Name the files by content, so that a host running another version cannot mistake them for its
+    // own.
     if service.surroundings.stdin.is_some() {
         let digest = digest(&given.stdin);
         let path = format!("{PARTS}/{name}-{}.stdin", short_digest(&digest));
@@ -134,7 +136,8 @@ fn parts_of(
     Ok(parts)
 }
 
-/// Collects the files and empty folders of a folder, by their paths from there. `None` if a host would count more than `left` for them.
+/// Collects a directory's files and empty directories by relative path. Returns `None` if their
+/// size, as counted by a host, exceeds `left`.
 fn walk(folder: &Folder, path: &str, files: &mut Files, left: &mut u64) -> Option<()> {
     *left = left.checked_sub(ENTRY_BYTES)?;
     if folder.entries.is_empty() {

@@ -1,6 +1,7 @@
-//! What people name where a cluster file is expected: one, or an application that is packed into a file.
+//! Reads a cluster file argument, which is either a plain cluster file or a packed application.
 //!
-//! A packed application is compared with its digests as a whole before any of it is written, or believed.
+//! A packed application is fully verified against its digests before any part is written or
+//! trusted.
 
 use super::{Application, CLUSTER_FILE, Image};
 use crate::cli::check;
@@ -13,21 +14,22 @@ use bytes::Bytes;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// It is read into memory as a whole: more than any application needs, and less than a machine has.
+/// Size limit. The file is read into memory, so this is above any application's needs and below a
+/// machine's memory.
 pub(super) const BYTES_MAX: u64 = 1 << 30;
 
-/// What was named.
+/// The contents of a cluster file argument.
 pub enum Given {
-    /// A cluster file: its text.
+    /// The text of a cluster file.
     File(String),
     /// A packed application.
     Packed(Application),
 }
 
-/// Reads what is at `path`.
+/// Reads the file at `path`.
 ///
 /// # Errors
-/// It cannot be read, or is damaged or something else.
+/// The file is unreadable, corrupt or of an unsupported type.
 pub fn read(path: &Path, os: &Os) -> Result<Given, ConfigError> {
     if let Ok(Entry::File { bytes }) = os.disk.entry(path)
         && bytes > BYTES_MAX
@@ -53,23 +55,23 @@ pub fn read(path: &Path, os: &Os) -> Result<Given, ConfigError> {
     })
 }
 
-/// A cluster file whose components can be read, wherever it came from.
+/// A cluster file with readable components, whether plain or packed.
 pub struct Opened {
-    /// What was named.
+    /// The path that the user gave.
     pub path: PathBuf,
-    /// The file, read.
+    /// The parsed cluster file.
     pub config: Config,
-    /// Its text.
+    /// The cluster file's text.
     pub text: String,
-    /// Where the components of a packed application are; they go with this.
+    /// Temporary directory with a packed application's components, deleted on drop.
     unpacked: Option<TemporaryFolder>,
 }
 
 impl Opened {
-    /// Opens what is at `path`, which may be a pipe: it is read once.
+    /// Opens `path`. It is read only once, so it may be a pipe.
     ///
     /// # Errors
-    /// See [`read`]; or something in the cluster file is wrong, or there is no room to unpack it.
+    /// See [`read`]. Also fails if the cluster file is invalid or there is no space to unpack.
     pub fn read(path: &Path, os: &Os) -> Result<Self, ConfigError> {
         let application = match read(path, os)? {
             Given::Packed(application) => application,
@@ -91,7 +93,7 @@ impl Opened {
         })?;
         unpack(&application, path, folder.path(), Durability::Unsynced, os)?;
         let mut config = application.config(path, folder.path())?;
-        // Compiled code is kept where the application will run.
+        // Cache compiled code in the directory where the application will run.
         config.keep_in(&application.home(path)?);
         Ok(Self {
             path: path.to_owned(),
@@ -101,14 +103,15 @@ impl Opened {
         })
     }
 
-    /// Whether it was packed, and so says nothing of where hosts keep their data.
+    /// Returns whether the file was packed, in which case it does not specify a data directory.
     #[must_use]
     pub fn is_packed(&self) -> bool {
         self.unpacked.is_some()
     }
 }
 
-/// Puts a packed application where it runs from: into `data`, or else its home. Returns the cluster file there; none if `path` is a cluster file itself.
+/// Unpacks a packed application into `data`, or else into its default directory. Returns the
+/// unpacked cluster file, or `None` if `path` is a plain cluster file.
 ///
 /// # Errors
 /// See [`Opened::read`].

@@ -1,7 +1,9 @@
-//! An application as an OCI artifact: a manifest that names the cluster file and every other file by digest, and their bytes.
+//! An application as an OCI artifact: a manifest that references the cluster file and every other
+//! file by digest, plus their contents.
 //!
-//! In one file it is an OCI image layout in a tar archive (<https://github.com/opencontainers/image-spec>), which registries and their tools know.
-//! Every length and digest is compared before anybody sees a byte of it.
+//! As a single file it is an OCI image layout in a tar archive
+//! (<https://github.com/opencontainers/image-spec>), which registry tools support. Every length and
+//! digest is verified before any content is returned.
 
 use super::bundle::{self, BUNDLE};
 use super::{Application, CLUSTER_FILE, Unusable, archive};
@@ -10,20 +12,20 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What it is an artifact of.
+/// The artifact type.
 const ARTIFACT: &str = "application/vnd.bookshop.application.v1";
 const CLUSTER: &str = "application/vnd.bookshop.cluster.v1+toml";
 const WASM: &str = "application/wasm";
 const OTHER: &str = "application/octet-stream";
-/// What registries call a manifest.
+/// Media type of a manifest.
 pub const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
-/// The configuration of what needs none, and its whole content.
+/// Media type and content of the empty config.
 const EMPTY: (&str, &[u8]) = ("application/vnd.oci.empty.v1+json", b"{}");
 
-/// Where tools write the name of a file, and unpack it to.
+/// The annotation that tools use as a layer's file name.
 const TITLE: &str = "org.opencontainers.image.title";
-/// By which name tools find the manifest in the index.
+/// The annotation by which tools find a manifest in the index.
 const TAG: &str = "org.opencontainers.image.ref.name";
 
 const LAYOUT_FILE: &str = "oci-layout";
@@ -32,10 +34,10 @@ const INDEX_FILE: &str = "index.json";
 const BLOBS: &str = "blobs/sha256/";
 const SHA256: &str = "sha256:";
 
-/// A manifest has a line for each file.
+/// Size limit for a manifest, which has one entry per file.
 pub const MANIFEST_BYTES_MAX: usize = 4 << 20;
 
-/// Bytes by what they are.
+/// An OCI content descriptor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Descriptor {
@@ -46,7 +48,7 @@ pub struct Descriptor {
     pub annotations: BTreeMap<String, String>,
 }
 
-/// What an artifact consists of.
+/// An OCI image manifest.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Manifest {
@@ -66,15 +68,16 @@ struct Index {
     manifests: Vec<Descriptor>,
 }
 
-/// A manifest and the bytes that it names.
+/// A manifest and the blobs that it references.
 pub struct Image {
     pub manifest: Bytes,
-    /// By digest, with the algorithm before it.
+    /// Blobs by digest, including the algorithm prefix.
     pub blobs: BTreeMap<String, Bytes>,
 }
 
 impl Manifest {
-    /// The manifest of a kind of artifact, or one that its configuration tells.
+    /// Creates a manifest. Without `artifact`, the config's media type identifies the artifact
+    /// type.
     pub fn new(artifact: Option<&str>, config: Descriptor, layers: Vec<Descriptor>) -> Self {
         Self {
             schema_version: 2,
@@ -85,21 +88,21 @@ impl Manifest {
         }
     }
 
-    /// Reads one that anybody may have written.
+    /// Parses an untrusted manifest.
     ///
     /// # Errors
-    /// It is none.
+    /// The text is not a valid manifest.
     pub fn parse(text: &[u8]) -> Result<Self, Unusable> {
         parsed("the manifest", text)
     }
 
-    /// The bytes by whose digest it is known.
+    /// Serializes the manifest. Its digest is computed over these bytes.
     #[must_use]
     pub fn to_json(&self) -> Bytes {
         json(self)
     }
 
-    /// Whether it is that of an application.
+    /// Returns whether the manifest describes an application.
     #[must_use]
     pub fn is_application(&self) -> bool {
         self.layers.iter().any(|layer| layer.media_type == CLUSTER)
@@ -107,7 +110,7 @@ impl Manifest {
 }
 
 impl Descriptor {
-    /// What describes `content`.
+    /// Creates the descriptor for `content`.
     #[must_use]
     pub fn new(media_type: &str, content: &[u8]) -> Self {
         Self {
@@ -123,7 +126,7 @@ impl Descriptor {
         self
     }
 
-    /// The bytes that this describes, of all that there are.
+    /// Finds and verifies the described blob.
     fn find(&self, blobs: &BTreeMap<String, Bytes>) -> Result<Bytes, Unusable> {
         let Self { digest, size, .. } = self;
         let blob = blobs.get(digest);
@@ -135,14 +138,14 @@ impl Descriptor {
     }
 }
 
-/// The digest of bytes as registries write it.
+/// Returns the digest of `content` in registry format.
 #[must_use]
 pub fn digest(content: &[u8]) -> String {
     format!("{SHA256}{}", component::digest(content))
 }
 
 impl Image {
-    /// The image of an application.
+    /// Builds the image of an application.
     #[must_use]
     pub fn of(application: &Application) -> Self {
         let mut blobs = BTreeMap::new();
@@ -169,16 +172,17 @@ impl Image {
         }
     }
 
-    /// The digest by which registries know it.
+    /// Returns the digest that identifies the image in registries.
     #[must_use]
     pub fn digest(&self) -> String {
         digest(&self.manifest)
     }
 
-    /// The application in the image.
+    /// Extracts the application.
     ///
     /// # Errors
-    /// It is another thing, or not whole, or has files elsewhere than an application does.
+    /// The image is not an application, is incomplete, or has files outside the application's
+    /// layout.
     pub fn application(&self) -> Result<Application, Unusable> {
         let manifest = Manifest::parse(&self.manifest)?;
         let mut text = None;
@@ -209,7 +213,7 @@ impl Image {
         Application::new(text, files)
     }
 
-    /// An upper bound of the size of [`Self::to_archive`].
+    /// Returns an upper bound for the size of [`Self::to_archive`].
     #[must_use]
     pub fn archive_bytes_max(&self) -> u64 {
         /// The header and padding of an entry; also enough for the index.
@@ -218,7 +222,7 @@ impl Image {
         (blobs.map(|blob| blob.len() + AROUND).sum::<usize>() + 3 * AROUND) as u64
     }
 
-    /// The image as one file.
+    /// Serializes the image as one tar file.
     #[must_use]
     pub fn to_archive(&self) -> Vec<u8> {
         let descriptor = Descriptor::new(MANIFEST, &self.manifest).annotated(TAG, "latest");
@@ -242,10 +246,10 @@ impl Image {
         )
     }
 
-    /// The image in one file.
+    /// Reads an image from a tar file.
     ///
     /// # Errors
-    /// It is damaged, no image layout, or has several images.
+    /// The archive is corrupt, is not an image layout, or has several images.
     pub fn from_archive(archive: &Bytes) -> Result<Self, Unusable> {
         let mut blobs = BTreeMap::new();
         let mut index = None;
@@ -307,7 +311,7 @@ mod tests {
         assert_eq!(archive, other.to_archive());
         let read = Image::from_archive(&archive.into()).expect("it is whole");
         assert_eq!(read.application().expect("it is one"), application());
-        // What two services share is in it once.
+        // Content shared by two services is stored once.
         assert_eq!(one.blobs.len(), 3);
     }
 

@@ -1,6 +1,8 @@
-//! `bookshop-host pack`: an application in one file, which `run`, `apply`, `check` and `inspect` take in the place of a cluster file.
+//! `bookshop-host pack`: packs an application into one file, which `run`, `apply`, `check` and
+//! `inspect` accept in place of a cluster file.
 //!
-//! [`Application`] is what is packed, [`image`] its form, [`gather`] finds its parts, and [`given`] reads whatever people name: a cluster file or this.
+//! [`Application`] is the content, [`image`] is the format, [`gather`] collects the files, and
+//! [`given`] reads either a cluster file or a packed application.
 
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
@@ -34,43 +36,46 @@ pub struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
-    /// The file to write, or - for standard output; by default the name of the cluster with `.tar`, in this folder
+    /// Output file, or - for standard output; defaults to the cluster name plus `.tar`, in the
+    /// current directory
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Machines of its hosts, in the order of the file, by the names at which they find one another: for containers. Each further machine gets a host without replicas
+    /// For containers: the network names of the hosts' machines, in cluster file order. Each
+    /// additional machine gets a host without replicas
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     machines: Vec<String>,
-    /// Print what was written as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
 
-/// Why what was given cannot be used. Displays as a part of a sentence that names it.
+/// The reason why an input is unusable. Displayed after a prefix that names the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Unusable(String);
 
 impl Unusable {
-    /// For this reason.
+    /// Creates the error from a reason.
     pub fn new(reason: impl Into<String>) -> Self {
         Self(reason.into())
     }
 }
 
-/// What was written.
+/// The command's JSON output.
 #[derive(Debug, Serialize)]
 struct Packed {
     file: PathBuf,
-    /// By which registries know it.
+    /// The digest that identifies the application in registries.
     digest: String,
     bytes: u64,
     services: usize,
 }
 
-/// Builds what is stale, and packs it.
+/// Builds stale components and packs the application.
 ///
 /// # Errors
-/// The cluster file is wrong, a component cannot be built or read, or the file cannot be written.
+/// The cluster file is invalid, a component cannot be built or read, or the output cannot be
+/// written.
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let (config, image) = image_of(&arguments.config, &arguments.machines, os).await?;
     let archive = image.to_archive();
@@ -92,10 +97,11 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     destination.report(&line, arguments.json.then_some(&packed))
 }
 
-/// The cluster file at `path`, and the image of its application. What is stale is built.
+/// Builds stale components, then returns the cluster file at `path` and the image of its
+/// application.
 ///
 /// # Errors
-/// As of [`run`].
+/// See [`run`].
 pub async fn image_of(
     path: &Path,
     machines: &[String],
@@ -114,7 +120,7 @@ pub async fn image_of(
     }
     let mut application = gather::application(&opened.config, &opened.text, os)?;
     application.text = placed(&application.text, machines).expect("it was read before");
-    // What is wrong with the names of machines is said here, and not where it is to run.
+    // Report invalid machine names now instead of at deployment.
     application.config(path, path)?;
     let image = Image::of(&application);
     let bytes = image.archive_bytes_max();

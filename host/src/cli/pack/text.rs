@@ -1,24 +1,26 @@
-//! The cluster file as it is packed: as its author wrote it, comments included, with paths that lead to what is packed with it.
+//! Rewrites a cluster file for packing. Comments and formatting are preserved, and paths point to
+//! the packed files.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use toml_edit::{Array, DocumentMut, Item, Table, TableLike, TomlError, Value};
 
-/// Where the parts of a service are in the application.
+/// Paths of a service's files within the application.
 #[derive(Debug, Default)]
 pub struct Parts {
-    /// Its component.
+    /// The component.
     pub wasm: String,
-    /// The folder that it reads.
+    /// The directory that the service reads.
     pub files: Option<String>,
-    /// Its standard input.
+    /// The service's standard input.
     pub stdin: Option<String>,
 }
 
-/// The text for an application with these parts, by service. Everything that it keeps is in the folder in which it is unpacked, the certificates among it.
+/// Rewrites the text to use these per-service paths. All data, including certificates, goes in the
+/// directory into which the application is unpacked.
 ///
 /// # Errors
-/// It is not TOML.
+/// The text is not valid TOML.
 pub fn packed(text: &str, parts: &BTreeMap<String, Parts>) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
     if let Some(cluster) = table(document.get_mut("cluster")) {
@@ -33,7 +35,7 @@ pub fn packed(text: &str, parts: &BTreeMap<String, Parts>) -> Result<String, Tom
             let (Some(parts), Some(service)) = (parts.get(name.get()), table(Some(service))) else {
                 continue;
             };
-            // Built already, perhaps by tools that other machines do not have.
+            // The component is already built, perhaps with tools that other machines lack.
             service.remove("build");
             put(service, "wasm", &parts.wasm);
             for (key, path) in [("files", &parts.files), ("stdin", &parts.stdin)] {
@@ -46,10 +48,11 @@ pub fn packed(text: &str, parts: &BTreeMap<String, Parts>) -> Result<String, Tom
     Ok(document.to_string())
 }
 
-/// The text with other addresses of its hosts: those that `address` has for a host, by its place in the file, and one of `keys`.
+/// Rewrites the hosts' addresses. `address` receives a host's index in the file and one of `keys`,
+/// and returns the new address.
 ///
 /// # Errors
-/// It is not TOML.
+/// The text is not valid TOML.
 pub fn addressed(
     text: &str,
     keys: &[&str],
@@ -69,11 +72,12 @@ pub fn addressed(
     Ok(document.to_string())
 }
 
-/// The text with its hosts on these machines, one on each: a host has the first part of that name, is found there by the others, and listens on all addresses, at
-/// the ports of the first host. Further machines get new hosts; replicas stay on those of the text.
+/// Rewrites the text to place one host on each machine. A host is named after the first label of
+/// its machine's name, and peers reach it at that name. It listens on all addresses, using the
+/// first host's ports. Additional machines get new hosts, and replicas stay on the original ones.
 ///
 /// # Errors
-/// It is not TOML.
+/// The text is not valid TOML.
 pub fn placed(text: &str, machines: &[String]) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
     add_hosts(&mut document, machines.len());
@@ -121,7 +125,7 @@ pub fn placed(text: &str, machines: &[String]) -> Result<String, TomlError> {
     Ok(document.to_string())
 }
 
-/// Adds hosts without a name until there are `count`.
+/// Adds unnamed hosts until there are `count`.
 fn add_hosts(document: &mut DocumentMut, count: usize) {
     let hosts = document
         .get_mut("host")
@@ -139,7 +143,8 @@ fn add_hosts(document: &mut DocumentMut, count: usize) {
         put(&mut host, "admin", &format!("127.0.0.1:{port}"));
         hosts.push(host);
     }
-    // On all hosts there would be more replicas than the text says.
+    // Pin replicated services to the original hosts. Otherwise they would exceed their replica
+    // count.
     for kind in ["service", "store"] {
         let sections = table(document.get_mut(kind))
             .into_iter()
@@ -153,12 +158,12 @@ fn add_hosts(document: &mut DocumentMut, count: usize) {
     }
 }
 
-/// The table, if that is what it is.
+/// Returns the item as a table, if it is one.
 pub fn table(item: Option<&mut Item>) -> Option<&mut dyn TableLike> {
     item.and_then(Item::as_table_like_mut)
 }
 
-/// Sets a text, and leaves the comment beside it.
+/// Sets a string value, preserving its comment.
 fn put(table: &mut dyn TableLike, key: &str, text: &str) {
     let mut value = Value::from(text);
     match table.get_mut(key) {

@@ -1,26 +1,29 @@
-//! A backup that can be read only once: kept in a file while it is restored, since it is compared with its checksums before anything begins with it.
+//! Spools a backup from a stream to a file, because its checksums must be verified before the
+//! restore starts.
 
 use crate::cli::failure::Failure;
 use crate::os::{Os, stream};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-/// The file, below the data root: there must be room for what the hosts are about to keep, so there is about as much for this.
+/// Name of the file in the data directory. That disk must have space for the restored data, which
+/// is about the same size.
 const FILE: &str = "received.backup";
-/// Read and written at once.
+/// Copy buffer size.
 const PART_BYTES: usize = 1 << 20;
 
-/// The file, which goes with this.
+/// The spool file, deleted on drop.
 pub struct Received {
     path: PathBuf,
     os: Os,
 }
 
 impl Received {
-    /// Keeps what comes from `backup` below `data`, if that is standard input or a pipe; none if it is a file.
+    /// Spools `backup` into `data` if it is standard input or a pipe. Returns `None` for a regular
+    /// file.
     ///
     /// # Errors
-    /// It cannot be read, or there is no room.
+    /// The stream cannot be read, or the disk is full.
     pub fn of(backup: &Path, data: &Path, os: &Os) -> Result<Option<Self>, Failure> {
         if !stream::is_stream(backup) {
             return Ok(None);
@@ -34,7 +37,7 @@ impl Received {
             path: data.join(FILE),
             os: os.clone(),
         };
-        // One that was left when a restore was killed.
+        // Remove the leftover of a killed restore.
         let _ = os.blocks.remove(&received.path);
         match received.copy(backup, data) {
             Ok(()) => Ok(Some(received)),
@@ -46,7 +49,7 @@ impl Received {
         }
     }
 
-    /// Where it is.
+    /// Returns the file's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -71,7 +74,7 @@ impl Received {
 
 impl Drop for Received {
     fn drop(&mut self) {
-        // What cannot be removed takes room, and the next one replaces it.
+        // A leftover file only wastes space, and the next restore replaces it.
         let _ = self.os.blocks.remove(&self.path);
     }
 }

@@ -1,16 +1,18 @@
-//! `bookshop-host status --field PATH`: one value of the status, for scripts that need no more.
+//! `bookshop-host status --field PATH`: prints one value of the status, for scripts.
 //!
-//! A path goes through the JSON of `status --json`. Items of a list are called by their name, and `*` is all of them.
+//! The path navigates the JSON of `status --json`. List items are selected by name, and `*` selects
+//! all of them.
 
 use serde_json::Value;
 
-/// What items of lists are called by: hosts and services by their own name, groups by their service, replicas by their host.
+/// Fields that name list items: `name` for hosts and services, `service` for groups, and `host` for
+/// replicas.
 const NAMES: [&str; 3] = ["name", "service", "host"];
 
-/// The values at `path`, one line each: texts as they are, everything else as JSON.
+/// Returns the values at `path`, one per line: strings unquoted, everything else as JSON.
 ///
 /// # Errors
-/// There is no such value, or none now: what there is instead, in words.
+/// The path does not exist or its value is null. The message lists the alternatives.
 pub fn lines(status: &Value, path: &str) -> Result<String, String> {
     let mut found = vec![status];
     let mut way = "the status".to_owned();
@@ -35,7 +37,7 @@ pub fn lines(status: &Value, path: &str) -> Result<String, String> {
     Ok(lines.collect::<Result<Vec<String>, String>>()?.join("\n"))
 }
 
-/// What a part of a path leads to.
+/// Returns the values that one path segment selects.
 fn below<'a>(value: &'a Value, part: &str) -> Vec<&'a Value> {
     match value {
         Value::Array(items) => items
@@ -46,7 +48,7 @@ fn below<'a>(value: &'a Value, part: &str) -> Vec<&'a Value> {
     }
 }
 
-/// The parts that lead on from a value.
+/// Returns the valid path segments below a value.
 fn parts(value: &Value) -> Vec<&str> {
     match value {
         Value::Array(items) => items.iter().filter_map(name).collect(),
@@ -97,7 +99,7 @@ mod tests {
         );
     }
 
-    /// A script that got an empty text would go on with it.
+    /// Empty output would let a script continue with a missing value.
     #[test]
     fn what_is_not_there_is_an_error() {
         check(

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 pub struct Arguments {
     #[command(flatten)]
     place: Place,
-    /// Only this host; otherwise all hosts of the file
+    /// Check only this host; defaults to all hosts in the file
     #[arg(long, value_name = "NAME", value_parser = str::parse::<HostName>)]
     host: Option<HostName>,
     /// Print the findings as JSON
@@ -26,19 +26,19 @@ pub struct Arguments {
     json: bool,
 }
 
-/// What was found on all hosts.
+/// Findings for all hosts.
 #[derive(Debug, Serialize)]
 struct Audit {
     ok: bool,
     hosts: Vec<HostAudit>,
 }
 
-/// What was found on a host.
+/// Findings for one host.
 #[derive(Debug, Serialize)]
 struct HostAudit {
     host: String,
     folder: PathBuf,
-    /// Whether there is anything at all.
+    /// Whether the host has no data.
     is_empty: bool,
     log: Option<LogAudit>,
     state_file_bytes: Option<u64>,
@@ -46,47 +46,48 @@ struct HostAudit {
     problems: Vec<Problem>,
 }
 
-/// What was found in a log.
+/// Findings for a write-ahead log.
 #[derive(Debug, Serialize)]
 struct LogAudit {
     segments: usize,
-    /// The length of all files.
+    /// Total size of all segment files.
     bytes: u64,
-    /// What the next start has to read.
+    /// Bytes that the next start must read.
     used_bytes: u64,
-    /// What the next start will cut off: a crash left it, and nobody was told that it was durable.
+    /// Size of the torn tail that the next start will truncate. A crash left it, and it was never
+    /// acknowledged as durable.
     torn_bytes: u64,
 }
 
-/// What was found of a service.
+/// Findings for one service.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 struct ServiceAudit {
     service: String,
-    /// Entries that were ever applied.
+    /// Total number of applied entries.
     position: u64,
-    /// Those of them that are in the state store.
+    /// Number of those entries that are in the state store.
     checkpoint: u64,
-    /// The service's own keys.
+    /// Number of the service's own keys.
     keys: u64,
-    /// Those and their values in bytes, as `limits.storage` counts them.
+    /// Size of those keys and their values, as counted for `limits.storage`.
     bytes: u64,
     timers: u64,
     messages: u64,
-    /// Idempotency keys that are known.
+    /// Number of known idempotency keys.
     sessions: u64,
 }
 
-/// Checks and prints what it found.
+/// Runs the check and prints the findings.
 ///
 /// # Errors
-/// A host runs, its disk cannot be read, or something is wrong with what it keeps.
+/// A host is running, or its data is unreadable or corrupt.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let names: Vec<&HostName> = match &arguments.host {
         Some(name) => vec![host(&config, name)?],
         None => config.hosts.iter().map(|host| &host.name).collect(),
     };
-    // All are locked before the first is read, so that a running one is known at once.
+    // Lock all directories before reading any, so that a running host is detected immediately.
     let mut folders = Vec::new();
     for name in names {
         folders.push((name, folder(&config, name, os)?));
@@ -159,7 +160,7 @@ impl HostAudit {
     }
 }
 
-/// Counts what a service keeps, and compares it with what its group counts.
+/// Counts a service's data and compares the counts with its group's metadata.
 fn count(service: &Service) -> Result<(ServiceAudit, Vec<String>), String> {
     let (view, meta, position) = service.group.committed();
     let (keys, bytes) = pairs(view, DATA)?;
@@ -186,7 +187,7 @@ fn count(service: &Service) -> Result<(ServiceAudit, Vec<String>), String> {
     Ok((audit, differences))
 }
 
-/// How many pairs there are whose keys begin with a byte, and what they take.
+/// Returns the number and total size of the pairs whose keys start with `prefix`.
 fn pairs(view: &View, prefix: u8) -> Result<(u64, u64), String> {
     let (mut keys, mut bytes) = (0, 0);
     for pair in view.scan(&[prefix], Some(&[prefix + 1]), false) {

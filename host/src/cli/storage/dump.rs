@@ -29,13 +29,13 @@ pub struct Arguments {
     /// The host
     #[arg(long, value_name = "NAME", value_parser = str::parse::<HostName>)]
     host: HostName,
-    /// Only this service; otherwise all that keep something on the host
+    /// Print only this service; defaults to all services with data on the host
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
-    /// Also the entries of the log
+    /// Also print the log entries
     #[arg(long)]
     entries: bool,
-    /// Print at most so many of each kind; of entries the last ones
+    /// Maximum number of items of each kind; for log entries, the last ones
     #[arg(long, value_name = "N", default_value_t = 100)]
     limit: usize,
     /// Print everything as JSON
@@ -43,7 +43,7 @@ pub struct Arguments {
     json: bool,
 }
 
-/// What a host keeps.
+/// A host's data.
 #[derive(Debug, Serialize)]
 struct Dump {
     host: String,
@@ -51,7 +51,7 @@ struct Dump {
     problems: Vec<Problem>,
 }
 
-/// What a service keeps.
+/// A service's data.
 #[derive(Debug, Serialize)]
 struct ServiceDump {
     service: String,
@@ -62,19 +62,19 @@ struct ServiceDump {
     timers: Listed<TimerDump>,
     messages: Listed<MessageDump>,
     sessions: Listed<SessionDump>,
-    /// None if they were not asked for.
+    /// `None` unless requested.
     entries: Option<Listed<EntryDump>>,
 }
 
-/// Some of a number of things.
+/// A possibly truncated list.
 #[derive(Debug, Serialize)]
 struct Listed<T> {
-    /// How many there are.
+    /// Total number of items.
     total: u64,
     shown: Vec<T>,
 }
 
-/// The state as a whole.
+/// Metadata of the whole state.
 #[derive(Debug, Serialize)]
 struct MetaDump {
     time: String,
@@ -102,7 +102,7 @@ struct TimerDump {
 
 #[derive(Debug, Serialize)]
 struct MessageDump {
-    /// Entry and ordinal.
+    /// Log index and ordinal.
     id: String,
     service: String,
     function: String,
@@ -114,7 +114,7 @@ struct MessageDump {
 struct SessionDump {
     /// The first half of the key's SHA-256.
     key_hash: String,
-    /// When it was answered; none if the answer is gone.
+    /// Time of the result. `None` if the result has expired.
     answered: Option<String>,
     answer_bytes: Option<usize>,
 }
@@ -122,11 +122,12 @@ struct SessionDump {
 #[derive(Debug, Serialize)]
 struct EntryDump {
     index: u64,
-    /// The term of the leader that made it.
+    /// The term of the leader that created the entry.
     term: u64,
-    /// `term`: the first entry of a leader, which changes nothing; `members`: a change of the members.
+    /// The entry type. `term` is a leader's first entry, which changes nothing. `members` is a
+    /// membership change.
     kind: &'static str,
-    /// None if nothing ran; so below.
+    /// `None` if no component ran, as for `version`.
     time: Option<String>,
     /// The first bytes of the SHA-256 of the component that ran.
     version: Option<String>,
@@ -135,17 +136,17 @@ struct EntryDump {
 
 #[derive(Debug, Serialize)]
 struct WriteDump {
-    /// What the key is for.
+    /// The kind of key.
     kind: &'static str,
     key: Readable,
-    /// None: it was deleted.
+    /// `None` for a deletion.
     value: Option<Readable>,
 }
 
-/// Prints what a host keeps.
+/// Prints a host's data.
 ///
 /// # Errors
-/// The host runs, keeps nothing of that service, its disk cannot be read, or something that it keeps is not what was written.
+/// The host is running, has no data for that service, or its data is unreadable or corrupt.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let name = host(&config, &arguments.host)?;
@@ -228,7 +229,7 @@ impl ServiceDump {
     }
 }
 
-/// The pairs whose keys begin with a byte.
+/// Lists the pairs whose keys start with `prefix`.
 fn list<T>(
     view: &View,
     prefix: u8,
@@ -362,7 +363,7 @@ impl From<Meta> for MetaDump {
         }
     }
 }
-/// Whether a group is a partition of `service`.
+/// Returns whether a group is a partition of `service`.
 fn is_partition(group: &str, service: &str) -> bool {
     let name = group.parse::<GroupName>();
     name.is_ok_and(|name| name.service.as_str() == service)

@@ -1,4 +1,4 @@
-//! What a host that does not run keeps: its state store and its log, brought together as at a start, and what is wrong with them.
+//! Reads a stopped host's state store and log, merges them as at startup, and reports any problems.
 
 use crate::cli::failure::Failure;
 use crate::config::HostName;
@@ -19,39 +19,39 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The folder of a host. While this is there, the host cannot start.
+/// A host's locked data directory. The host cannot start while this value exists.
 pub struct Folder {
     path: PathBuf,
     os: Os,
     _lock: FolderLock,
 }
 
-/// Something that is not as it was written.
+/// A corruption or inconsistency.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Problem {
-    /// The file or folder.
+    /// The affected file or directory.
     pub file: PathBuf,
-    /// Where in the file, in bytes, if that is known.
+    /// Byte offset in the file, if known.
     pub offset: Option<u64>,
-    /// What is wrong.
+    /// Description of the problem.
     pub what: String,
 }
 
-/// What was found in a folder.
+/// The contents of a data directory.
 pub struct Found {
-    /// The log; none if it cannot be read at all.
+    /// The log report. `None` if the log is unreadable.
     pub log: Option<wal::Report>,
-    /// The length of the state store's file in bytes; none if it cannot be read at all.
+    /// Size of the state store's file in bytes. `None` if it is unreadable.
     pub state_bytes: Option<u64>,
-    /// What services keep, by name.
+    /// The services' data, sorted by name.
     pub services: Vec<Service>,
-    /// What is wrong.
+    /// The problems found.
     pub problems: Vec<Problem>,
 }
 
-/// What a service keeps.
+/// A service's recovered data.
 pub struct Service {
-    /// Its name.
+    /// The service name.
     pub name: String,
     /// The last entry that is in the state store.
     pub checkpoint: u64,
@@ -61,11 +61,11 @@ pub struct Service {
     pub group: Group,
 }
 
-/// What the log has of each group, by number.
+/// Log entries by group number.
 type Entries = BTreeMap<u32, Vec<(u64, Bytes)>>;
 
 impl Problem {
-    /// In the words in which a host refuses to start.
+    /// Formats the problem as a host does when it refuses to start.
     pub fn text(&self) -> String {
         let file = self.file.display();
         match self.offset {
@@ -76,7 +76,7 @@ impl Problem {
 }
 
 impl Folder {
-    /// Locks the folder at `path` of `host`; none if nothing is kept there.
+    /// Locks the data directory of `host` at `path`. Returns `None` if it contains no data.
     pub fn lock(path: &Path, host: &HostName, os: &Os) -> Result<Option<Self>, Failure> {
         let keeps = |folder: &str| os.disk.list(&path.join(folder)).is_ok();
         if !keeps(LOG_FOLDER) && !keeps(STATE_FOLDER) {
@@ -96,15 +96,15 @@ impl Folder {
         }))
     }
 
-    /// Where it is.
+    /// Returns the directory's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Reads everything. `also_old` entries are those that the state store has too.
+    /// Reads all data. With `also_old`, includes log entries that are already in the state store.
     ///
     /// # Errors
-    /// The disk failed, or a newer program wrote this.
+    /// A disk operation failed, or a newer version wrote the data.
     pub fn read(&self, also_old: bool) -> Result<Found, Failure> {
         let state_folder = self.path.join(STATE_FOLDER);
         let mut found = Found {
@@ -144,7 +144,7 @@ impl Folder {
         Ok(found)
     }
 
-    /// Checks the state store and opens it, if it can be.
+    /// Checks the state store and opens it if possible.
     fn state(&self, folder: &Path, found: &mut Found) -> Result<Option<Store>, Failure> {
         let disk = self.os.blocks.as_ref();
         let checked = state::check(disk, folder).and_then(|report| {
@@ -184,7 +184,8 @@ impl Folder {
         }
     }
 
-    /// Checks the log and reads its entries after those indexes. Also returns the groups whose replicas were deleted.
+    /// Checks the log and reads the entries after the `keep_from` indexes. Also returns the groups
+    /// whose replicas were deleted.
     fn log(
         &self,
         keep_from: &BTreeMap<u32, u64>,
@@ -218,7 +219,7 @@ impl Folder {
         Ok((entries, deleted))
     }
 
-    /// Whether log and state store belong together.
+    /// Checks that the log and the state store are consistent.
     fn compare(&self, known: &[state::Group], found: &mut Found) {
         let Some(report) = &found.log else {
             return;
@@ -259,7 +260,7 @@ impl Folder {
     }
 }
 
-/// Keeps an entry that counts.
+/// Replays one log record into `entries`.
 fn take(record: Stored<'_>, keep_from: &BTreeMap<u32, u64>, entries: &mut Entries) {
     match record {
         Stored::Entry {
@@ -268,7 +269,7 @@ fn take(record: Stored<'_>, keep_from: &BTreeMap<u32, u64>, entries: &mut Entrie
             payload,
         } => {
             let kept = entries.entry(group).or_default();
-            // It takes the place of all entries from its index on.
+            // An entry replaces all existing entries from its index onward.
             while kept.last().is_some_and(|(last, _)| *last >= index) {
                 kept.pop();
             }
@@ -283,7 +284,7 @@ fn take(record: Stored<'_>, keep_from: &BTreeMap<u32, u64>, entries: &mut Entrie
     }
 }
 
-/// Applies the entries to the state in memory, as a start does.
+/// Applies the entries to the in-memory state, as at startup.
 fn recover(
     store: &Store,
     group: &state::Group,
@@ -292,14 +293,14 @@ fn recover(
     let base = store.base(group.id).map_err(|error| chain(&error))?;
     let options = group::Options {
         name: group.name.clone(),
-        // Only used by commands, of which there are none.
+        // Only commands use these bounds, and none run here.
         sessions: Bounds {
             age_ms: u64::MAX,
             bytes: u64::MAX,
         },
         mutant: None,
     };
-    // A group begins at entry 1, which is not in the log.
+    // A group starts at entry 1, which is not in the log.
     let first = entries
         .first()
         .map_or(group.applied, |(index, _)| index - 1);
@@ -307,7 +308,7 @@ fn recover(
     let failed = |error: &dyn std::error::Error| chain(error);
     let mut recovered =
         Group::recover(options, View::new(base), from).map_err(|error| failed(&error))?;
-    // Those that the state store has are shown, and not applied again.
+    // Entries that are already in the state store are shown but not applied again.
     for record in entries.iter().filter(|(index, _)| *index > from) {
         let entry = member::decode_record(record.clone()).map_err(|error| failed(&error))?;
         let data = match entry.kind {

@@ -1,9 +1,9 @@
-//! Bytes and moments for people.
+//! Human-readable bytes and timestamps.
 
 use serde::Serialize;
 use time::OffsetDateTime;
 
-/// Bytes that are text as text, others in hexadecimal digits.
+/// Bytes shown as text if possible, otherwise in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Readable {
@@ -23,7 +23,8 @@ impl From<&[u8]> for Readable {
 }
 
 impl Readable {
-    /// On one line: text in quotes, hexadecimal digits after `0x`; what is beyond `max` characters is cut off.
+    /// Formats the value on one line: text in quotes, or hexadecimal after `0x`. Truncates it to
+    /// `max` characters.
     pub fn line(&self, max: usize) -> String {
         let cut = |text: &str| {
             let mut chars = text.chars();
@@ -46,7 +47,8 @@ impl Readable {
     }
 }
 
-/// A moment in UTC: `2026-01-31T01:02:03.004Z`; the number itself if it is beyond the calendar.
+/// Formats a UTC timestamp such as `2026-01-31T01:02:03.004Z`, or the raw number if it is out of
+/// range.
 pub fn moment(ms: u64) -> String {
     let known = i64::try_from(ms / 1000)
         .ok()

@@ -1,27 +1,29 @@
-//! Keys with their values from JSON: objects of them, or the entries that `store list --values --json` prints.
+//! Parses keys and values from JSON: either plain objects, or the entries that
+//! `store list --values --json` prints.
 //!
-//! The whole file is checked before the first key is set. What could mean something else, such as the export of another store, is refused.
+//! The whole file is validated before the first key is set. Ambiguous input, such as another
+//! store's export, is refused.
 
 use super::json;
 use crate::admin::stores::Entry;
 use std::collections::BTreeMap;
 
-/// Bytes of values that are sent at once, and their keys.
+/// Maximum bytes and keys per request.
 const BATCH_BYTES: usize = 500_000;
 const BATCH_KEYS: usize = 1_000;
-/// Arrays within arrays.
+/// Maximum nesting depth of arrays.
 const DEPTH_MAX: usize = 128;
 
-/// Fields in which the records of exports have their value.
+/// Fields that hold the value in other stores' export records.
 const VALUE_FIELDS: [&str; 5] = ["value", "val", "v", "text", "base64"];
-/// Fields in which exports have their array of records.
+/// Fields that hold the array of records in other stores' exports.
 const WRAPPERS: [&str; 6] = ["kvs", "entries", "items", "data", "records", "result"];
 const FORMS: &str = r#"write {"KEY": "VALUE"}, or for each key {"key": "KEY", "text": "VALUE"} or {"key": "KEY", "base64": "VkFMVUU="}"#;
 
-/// The entries of a file, as many at a time as one request takes.
+/// Parses a file into batches of entries that each fit in one request.
 ///
 /// # Errors
-/// What is wrong with the file, and in which line.
+/// Returns a description of the problem, with its line number.
 pub fn batches(file: Vec<u8>) -> Result<Vec<Vec<Entry>>, String> {
     let text = json::decode(file)?;
     let mut reader = Reader {
@@ -51,11 +53,11 @@ pub fn batches(file: Vec<u8>) -> Result<Vec<Vec<Entry>>, String> {
 struct Reader<'a> {
     text: &'a str,
     entries: Vec<Entry>,
-    /// The values of the keys that were fields of objects.
+    /// Values of the keys read from plain objects, for detecting duplicates.
     seen: BTreeMap<String, &'a str>,
 }
 
-/// Names with the JSON text of their values.
+/// Field names with the JSON text of their values.
 type Fields<'a> = Vec<(String, &'a str)>;
 
 impl<'a> Reader<'a> {
@@ -108,7 +110,7 @@ impl<'a> Reader<'a> {
         Ok(fields)
     }
 
-    /// Whether an object only wraps an array of records, as the export of etcd does.
+    /// Returns whether an object only wraps an array of records, as etcd's export does.
     fn is_wrapper(&self, fields: &Fields<'a>) -> bool {
         let arrays = fields.iter().filter(|(name, value)| {
             WRAPPERS.contains(&name.to_ascii_lowercase().as_str()) && value.starts_with('[')
@@ -128,7 +130,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Whether an object describes one key and its value. Outside an array, `name` and `id` are too likely to be ordinary keys.
+/// Returns whether an object describes one key and its value. Outside an array, `name` and `id` are
+/// too likely to be ordinary keys.
 fn is_record(fields: &Fields<'_>, is_in_array: bool) -> bool {
     let has = |names: &[&str]| {
         let mut fields = fields.iter();

@@ -1,15 +1,16 @@
-//! Splits JSON into the exact text of its values. `serde_json::Value` rounds long numbers and drops repeated keys.
+//! Splits JSON into the exact text of its values. `serde_json::Value` rounds long numbers and drops
+//! repeated keys.
 
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;
 
-/// The byte-order mark, which concatenated files have before each document.
+/// The byte-order mark. Concatenated files have one before each document.
 const MARK: char = '\u{feff}';
 
-/// The text of a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows PowerShell writes it.
+/// Decodes a file as UTF-8, or as UTF-16 with a byte-order mark, which Windows PowerShell writes.
 ///
 /// # Errors
-/// It has another encoding.
+/// The file has another encoding.
 pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
     let unit: fn([u8; 2]) -> u16 = match bytes.as_slice() {
         [0xff, 0xfe, ..] => u16::from_le_bytes,
@@ -31,10 +32,10 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
     text.ok_or_else(|| "it is not valid UTF-16; save it as UTF-8".to_owned())
 }
 
-/// The JSON values that follow one another in `text`.
+/// Splits `text` into its consecutive JSON values.
 ///
 /// # Errors
-/// It is not JSON.
+/// The text is not valid JSON.
 pub fn documents(text: &str) -> Result<Vec<&str>, String> {
     let mut documents = Vec::new();
     let mut rest = text;
@@ -55,13 +56,13 @@ pub fn documents(text: &str) -> Result<Vec<&str>, String> {
     }
 }
 
-/// The number of the line in which `part`, a slice of `text`, begins.
+/// Returns the line number at which `part`, a slice of `text`, starts.
 pub fn line(text: &str, part: &str) -> usize {
     let offset = part.as_ptr().addr() - text.as_ptr().addr();
     text[..offset].split('\n').count()
 }
 
-/// The items of a valid array, or the keys and values of a valid object in turn.
+/// Iterates over the items of a valid array, or the alternating keys and values of a valid object.
 pub fn children(container: &str) -> impl Iterator<Item = &str> {
     let mut rest = container.get(1..).unwrap_or_default();
     std::iter::from_fn(move || {
@@ -72,7 +73,7 @@ pub fn children(container: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// A valid value without the white space between its parts.
+/// Removes insignificant whitespace from a valid JSON value.
 pub fn compact(value: &str) -> String {
     let (mut is_in_string, mut is_escaped) = (false, false);
     let is_kept = |c: &char| {

@@ -1,4 +1,4 @@
-//! `bookshop-host store`: the keys of a store, looked at and changed by an operator.
+//! `bookshop-host store`: lets an operator read and change the keys of a store.
 
 use crate::admin::stores::{Changed, Entries, Entry, Found, List, Listed, Named, Wanted};
 use crate::cli::admin::Admin;
@@ -17,9 +17,9 @@ mod json;
 
 pub use entries::batches;
 
-/// A host waits for an election.
+/// Request timeout. The host may wait for an election.
 const WITHIN: Duration = Duration::from_secs(15);
-/// More than a value may have: the store says what is too much.
+/// Read limit, above the maximum value size so that the store reports oversized values.
 const VALUE_BYTES_MAX: u64 = 2 << 20;
 
 #[derive(Debug, Subcommand)]
@@ -34,7 +34,7 @@ pub enum Command {
         after_help = "The bytes as they are; the exit code is 1 if the key has no value.\n\nExamples:\n  bookshop-host store get sessions greeting\n  bookshop-host store get sessions logo > logo.png"
     )]
     Get(Get),
-    /// Give a key a value
+    /// Set the value of a key
     #[command(
         after_help = "Examples:\n  bookshop-host store set sessions greeting Tere\n  bookshop-host store set sessions logo --file logo.png"
     )]
@@ -42,14 +42,14 @@ pub enum Command {
     /// Delete keys
     #[command(after_help = "Example:\n  bookshop-host store delete sessions greeting logo")]
     Delete(Delete),
-    /// Give many keys their values from a JSON file
+    /// Set many keys from a JSON file
     #[command(
         after_help = "The file has an object of keys with their values: a text is kept as it is, anything else as JSON, with numbers as they are written. Or it has what `store list --values --json` printed. What has a value already gets the new one; other keys stay. A file in another form, such as the export of another store, is refused before anything is set.\n\nExamples:\n  bookshop-host store load sessions preset.json\n  echo '{\"greeting\": \"Tere\", \"limit\": 3}' | bookshop-host store load sessions -"
     )]
     Load(Load),
 }
 
-/// A store, and the host that is asked.
+/// Selects a store and the host to connect to.
 #[derive(Debug, Args)]
 struct Store {
     /// The store
@@ -63,13 +63,13 @@ struct Store {
 pub struct ListArguments {
     #[command(flatten)]
     store: Store,
-    /// Only keys that begin with this
+    /// List only keys with this prefix
     #[arg(value_name = "PREFIX", default_value = "")]
     prefix: String,
     /// Print their values too
     #[arg(long, requires = "json")]
     values: bool,
-    /// Print each key as a JSON object on a line of its own
+    /// Print one JSON object per line
     #[arg(long)]
     json: bool,
 }
@@ -101,10 +101,10 @@ pub struct Set {
         conflicts_with = "file"
     )]
     value: Option<String>,
-    /// Take the bytes of this file; - for standard input
+    /// Read the value from this file; - for standard input
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -116,7 +116,7 @@ pub struct Delete {
     /// The keys
     #[arg(value_name = "KEY", required = true)]
     keys: Vec<String>,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -128,15 +128,15 @@ pub struct Load {
     /// The file; - for standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Print what was done as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
 
-/// Does what one of the commands says.
+/// Runs a `store` subcommand.
 ///
 /// # Errors
-/// No host answers, there is no such store, or it refuses.
+/// The host does not respond, the store is unknown, or the operation is refused.
 pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::List(arguments) => arguments.run(os).await,
@@ -163,7 +163,7 @@ impl Store {
         Ok(changed.keys)
     }
 
-    /// Says how many keys were changed.
+    /// Prints the number of changed keys.
     fn report(&self, is_json: bool, verb: &str, keys: u64) -> Result<(), Failure> {
         if is_json {
             return Ok(output::json(&json!({ "store": self.store, "keys": keys }))?);

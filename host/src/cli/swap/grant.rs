@@ -1,11 +1,12 @@
-//! A line more in the section of a service.
+//! Adds a line to a service's section of the cluster file.
 
 use crate::cli::failure::Failure;
 
-/// The file with `line` as the first of the section of `service`. Whether it means anything there, whoever reads the file finds out.
+/// Returns the file with `line` inserted at the top of the section of `service`. The line is
+/// validated later, when the file is parsed.
 ///
 /// # Errors
-/// There is no such section.
+/// The section does not exist.
 pub fn add(config: &str, service: &str, line: &str) -> Result<String, Failure> {
     let header = format!("[service.{service}]");
     let is_header = |line: &str| line.split('#').next().is_some_and(|it| it.trim() == header);

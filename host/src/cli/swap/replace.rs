@@ -1,4 +1,4 @@
-//! Another component for a service: asked for, put in force, and waited for.
+//! Replaces a service's component: validates it, activates it and waits for the rollout.
 
 use super::{How, of, rollout};
 use crate::cli::apply::Proposal;
@@ -11,22 +11,23 @@ use crate::os::Os;
 use serde::Serialize;
 use std::path::PathBuf;
 
-/// What was done.
+/// The command's JSON output.
 #[derive(Debug, Serialize)]
 struct Swapped<'a> {
     service: &'a str,
     before: &'a str,
     after: &'a str,
-    /// The share of the calls that the new one gets first; none if it gets all.
+    /// The new component's initial share of the calls. `None` if it receives all of them.
     percent: Option<u32>,
-    /// The revision of the cluster's state; none if nothing was done.
+    /// The new revision. `None` if nothing changed.
     revision: Option<u64>,
 }
 
-/// Puts `component` in force in `value`, which is what `base` says, perhaps with more grants.
+/// Activates `component` in `value`, which is `base` with any additional grants.
 ///
 /// # Errors
-/// No host answers, it is refused, or a host cannot run it or sees that it is worse.
+/// The host does not respond or refuses, or a host cannot run the component or detects a
+/// regression.
 pub async fn replace(
     base: &Value,
     value: Value,

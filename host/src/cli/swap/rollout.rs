@@ -1,4 +1,4 @@
-//! Watches a canary get its shares, one after the other.
+//! Follows a canary through its steps.
 
 use super::How;
 use crate::admin::registry::ControlPart;
@@ -13,10 +13,10 @@ use crate::os::{Os, console};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// How often the cluster is asked.
+/// Polling interval.
 const POLL: Duration = Duration::from_millis(500);
 
-/// What `status` says, as far as it is of interest here.
+/// The relevant fields of `status`.
 #[derive(Debug, Deserialize)]
 struct Status {
     services: Vec<Service>,
@@ -28,10 +28,10 @@ struct Service {
     canary: Option<CanaryPart>,
 }
 
-/// Returns once the canary, which `revision` gives its first share, has the last of them on all hosts.
+/// Waits until the canary, whose first step is `revision`, has reached its last share on all hosts.
 ///
 /// # Errors
-/// It was withdrawn, and why; or hosts do not get further in time.
+/// The canary was withdrawn, or the hosts did not progress in time.
 pub async fn wait(
     config: &Config,
     service: &str,
@@ -50,7 +50,7 @@ pub async fn wait(
     let last = canary.then.last().copied().unwrap_or(canary.percent);
     let mut told = None;
     loop {
-        // A host that restarts does not answer for a moment.
+        // Ignore errors, because a restarting host is briefly unresponsive.
         let state: Result<ControlPart, Failure> = how.admin.get(os, "/v1/control", WITHIN).await;
         if let Ok(state) = state
             && let Some(current) = &state.current
@@ -93,7 +93,7 @@ pub async fn wait(
     }
 }
 
-/// Why there is no canary any more.
+/// Returns the error that explains why the canary is gone.
 fn withdrawn(state: &ControlPart, service: &str, revision: u64) -> Failure {
     let newer = state.history.iter().filter(|it| it.revision > revision);
     let mut withdrawals = newer.filter_map(|it| it.withdrawal.as_ref());

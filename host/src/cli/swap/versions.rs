@@ -1,4 +1,4 @@
-//! The components that a service has and had.
+//! A service's current and previous components.
 
 use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
@@ -11,33 +11,33 @@ use crate::control::registry::{Component, Outcome, RevisionEntry, Standing, Valu
 use crate::os::Os;
 use serde::Serialize;
 
-/// A component that a service had for some revisions.
+/// A component that a service used in one or more revisions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Version {
-    /// Its digest.
+    /// The component's digest.
     pub digest: String,
-    /// Its size.
+    /// The component's size.
     pub bytes: u64,
-    /// The first revision that had it.
+    /// The first revision that used it.
     pub revision: u64,
-    /// Who put it in force.
+    /// The author of that revision.
     pub by: String,
-    /// When, in milliseconds since 1970.
+    /// Time of that revision, in Unix milliseconds.
     pub at_ms: u64,
     /// Whether it is active.
     pub is_current: bool,
-    /// Its share of the calls now, if it is a canary.
+    /// Its current share of the calls, if it is a canary.
     pub percent: Option<u32>,
-    /// Whether it ever had all calls.
+    /// Whether it ever received all calls.
     pub was_in_force: bool,
-    /// Why hosts could not run it, or took it back.
+    /// Reasons why hosts could not run it or rolled it back.
     pub failures: Vec<String>,
 }
 
-/// The components that a service has and had in the revisions that are kept, the newest first.
+/// Returns a service's components in the retained revisions, newest first.
 ///
 /// # Errors
-/// No host answers.
+/// The host does not respond.
 pub async fn versions(
     state: &ControlPart,
     service: &str,
@@ -57,10 +57,11 @@ pub async fn versions(
     Ok(collected(&revisions, &state.standings))
 }
 
-/// Of revisions, the newest first, each with the service's component.
+/// Derives the versions from the revisions, which are newest first and paired with the service's
+/// component.
 fn collected(revisions: &[(RevisionEntry, Component)], standings: &[Standing]) -> Vec<Version> {
     let mut versions: Vec<Version> = Vec::new();
-    // The components of the revision after the one that is looked at.
+    // Indexes of the versions in the next newer revision.
     let mut newer: Vec<usize> = Vec::new();
     for (place, (entry, component)) in revisions.iter().enumerate() {
         let mut these = Vec::new();
@@ -87,7 +88,7 @@ fn collected(revisions: &[(RevisionEntry, Component)], standings: &[Standing]) -
                 versions.len() - 1
             });
             let version = &mut versions[index];
-            // The older revision is the one in which it came.
+            // The oldest revision in the run is the one that introduced the version.
             version.revision = entry.revision;
             version.by.clone_from(&entry.applied_by);
             version.at_ms = entry.applied_at_ms;
@@ -123,7 +124,7 @@ fn failures(standings: &[Standing], revision: u64) -> Vec<String> {
     standings.iter().filter_map(failed).collect()
 }
 
-/// A table for people.
+/// Formats the versions as a table.
 pub fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
     let mut table = Table::new(&[">REVISION", "SHA-256", ">SIZE", "BY", "WHEN", "STATE"]);
     for version in versions {
@@ -171,7 +172,8 @@ mod tests {
     use expect_test::{Expect, expect};
     use serde_json::json;
 
-    /// A revision in which a service has a component, by its digit, and perhaps a canary.
+    /// Returns a revision whose component and optional canary have digests made by repeating a
+    /// string.
     fn revision(
         number: u64,
         by: &str,

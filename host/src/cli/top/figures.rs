@@ -1,4 +1,4 @@
-//! What is known of the cluster, and how fast it changes: counts are since the hosts started, so it takes two looks.
+//! The cluster's latest status and its rates. Counters are cumulative, so a rate needs two samples.
 
 use crate::admin::groups::GroupPart;
 use crate::admin::status::Problem;
@@ -7,7 +7,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What a host says of all.
+/// One sample of the whole cluster.
 pub struct Answer {
     pub status: Status,
     pub queues: Vec<Queue>,
@@ -42,49 +42,49 @@ pub struct Service {
     pub counters: CountersSnapshot,
 }
 
-/// Of the last minute.
+/// Latencies over the last minute.
 #[derive(Debug, Default, Deserialize)]
 pub struct Recent {
     pub p50_us: Option<u64>,
     pub p99_us: Option<u64>,
 }
 
-/// How many entries of a queue there are of each kind.
+/// A queue's entry counts by state.
 #[derive(Debug, Deserialize)]
 pub struct Queue {
     pub service: String,
     pub entries: BTreeMap<String, u64>,
 }
 
-/// A service as it is shown.
+/// One service's row.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Row {
     pub name: String,
     pub state: String,
-    /// Calls a second, failed ones included.
+    /// Calls per second, including failed calls.
     pub rate: f64,
-    /// Those of them that failed.
+    /// Failed calls per second.
     pub errors: f64,
     pub p50_us: Option<u64>,
     pub p99_us: Option<u64>,
-    /// Processors that are busy with it.
+    /// CPU usage in cores.
     pub cores: f64,
     pub memory_bytes: u64,
 }
 
-/// See the module.
+/// The latest sample and the rates derived from it.
 #[derive(Default)]
 pub struct Figures {
     pub answer: Option<Answer>,
     pub rows: Vec<Row>,
-    /// Why there is nothing newer.
+    /// The error from the last poll, if it failed.
     pub problem: Option<String>,
-    /// When that was, and what each service had counted: calls, errors, nanoseconds of processors.
+    /// Time and counters of the previous sample: calls, errors and CPU nanoseconds per service.
     before: Option<(Duration, BTreeMap<String, [u64; 3]>)>,
 }
 
 impl Figures {
-    /// What was said at a moment.
+    /// Adds a sample taken at `now`.
     pub fn add(&mut self, answer: Answer, now: Duration) {
         let counted = |service: &Service| {
             let counts = [service.calls, service.errors, service.counters.cpu_ns];
@@ -96,7 +96,7 @@ impl Figures {
             let (at, before) = before.as_ref()?;
             let seconds = now.saturating_sub(*at).as_secs_f64();
             let (now, before) = (counts.get(name)?, before.get(name)?);
-            // Less than before: a host is gone, with what it had counted.
+            // A total decreases when a host and its counts disappear.
             let rate = |index: usize| now[index].saturating_sub(before[index]) as f64 / seconds;
             (seconds > 0.0).then(|| [rate(0), rate(1), rate(2)])
         };
@@ -119,7 +119,7 @@ impl Figures {
         self.problem = None;
     }
 
-    /// Nothing was said, and why. What is known stays.
+    /// Records a failed poll, keeping the last data.
     pub fn fail(&mut self, problem: String) {
         self.problem = Some(problem);
     }
@@ -155,7 +155,7 @@ mod tests {
         };
         check(1, answer(1_000, 10, 7), [0.0, 0.0, 0.0]);
         check(3, answer(1_100, 14, 3_000_000_007), [50.0, 2.0, 1.5]);
-        // A host that started again.
+        // A host has restarted.
         check(4, answer(20, 0, 0), [0.0, 0.0, 0.0]);
     }
 }

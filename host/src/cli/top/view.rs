@@ -1,11 +1,11 @@
-//! How the cluster looks on a terminal of some size.
+//! Renders the cluster for a terminal of a given size.
 
 use super::figures::{Figures, Queue, Row, Status};
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
 use std::cmp::Reverse;
 
-/// What services are sorted by.
+/// The sort order of services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
     Rate,
@@ -16,7 +16,7 @@ pub enum Order {
     Name,
 }
 
-/// The key of each, and what it is called.
+/// The key and label of each sort order.
 const ORDERS: [(char, &str, Order); 6] = [
     ('r', "rate", Order::Rate),
     ('e', "errors", Order::Errors),
@@ -26,18 +26,18 @@ const ORDERS: [(char, &str, Order); 6] = [
     ('n', "name", Order::Name),
 ];
 
-/// Problems that are shown; `status` has all.
+/// Maximum number of problems shown. `status` shows all.
 const PROBLEMS_MAX: usize = 3;
 
 impl Order {
-    /// That of a key.
+    /// Returns the sort order for a key.
     pub fn of(key: char) -> Option<Self> {
         let known = ORDERS.into_iter().find(|(own, ..)| *own == key);
         known.map(|(.., order)| order)
     }
 
     fn sort(self, rows: &mut [Row]) {
-        // In thousandths: floats have no order of their own.
+        // Convert to thousandths, because floats do not implement `Ord`.
         let size = |value: f64| Reverse((value * 1000.0) as u64);
         match self {
             Self::Rate => rows.sort_by_key(|row| size(row.rate)),
@@ -50,16 +50,16 @@ impl Order {
     }
 }
 
-/// What of it is seen, and how.
+/// The view's sort order, scroll position and style.
 pub struct View {
     pub order: Order,
-    /// Lines of the tables that were scrolled away.
+    /// Number of table lines scrolled off the top.
     skipped: usize,
     style: Style,
 }
 
 impl View {
-    /// All, busiest services first.
+    /// Creates a view that shows the busiest services first.
     pub fn new(style: Style) -> Self {
         Self {
             order: Order::Rate,
@@ -68,17 +68,17 @@ impl View {
         }
     }
 
-    /// Shows an earlier line.
+    /// Scrolls up one line.
     pub fn up(&mut self) {
         self.skipped = self.skipped.saturating_sub(1);
     }
 
-    /// Shows a later line.
+    /// Scrolls down one line.
     pub fn down(&mut self) {
         self.skipped += 1;
     }
 
-    /// As many lines, and as much of each, as fit.
+    /// Renders the lines, clipped to the terminal's size.
     pub fn lines(&mut self, figures: &Figures, (columns, rows): (usize, usize)) -> Vec<String> {
         let mut head = Vec::new();
         let mut body = Vec::new();
@@ -219,13 +219,13 @@ fn groups(status: &Status) -> Table {
     table
 }
 
-/// The beginning of a line that has so many columns. Looks take none.
+/// Truncates a line to `columns`, not counting escape sequences.
 fn fitted(line: &str, columns: usize) -> String {
     let (mut text, mut column, mut rest) = (String::new(), 0, line.chars());
     while let Some(character) = rest.next() {
         if character == '\u{1b}' {
             text.push(character);
-            // A look ends with its letter, and takes no column.
+            // An escape sequence ends with a letter and has no width.
             for part in rest.by_ref() {
                 text.push(part);
                 if part.is_ascii_alphabetic() {

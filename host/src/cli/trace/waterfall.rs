@@ -1,6 +1,8 @@
-//! The calls of a way as lines: who called whom, where, and when, each with a bar on one line of time.
+//! Renders a call tree as a waterfall: caller, callee, host and timing, with one bar per call on a
+//! timeline.
 //!
-//! Between a request and what is done about it later there may be much more time than either takes, so each part has a line of time of its own.
+//! The gap between a request and its follow-up work can be much longer than either, so each part
+//! has its own timeline.
 
 use crate::admin::traces::way::{Call, Way};
 use crate::cli::output::{self, Paint, Style};
@@ -8,10 +10,10 @@ use crate::cli::table::{Cell, Table};
 use crate::telemetry::timestamp;
 use std::collections::BTreeSet;
 
-/// Characters of a bar that takes all of its part.
+/// Width of a bar that spans its whole part, in characters.
 const WIDTH: u64 = 40;
 
-/// The lines.
+/// Renders the waterfall.
 pub fn lines(way: &Way, style: Style) -> Vec<String> {
     let mut lines = vec![summary(way)];
     let mut end_us = 0;
@@ -48,7 +50,7 @@ fn summary(way: &Way) -> String {
     )
 }
 
-/// Cuts between two calls that nothing caused wherever the pause is longer than all that came before it took.
+/// Splits the calls before each root call whose preceding gap is longer than the current part.
 fn parts(calls: &[Call]) -> Vec<&[Call]> {
     let (mut parts, mut from, mut end_us) = (Vec::new(), 0, 0);
     for (index, call) in calls.iter().enumerate() {
@@ -63,7 +65,7 @@ fn parts(calls: &[Call]) -> Vec<&[Call]> {
     parts
 }
 
-/// When the first call of a part began, and the last ended.
+/// Returns the start and end time of a part.
 fn times(part: &[Call]) -> (u64, u64) {
     let start = part.iter().map(|call| call.start_us).min();
     let end = part.iter().map(|call| call.start_us + call.took_us).max();
@@ -99,7 +101,7 @@ fn table(part: &[Call], start: u64, end: u64) -> Table {
     table
 }
 
-/// `░` while it waited for its turn, `█` while it ran.
+/// Renders a bar: `░` while the call was queued, `█` while it ran.
 fn bar(call: &Call, start: u64, end: u64) -> String {
     let length = (end - start).max(1);
     let at = |us: u64| (us.saturating_sub(start) * WIDTH / length).min(WIDTH);

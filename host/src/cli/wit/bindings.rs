@@ -1,7 +1,8 @@
-//! `bookshop-host wit bindings`: the code by which a service in Go or C exchanges values of any type, written from its world.
+//! `bookshop-host wit bindings`: generates bindings for a Go or C service from its world.
 //!
-//! The generators are those of [wit-bindgen](https://github.com/bytecodealliance/wit-bindgen). The generated Go imports two support packages. This command
-//! writes our own implementation of them (`templates/go/support`) beside it, so that a build fetches nothing.
+//! The generators are those of [wit-bindgen](https://github.com/bytecodealliance/wit-bindgen). The
+//! generated Go imports two support packages. This command also writes our own implementation of
+//! them (`templates/go/support`), so that a build fetches nothing.
 
 use super::packages;
 use crate::cli::failure::Failure;
@@ -15,7 +16,7 @@ use wit_parser::{Resolve, WorldId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Language {
-    /// Packages below the folder, and one beside it for each interface that the service offers
+    /// Packages in the output directory, plus one next to it for each exported interface
     Go,
     /// bindings.h and bindings.c
     C,
@@ -23,26 +24,28 @@ enum Language {
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// What the service is written in
+    /// The service's language
     language: Language,
-    /// The folder for what is generated
+    /// Output directory
     #[arg(long, value_name = "DIR", default_value = "bindings")]
     out: PathBuf,
-    /// The folder with the package of its world, and what that uses in `deps`
+    /// Directory with the world's package, and its dependencies in `deps`
     #[arg(long, value_name = "DIR", default_value = "wit")]
     wit: PathBuf,
-    /// Its world
+    /// The service's world
     #[arg(long, value_name = "NAME", default_value = "service")]
     world: String,
 }
 
-/// What the generated Go imports, and where it is instead.
+/// Import prefix in the generated Go, which is rewritten to the local support packages.
 const GO_RUNTIME: &str = "go.bytecodealliance.org/pkg/wit/";
 
-/// The generated C does not link without this function of an object file with the types.
+/// Stub for a function that the generated C needs to link. It normally comes from an object file
+/// with the types.
 const C_TYPES: &str = "\n// `bookshop-host wit component` adds the types.\nvoid __component_type_object_force_link_bindings(void) {}\n";
 
-/// The support packages, but for [`go_tuples`]. The paths are fixed: a renamed file would stay in existing applications and redeclare its types.
+/// The support packages, except for [`go_tuples`]. The paths are fixed: after a rename, the old
+/// file would remain in existing applications and redeclare its types.
 const GO_SUPPORT: [(&str, &str); 4] = [
     (
         "wit/types/option.go",
@@ -62,13 +65,14 @@ const GO_SUPPORT: [(&str, &str); 4] = [
     ),
 ];
 
-/// The longest tuple that the generator for Go accepts.
+/// The longest tuple that the Go generator accepts.
 const GO_TUPLE_FIELDS_MAX: usize = 16;
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// The world cannot be read, or has what the language cannot offer; a file cannot be written.
+/// The world is unreadable or uses features that the language does not support, or a file cannot be
+/// written.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let disk = os.disk.as_ref();
     let (resolve, package) = packages::read(disk, &arguments.wit).map_err(Failure::usage)?;
@@ -89,7 +93,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What a generator writes, by the names that it gives.
+/// Runs a generator and returns its files by name.
 fn generate(
     mut generator: Box<dyn WorldGenerator>,
     mut resolve: Resolve,
@@ -104,7 +108,8 @@ fn generate(
     Ok(texts.collect())
 }
 
-/// Bindings for Go: all below `out`, but for a package of stubs for each interface that the service offers. Those are the author's, and written once.
+/// Generates Go bindings under `out`, plus a stub package for each exported interface. The author
+/// edits the stubs, so they are written only once.
 fn go(
     resolve: Resolve,
     world: WorldId,
@@ -165,7 +170,7 @@ fn go(
     Ok(files)
 }
 
-/// The types `Tuple1`, `Tuple2` and so on, with the fields `F0`, `F1` and so on.
+/// Generates the types `Tuple1`, `Tuple2` and so on, with the fields `F0`, `F1` and so on.
 fn go_tuples() -> String {
     let tuple = |count: usize| {
         let types: Vec<String> = (0..count).map(|index| format!("T{index}")).collect();
@@ -181,7 +186,8 @@ fn go_tuples() -> String {
     )
 }
 
-/// Has Go free memory while a function of the service runs, and not while one of another service does: `wit/runtime/runtime.go` explains it.
+/// Lets Go free memory while the service's own functions run, but not during calls to other
+/// services. See `wit/runtime/runtime.go`.
 fn freeing(text: &str, package: &str) -> String {
     let mut parts = text.split("\nfunc ");
     let mut freeing = parts.next().unwrap_or_default().to_owned();
@@ -209,7 +215,7 @@ fn freeing(text: &str, package: &str) -> String {
     }
 }
 
-/// The name of a module, from its `go.mod`.
+/// Returns the module name from a `go.mod`.
 fn module_of(text: &str) -> Option<String> {
     let line = text
         .lines()
@@ -217,7 +223,7 @@ fn module_of(text: &str) -> Option<String> {
     Some(line.trim().trim_matches('"').to_owned())
 }
 
-/// Stubs that somebody is about to edit do not say that nobody may.
+/// Strips the "do not edit" header from stubs, which the author is meant to edit.
 fn stubs(text: &str) -> String {
     let code = text.find("\npackage ").map_or(0, |at| at + 1);
     text[code..].to_owned()
@@ -225,7 +231,7 @@ fn stubs(text: &str) -> String {
 
 fn c(resolve: Resolve, world: WorldId, out: &Path) -> Result<BTreeMap<PathBuf, String>, Failure> {
     let options = wit_bindgen_c::Opts {
-        // Named after the world they would overwrite the author's `service.c`.
+        // Files named after the world would overwrite the author's `service.c`.
         rename_world: Some("bindings".into()),
         no_object_file: true,
         ..wit_bindgen_c::Opts::default()

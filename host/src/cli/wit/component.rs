@@ -1,4 +1,5 @@
-//! `bookshop-host wit component`: a component of a module that a compiler wrote, whose calls of WASI 0.1 become those of 0.2.
+//! `bookshop-host wit component`: converts a core module into a component, adapting its WASI 0.1
+//! calls to WASI 0.2.
 
 use super::packages;
 use crate::cli::failure::Failure;
@@ -15,23 +16,23 @@ use wit_parser::{Resolve, WorldId};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// The module
+    /// The core module
     module: PathBuf,
-    /// The component
+    /// Output file for the component
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// The folder with the package of its world, and what that uses in `deps`
+    /// Directory with the world's package, and its dependencies in `deps`
     #[arg(long, value_name = "DIR", default_value = "wit")]
     wit: PathBuf,
-    /// Its world
+    /// The component's world
     #[arg(long, value_name = "NAME", default_value = "service")]
     world: String,
 }
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// The module does not have the functions of its world, or a file cannot be read or written.
+/// The module lacks functions of its world, or a file cannot be read or written.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let Arguments {
         module,
@@ -55,7 +56,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Destination::new(out).write(&component, os)
 }
 
-/// The component that `module` is with the types of `world`.
+/// Encodes `module` as a component with the types of `world`.
 fn component(mut module: Vec<u8>, resolve: &Resolve, world: WorldId) -> Result<Vec<u8>, String> {
     let embedded = embed_component_metadata(&mut module, resolve, world, StringEncoding::UTF8);
     let encoder =

@@ -1,6 +1,7 @@
-//! WIT packages: those that are part of this program, and those in folders of an application.
+//! Reads WIT packages, both built-in ones and those in an application's directories.
 //!
-//! Nothing here knows what they are for; what a world needs of them is written out as files that any toolchain reads.
+//! This module is independent of the packages' purpose. It writes a world's dependencies as files
+//! that any toolchain can read.
 
 use crate::cli::wit_sync::sync_view;
 use crate::os::Disk;
@@ -16,38 +17,40 @@ macro_rules! files {
     };
 }
 
-/// WASI as the host offers it: a package in each file.
+/// The WASI packages that the host provides, one per file.
 const WASI: &[(&str, &str)] = files![
     "deps/cli-0.3.wit" "deps/cli.wit" "deps/clocks-0.3.wit" "deps/clocks.wit" "deps/config.wit" "deps/filesystem.wit" "deps/http.wit"
     "deps/io.wit" "deps/keyvalue-draft2.wit" "deps/keyvalue.wit" "deps/logging.wit" "deps/random.wit" "deps/sockets.wit"
 ];
 
-/// The package of what the host offers beyond that.
+/// The platform package: the host's interfaces beyond WASI.
 const PLATFORM: &[(&str, &str)] = files![
     "platform/call-error.wit" "platform/changes.wit" "platform/context.wit" "platform/lifecycle.wit" "platform/migration.wit"
     "platform/outbox.wit" "platform/postgres.wit" "platform/scratch.wit" "platform/storage.wit" "platform/telemetry.wit"
     "platform/timers.wit"
 ];
 
-/// Whether functions that may wait say so by `async`.
+/// Whether functions that may block are marked `async`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// They do.
+    /// Keep `async`.
     Async,
-    /// They do not: for toolchains that know no `async`, and for components that export functions without it.
+    /// Remove `async`, for toolchains that do not support it and for components that export
+    /// synchronous functions.
     Sync,
 }
 
-/// Whether a package is written with its worlds. They name packages that interfaces alone do not need.
+/// Whether to include a package's worlds. Worlds can depend on packages that the interfaces do not
+/// need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Worlds {
-    /// With them.
+    /// Include the worlds.
     Kept,
     /// Interfaces only.
     Dropped,
 }
 
-/// All packages that are part of this program.
+/// Returns all built-in packages.
 #[must_use]
 pub fn built_in() -> Resolve {
     let wasi = WASI.iter().map(|file| group(&[*file]));
@@ -58,10 +61,11 @@ pub fn built_in() -> Resolve {
         .0
 }
 
-/// The package in `folder`, among those in its folder `deps`. What it uses of this program's packages it need not have there.
+/// Reads the package in `folder` and those in its `deps` directory. Built-in packages need not be
+/// in `deps`.
 ///
 /// # Errors
-/// A file cannot be read, or is no WIT; in words.
+/// Returns a message if a file is unreadable or is not valid WIT.
 pub fn read(disk: &dyn Disk, folder: &Path) -> Result<(Resolve, PackageId), String> {
     let text = |path: &Path| -> io::Result<(String, String)> {
         let text = String::from_utf8_lossy(&disk.read(path)?).into_owned();
@@ -109,7 +113,7 @@ fn is_wit(path: &Path) -> bool {
 fn group<P: AsRef<str>, T: AsRef<str>>(files: &[(P, T)]) -> Result<UnresolvedPackageGroup, String> {
     let mut sources = SourceMap::new();
     for (path, text) in files {
-        // Editors of other systems begin a file with a mark of its encoding.
+        // Some editors start a file with a byte-order mark.
         sources.push_str(path.as_ref(), text.as_ref().trim_start_matches('\u{feff}'));
     }
     sources.parse().map_err(|(_, error)| format!("{error:#}"))
@@ -129,10 +133,11 @@ fn resolved(
     Ok((resolve, package))
 }
 
-/// `wanted` and all packages that they use, a file each: `wasi-io-0.2.12.wit` with its text.
+/// Returns `wanted` and all their dependencies as one file per package, with names such as
+/// `wasi-io-0.2.12.wit`.
 ///
 /// # Errors
-/// A package cannot be written, in words.
+/// Returns a message if a package cannot be printed.
 pub fn files(
     mut resolve: Resolve,
     wanted: &[PackageId],

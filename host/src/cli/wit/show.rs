@@ -1,4 +1,5 @@
-//! `bookshop-host wit packages`: shows the WIT packages that are part of this program, and writes them where a toolchain finds them.
+//! `bookshop-host wit packages`: shows the built-in WIT packages, or writes them out for a
+//! toolchain.
 
 use super::packages::{self, Form, Worlds};
 use crate::cli::failure::Failure;
@@ -10,21 +11,21 @@ use wit_parser::{PackageId, PackageName, Resolve};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Only these: http, wasi:http or wasi:http@0.2.12; or a folder with a package of your own
+    /// Packages to show: http, wasi:http or wasi:http@0.2.12, or a directory with your own package
     #[arg(value_name = "PACKAGE")]
     names: Vec<String>,
-    /// Write them, and the packages that they use, into this folder: a file each
+    /// Write the packages and their dependencies to this directory, one file each
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Without `async`, for toolchains that do not know it
+    /// Remove `async`, for toolchains that do not support it
     #[arg(long)]
     sync: bool,
 }
 
-/// Carries out the command.
+/// Runs the command.
 ///
 /// # Errors
-/// There is no such package, or a file cannot be written.
+/// A package is unknown, or a file cannot be written.
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let resolve = packages::built_in();
     let is_folder = |name: &&String| {
@@ -59,7 +60,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         }
     }
     let Some(folder) = &arguments.out else {
-        // What they use is not asked for.
+        // Print only the requested packages, not their dependencies.
         let is_named = |text: &str| {
             named
                 .iter()
@@ -83,7 +84,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The packages that `names` mean; all without names.
+/// Returns the packages that `names` select, or all packages if `names` is empty.
 fn choose(resolve: &Resolve, names: &[&String]) -> Result<Vec<PackageId>, Failure> {
     let all: Vec<PackageId> = resolve.topological_packages();
     if names.is_empty() {

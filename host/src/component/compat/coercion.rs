@@ -1,8 +1,8 @@
-//! Values of one type made into those of another that fits it.
+//! Converts values of one type to a compatible type.
 
 use wasmtime::component::Val;
 
-/// How values of a call change on their way.
+/// The conversions applied to the arguments and results of a call.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Fit {
     pub(super) arguments: Vec<Coercion>,
@@ -10,37 +10,39 @@ pub struct Fit {
 }
 
 impl Fit {
-    /// The caller's arguments as the callee reads them.
+    /// Converts the caller's arguments to the callee's types.
     #[must_use]
     pub fn arguments(&self, values: Vec<Val>) -> Vec<Val> {
         apply(&self.arguments, values)
     }
 
-    /// The callee's results as the caller reads them.
+    /// Converts the callee's results to the caller's types.
     #[must_use]
     pub fn results(&self, values: Vec<Val>) -> Vec<Val> {
         apply(&self.results, values)
     }
 }
 
-/// What becomes of one value. A value that does not have the writer's type stays as it is, and whoever reads it refuses it.
+/// The conversion of one value. A value that does not have the writer's type passes through
+/// unchanged, and the reader rejects it.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Coercion {
-    /// Nothing.
+    /// Leaves the value unchanged.
     Same,
-    /// Each element.
+    /// Converts each element.
     List(Box<Coercion>),
-    /// Each key and value.
+    /// Converts each key and value.
     Map(Box<(Coercion, Coercion)>),
-    /// What is inside, if there is something.
+    /// Converts the payload, if any.
     Option(Box<Coercion>),
-    /// Each element.
+    /// Converts each element separately.
     Tuple(Vec<Coercion>),
-    /// The fields that the reader has, each with its place in the writer's record; none where that does not have it.
+    /// The reader's fields, each with its index in the writer's record, or `None` if the writer
+    /// lacks the field.
     Record(Vec<(String, Option<(usize, Coercion)>)>),
-    /// What the case holds.
+    /// Converts the payload of each case.
     Variant(Vec<(String, Coercion)>),
-    /// What ok and error hold.
+    /// Converts the ok and error payloads.
     Result(Box<(Coercion, Coercion)>),
 }
 
@@ -134,7 +136,7 @@ fn record(
     fields: &[(String, Option<(usize, Coercion)>)],
     values: Vec<(String, Val)>,
 ) -> Vec<(String, Val)> {
-    // Fields keep their order, so each is met on the way; what lies between them is dropped.
+    // Fields keep their order, so one forward pass finds them all and drops the others.
     let mut values = values.into_iter().enumerate();
     let field = |(name, from): &(String, Option<(usize, Coercion)>)| {
         let value = from.as_ref().and_then(|(index, coercion)| {

@@ -1,16 +1,16 @@
-//! Each kind of change of an interface, both ways: the table of `wit/README.md` is what comes out here.
+//! Tests each kind of interface change in both directions, against the table in `wit/README.md`.
 
 use super::*;
 use proptest::prelude::*;
 use serde_json::json;
 use wasmtime::component::Val;
 
-/// What is between the two types, the one before and the one after.
+/// A type change, with the type before and after it.
 struct Row {
     change: &'static str,
     before: Shape,
     after: Shape,
-    /// What arguments and results come to when the callee is replaced.
+    /// The verdicts for arguments and results when the callee is replaced.
     expected: [&'static str; 2],
 }
 
@@ -201,7 +201,7 @@ fn each_kind_of_change_comes_to_what_the_table_says() {
             verdict(&gives(&before), &gives(&after)),
         ];
         assert_eq!(callee_replaced, expected, "{change}");
-        // A caller is replaced: it writes arguments as a new callee writes results.
+        // A new caller writes arguments just as a new callee writes results.
         let caller_replaced = [
             verdict(&takes(&after), &takes(&before)),
             verdict(&gives(&after), &gives(&before)),
@@ -282,7 +282,7 @@ fn refusals_name_place_and_rule() {
     );
 }
 
-/// Puts something into something larger.
+/// Wraps a type or value in a container.
 type Outer<T> = fn(T) -> T;
 
 #[test]
@@ -364,7 +364,8 @@ fn shapes() -> impl Strategy<Value = Shape> {
 }
 
 proptest! {
-    /// What is said to fit can be read: values come out as the reader's type has them, or it would not encode them.
+    /// If two types are reported as compatible, converted values must encode with the reader's
+    /// type.
     #[test]
     fn what_fits_can_be_read(writer in shapes(), reader in shapes(), seed in any::<u64>()) {
         let (caller, callee) = (
@@ -379,7 +380,7 @@ proptest! {
     }
 }
 
-/// A value of a shape; which one, `seed` decides.
+/// Generates a value of `shape` from `seed`.
 fn some_value(shape: &Shape, seed: &mut u64) -> Val {
     *seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
     let choice = (*seed >> 33) as usize;

@@ -1,14 +1,17 @@
-//! Compiled functions of earlier compilations: an edited component compiles only what is new in it.
+//! Cache of compiled functions, so that an edited component recompiles only the functions that
+//! changed.
 //!
-//! Worth it where most of a component is not its author's: a service in Python brings the interpreter with it. Each compilation leaves what
-//! it had to compile in a file of its own, which is never changed; what was not used for longest goes first.
+//! The cache pays off when most of a component is a runtime, such as the interpreter in a Python
+//! service. Each compilation writes the functions that it compiled to a new, immutable file. The
+//! least recently used files are evicted first.
 //!
 //! ```text
 //! file: "BSHFUNC1", functions: u32, crc32c of the index: u32, index, code of each function
 //! index: for each function its key: 32 bytes, offset: u64, length: u32, crc32c: u32
 //! ```
 //!
-//! Whatever is not as it was written counts as not there. A key is a SHA-256 of everything that the code depends on, made by the engine.
+//! Corrupt data counts as a cache miss. wasmtime computes each key as a SHA-256 of everything that
+//! the code depends on.
 
 use crate::component;
 use crate::os::disk::Entry;
@@ -26,19 +29,19 @@ const MAGIC: &[u8; 8] = b"BSHFUNC1";
 const HEADER_BYTES: usize = MAGIC.len() + 4 + 4;
 const KEY_BYTES: usize = 32;
 const ENTRY_BYTES: usize = KEY_BYTES + 8 + 4 + 4;
-/// What the names of these files end with.
+/// File name extension of cache files.
 const ENDING: &str = "functions";
 
-/// What all files may take together: the interpreters of several languages, each in a few versions.
+/// Total size limit: enough for a few versions each of several interpreters.
 const BYTES_MAX: u64 = 1 << 30;
-/// Each is opened for every compilation.
+/// Every compilation opens every file.
 const FILES_MAX: usize = 64;
-/// Functions of one file: several times those of the largest interpreter.
+/// Maximum functions per file: several times as many as the largest interpreter has.
 const FUNCTIONS_MAX: usize = 1 << 20;
 
 type Key = [u8; KEY_BYTES];
 
-/// What is kept, and what the compilation under way adds to it.
+/// The cached functions, plus those that the current compilation adds.
 pub struct Functions {
     folder: PathBuf,
     os: Os,
@@ -47,21 +50,21 @@ pub struct Functions {
     added: Mutex<Added>,
 }
 
-/// Files and bytes that are kept.
+/// Size limits of the cache.
 #[derive(Debug, Clone, Copy)]
 struct Bounds {
     bytes: u64,
     files: usize,
 }
 
-/// A file that is there.
+/// An open cache file.
 struct Kept {
     path: PathBuf,
     file: Arc<dyn BlockFile>,
     is_used: AtomicBool,
 }
 
-/// Where a function is.
+/// The location of a cached function.
 #[derive(Debug, Clone, Copy)]
 struct Place {
     file: usize,
@@ -77,7 +80,7 @@ struct Added {
 }
 
 impl Functions {
-    /// Opens what earlier compilations left in `folder`. One that is missing or unreadable is an empty one.
+    /// Opens the cache in `folder`. A missing or unreadable directory counts as empty.
     #[must_use]
     pub fn open(folder: &Path, os: &Os) -> Self {
         let mut functions = Self {
@@ -108,7 +111,8 @@ impl Functions {
         functions
     }
 
-    /// Keeps what was compiled, and removes what was not used for longest. What cannot be written is compiled again next time, and nothing else.
+    /// Saves the newly compiled functions and evicts the least recently used files. A failed write
+    /// only means that those functions are compiled again next time.
     pub fn keep(&self) {
         self.keep_within(Bounds {
             bytes: BYTES_MAX,
@@ -126,11 +130,11 @@ impl Functions {
         let mut added = self.added.lock().unwrap_or_else(PoisonError::into_inner);
         let mut functions = std::mem::take(&mut *added).functions;
         if !functions.is_empty() {
-            // They come in the order in which threads were done with them, some of them twice.
+            // Threads add functions in completion order, some of them twice.
             functions.sort();
             functions.dedup();
             let content = written(&functions);
-            // Whoever compiled the same at the same time writes the same file.
+            // Concurrent compilations of the same functions write the same file.
             let name = &component::digest(&content)[..32];
             let path = self.folder.join(format!("{name}.{ENDING}"));
             let _ = self.os.disk.write_atomic(&path, &content);
@@ -174,14 +178,14 @@ impl fmt::Debug for Functions {
     }
 }
 
-/// The files of `folder`, if there is one.
+/// Lists the cache files in `folder`, if it exists.
 fn paths(folder: &Path, os: &Os) -> Vec<PathBuf> {
     let mut paths = os.disk.list(folder).unwrap_or_default();
     paths.retain(|path| path.extension().is_some_and(|it| it == ENDING));
     paths
 }
 
-/// The index of a file, if it is as it was written.
+/// Reads the index of a file. Returns `None` if the index is corrupt.
 fn read_index(file: &dyn BlockFile) -> Option<Vec<u8>> {
     let mut header = [0; HEADER_BYTES];
     file.read_at(0, &mut header).ok()?;
@@ -207,7 +211,7 @@ fn place(entry: &[u8], file: usize) -> Option<(Key, Place)> {
     Some((key.try_into().ok()?, place))
 }
 
-/// The content of a file with these functions.
+/// Serializes functions into the content of a cache file.
 fn written(functions: &[(Key, Vec<u8>)]) -> Vec<u8> {
     let mut offset = (HEADER_BYTES + functions.len() * ENTRY_BYTES) as u64;
     let mut index = Vec::with_capacity(functions.len() * ENTRY_BYTES);
@@ -230,7 +234,7 @@ fn written(functions: &[(Key, Vec<u8>)]) -> Vec<u8> {
     content
 }
 
-/// Removes files until the others are within `bounds`: those first that no compilation used for longest.
+/// Removes the least recently used files until the rest are within `bounds`.
 fn remove_oldest(folder: &Path, bounds: Bounds, os: &Os) {
     let file = |path: PathBuf| match os.disk.entry(&path).ok()? {
         Entry::File { bytes } => Some((os.disk.modified(&path).ok()?, bytes, path)),
@@ -242,7 +246,7 @@ fn remove_oldest(folder: &Path, bounds: Bounds, os: &Os) {
     for (count, (_, length, path)) in files.into_iter().enumerate() {
         bytes += length;
         if count >= bounds.files || bytes > bounds.bytes {
-            // Another process may have been faster.
+            // Another process may have removed the file already.
             let _ = os.disk.remove(&path);
         }
     }

@@ -1,20 +1,21 @@
-//! Compiled code with its checksum behind it. The engine runs what it is given: a file that is not as it was written must never get so far.
+//! Compiled code with a trailing checksum. wasmtime runs whatever it is given, so a corrupt file
+//! must never reach it.
 //!
 //! ```text
 //! file: code, crc32c of the code: u32 LE, "BSHCODE1"
 //! ```
 //!
-//! The engine passes over what follows the code.
+//! wasmtime ignores the bytes after the code.
 
 use crate::os::BlockFile;
 use std::io;
 
 const MAGIC: &[u8; 8] = b"BSHCODE1";
 const SEAL_BYTES: usize = 4 + MAGIC.len();
-/// Read at once.
+/// Size of each read.
 const PART_BYTES: u64 = 1 << 20;
 
-/// Code as it is kept.
+/// Appends the checksum trailer to `code`.
 pub fn seal(mut code: Vec<u8>) -> Vec<u8> {
     let checksum = crc32c::crc32c(&code);
     code.extend(checksum.to_le_bytes());
@@ -22,10 +23,10 @@ pub fn seal(mut code: Vec<u8>) -> Vec<u8> {
     code
 }
 
-/// Whether a file is as [`seal`] made it.
+/// Returns whether a file has an intact trailer and checksum, as written by [`seal`].
 ///
 /// # Errors
-/// It cannot be read.
+/// The file cannot be read.
 pub fn is_whole(file: &dyn BlockFile) -> io::Result<bool> {
     let Some(length) = file.len()?.checked_sub(SEAL_BYTES as u64) else {
         return Ok(false);

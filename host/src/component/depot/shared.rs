@@ -1,4 +1,4 @@
-//! The components of a host for tasks, whose threads must not wait for a disk.
+//! Async access to the depot, for tasks whose threads must not block on the disk.
 
 use super::{COMPONENT_BYTES_MAX, Depot, DepotError};
 use crate::component::Digest;
@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Components whose bytes may be in memory at once, for all who send or take some: 256 MiB at most.
+/// Maximum components held in memory concurrently, across all transfers: at most 256 MiB.
 const IN_MEMORY_MAX: usize = 4;
 
-/// One [`Depot`], opened when it is first used, since that reads all that is there. Clones share it.
+/// A [`Depot`] shared by all clones. It is opened on first use, because opening reads every file.
 #[derive(Clone)]
 pub struct SharedDepot(Arc<Inner>);
 
@@ -25,11 +25,11 @@ struct Inner {
     room: Arc<Semaphore>,
 }
 
-/// Room for the bytes of one component in memory; given back when it is dropped.
+/// A permit to hold one component in memory. Released on drop.
 pub struct Room(#[expect(dead_code, reason = "held, not looked at")] OwnedSemaphorePermit);
 
 impl SharedDepot {
-    /// Of the host with this folder.
+    /// Creates a handle to the depot below `host_folder`.
     #[must_use]
     pub fn new(host_folder: PathBuf, os: Os) -> Self {
         Self(Arc::new(Inner {
@@ -40,13 +40,13 @@ impl SharedDepot {
         }))
     }
 
-    /// Where a component is, if it is here.
+    /// Returns the path for a component. The file need not exist.
     #[must_use]
     pub fn path(&self, digest: &str) -> PathBuf {
         super::path(&self.0.host_folder, digest)
     }
 
-    /// Whether a component is here.
+    /// Returns whether a component is stored.
     ///
     /// # Errors
     /// [`DepotError::Disk`].
@@ -55,7 +55,7 @@ impl SharedDepot {
         self.with(move |depot| Ok(depot.has(&digest))).await
     }
 
-    /// Those of these components that are not here.
+    /// Returns the `digests` that are not stored.
     ///
     /// # Errors
     /// [`DepotError::Disk`].
@@ -68,7 +68,7 @@ impl SharedDepot {
         self.with(missing).await
     }
 
-    /// Waits until there is room for the bytes of one more component.
+    /// Waits for a permit to hold one more component in memory.
     ///
     /// # Errors
     /// [`DepotError::Stopping`].
@@ -77,7 +77,8 @@ impl SharedDepot {
         permit.map(Room).map_err(|_closed| DepotError::Stopping)
     }
 
-    /// Keeps a component; see [`Depot::put`]. Take [`SharedDepot::room`] before its bytes come.
+    /// Stores a component; see [`Depot::put`]. Acquire [`SharedDepot::room`] before receiving its
+    /// bytes.
     ///
     /// # Errors
     /// See [`DepotError`].
@@ -85,7 +86,7 @@ impl SharedDepot {
         self.with(move |depot| depot.put(&bytes)).await
     }
 
-    /// The bytes of a component; see [`Depot::read`]. Take [`SharedDepot::room`] before.
+    /// Reads a component; see [`Depot::read`]. Acquire [`SharedDepot::room`] first.
     ///
     /// # Errors
     /// See [`DepotError`].
@@ -95,7 +96,7 @@ impl SharedDepot {
         read.map(Bytes::from)
     }
 
-    /// Keeps the component that a file has.
+    /// Stores the component in the file at `path`.
     ///
     /// # Errors
     /// See [`DepotError`].
@@ -110,7 +111,7 @@ impl SharedDepot {
         self.with(put).await
     }
 
-    /// Removes what nothing names any more; see [`Depot::keep_only`].
+    /// Removes unreferenced components; see [`Depot::keep_only`].
     ///
     /// # Errors
     /// [`DepotError::Disk`].
@@ -135,7 +136,8 @@ impl SharedDepot {
 
 impl Inner {
     fn opened(&self) -> Result<Arc<Depot>, DepotError> {
-        // Held while it is opened: two at once would remove each other's unfinished files.
+        // Hold the lock while opening, because concurrent opens would remove each other's
+        // incomplete files.
         let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(depot) = &*opened {
             return Ok(Arc::clone(depot));

@@ -6,7 +6,7 @@
 use super::*;
 use std::fs;
 
-/// A folder of its own, removed at the end of the test.
+/// A temporary directory, removed at the end of the test.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -56,7 +56,7 @@ fn what_was_not_finished_or_is_not_ours_is_gone_after_a_restart() {
     let digest = folder.open().put(b"code").expect("kept");
     let inside = folder.0.join(FOLDER);
     let other = component::digest(b"other");
-    // As a crash leaves them: before the rename, and before anything was durable.
+    // Simulate the leftovers of a crash before the rename, and of one before the data was durable.
     fs::write(inside.join(format!("{other}.wasm.1.new")), b"oth").expect("written");
     fs::write(inside.join(format!("{other}.wasm")), b"").expect("written");
     let depot = folder.open();

@@ -1,7 +1,9 @@
-//! Files that must never reach a component or a packed application: keys, tokens, secrets and the data of hosts.
+//! Files that must never reach a component or a packed application: keys, tokens, secrets and the
+//! data of hosts.
 //!
-//! They are recognized by the paths in the cluster file, by the names that hosts give them, and by content. Names find the files of other clusters
-//! and of `run --data`. Content finds copies and hard links.
+//! They are recognized by the paths in the cluster file, by the names that hosts give them, and by
+//! content. Names find the files of other clusters and of `run --data`. Content finds copies and
+//! hard links.
 
 use crate::config::postgres::Address;
 use crate::config::{Config, Databases, Secret, builtin};
@@ -15,11 +17,12 @@ const AUTHORITY_KEY: &str = "authority-key.pem";
 const KEY_ENDING: &str = "-key.pem";
 const CLIENTS: &str = "clients";
 const TOKENS: [&str; 2] = ["admin-token", "read-token"];
-/// The file by which a host locks its folder.
+/// The lock file in a host's directory.
 const LOCK: &str = "lock";
-/// Folders below the data folder that all hosts share.
+/// Subdirectories of the data directory that all hosts share.
 const SHARED: [&str; 3] = ["compiled", "pulled.d", builtin::FOLDER];
-/// Sizes of secrets that are compared by content. A shorter value can equal an unrelated file by chance.
+/// Sizes of secrets that are compared by content. A shorter value can equal an unrelated file by
+/// chance.
 const COMPARED_BYTES: std::ops::RangeInclusive<u64> = 12..=1 << 20;
 
 const DATA: &str = "the cluster's data folder";
@@ -29,19 +32,20 @@ const KEY: &str = "a private key of a cluster";
 const TOKEN: &str = "an admin token";
 const SECRET: &str = "a secret of a service";
 
-/// Where a cluster keeps what is private. `default()` recognizes files by name only.
+/// The locations of a cluster's private files. `default()` recognizes files by name only.
 #[derive(Debug, Clone, Default)]
 pub struct Protected {
-    /// Other folders inside it are allowed: packed applications are unpacked there.
+    /// The data directory. Its other subdirectories are allowed, because packed applications are
+    /// unpacked there.
     data: Option<PathBuf>,
-    /// Files and folders, with a description of each.
+    /// Files and directories, with a description of each.
     paths: Vec<(PathBuf, &'static str)>,
-    /// Their addresses can name a client key.
+    /// Database addresses can refer to a client key.
     databases: Vec<Databases>,
 }
 
 impl Protected {
-    /// The private files of this cluster, for all of its hosts and services.
+    /// Collects the private files of all hosts and services of a cluster.
     #[must_use]
     pub fn of(config: &Config) -> Self {
         let data = &config.cluster.data;
@@ -96,7 +100,8 @@ impl Protected {
     }
 }
 
-/// [`Protected`] during one read of a service's files. All paths are resolved. Each check returns a description of the private file.
+/// [`Protected`] during one read of a service's files. All paths are resolved. Each check returns a
+/// description of the private file.
 pub(super) struct Guard<'a> {
     disk: &'a dyn Disk,
     data: Option<PathBuf>,
@@ -105,7 +110,8 @@ pub(super) struct Guard<'a> {
 }
 
 impl Guard<'_> {
-    /// The private path that `root` is inside of or contains. It need not exist yet, so `check` refuses what the first `run` would expose.
+    /// Returns the private path that `root` contains or is inside of. The path need not exist yet,
+    /// so that `check` rejects what the first `run` would expose.
     pub fn around(&self, root: &Path) -> Option<(PathBuf, &'static str)> {
         let is_exposed = |path: &Path| path.starts_with(root) && !is_left_out(path, root);
         let data = self.data.iter().filter(|data| is_exposed(data));
@@ -130,7 +136,8 @@ impl Guard<'_> {
     }
 }
 
-/// The secrets that a file names if it is a cluster file. `exec` and other clusters know them in no other way.
+/// Returns the secret files that a file refers to, if it is a cluster file. `exec` and other
+/// clusters have no other way to identify them.
 pub(super) fn secrets_named_in(path: &Path, content: &[u8]) -> Vec<(PathBuf, &'static str)> {
     let is_toml = path.extension().is_some_and(|it| it == "toml");
     let text = is_toml.then(|| std::str::from_utf8(content).ok()).flatten();
@@ -140,7 +147,8 @@ pub(super) fn secrets_named_in(path: &Path, content: &[u8]) -> Vec<(PathBuf, &'s
     secrets.map(|path| (resolved(path), SECRET)).collect()
 }
 
-/// Whether `path` is, or is inside, a `.git`, `.env` or `.env.*` below `root`. The root itself was named on purpose.
+/// Returns whether `path` is, or is inside, a `.git`, `.env` or `.env.*` below `root`. The root
+/// itself is exempt because it was chosen explicitly.
 #[must_use]
 pub fn is_left_out(path: &Path, root: &Path) -> bool {
     let below = path.strip_prefix(root).unwrap_or(Path::new(""));
@@ -150,7 +158,7 @@ pub fn is_left_out(path: &Path, root: &Path) -> bool {
     })
 }
 
-/// Describes the file at `path` if hosts keep a key or token under that name.
+/// Describes the file at `path` if hosts store a key or token under that name.
 fn by_name(path: &Path, disk: &dyn Disk) -> Option<&'static str> {
     let name = path.file_name()?.to_str()?;
     if TOKENS.contains(&name) {
@@ -181,7 +189,7 @@ fn secret_files(config: &Config) -> impl Iterator<Item = &Path> {
     })
 }
 
-/// The `sslkey` files of the addresses that can be read on this machine.
+/// Returns the `sslkey` files of the database addresses that are readable on this machine.
 fn client_keys(databases: &Databases, disk: &dyn Disk) -> Vec<PathBuf> {
     let secret = databases
         .secrets
@@ -195,7 +203,8 @@ fn client_keys(databases: &Databases, disk: &dyn Disk) -> Vec<PathBuf> {
     addresses.filter_map(key).collect()
 }
 
-/// Where `path` is, or will be once it is created: links and `..` are resolved in the part that exists.
+/// Returns where `path` is, or will be once created. Resolves symlinks and `..` in the part that
+/// exists.
 fn located(path: &Path) -> PathBuf {
     let parts = path.components();
     parts.fold(resolved(Path::new(".")), |at, part| {

@@ -1,4 +1,4 @@
-//! What of a folder a component sees.
+//! Tests of which files in a directory a component can see.
 
 #![allow(
     clippy::disallowed_methods,
@@ -12,7 +12,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// A folder of a test's own, with `site` in it.
+/// Creates a temporary directory that contains `site`.
 fn folder() -> PathBuf {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let number = NEXT.fetch_add(1, Ordering::Relaxed);
@@ -36,7 +36,7 @@ fn shown(name: &str, node: &Node, lines: &mut Vec<String>) {
     }
 }
 
-/// What there is of `site` after `prepare`, or what is said instead.
+/// Runs `prepare`, then checks the listing of `site` or the error message.
 #[track_caller]
 fn check(limit: u64, prepare: impl FnOnce(&Path), expected: Expect) {
     let folder = folder();
@@ -71,7 +71,7 @@ fn a_folder_is_read_with_what_is_below_it() {
     );
 }
 
-/// As Kubernetes puts the files of a ConfigMap in place.
+/// Mirrors how Kubernetes mounts the files of a ConfigMap.
 #[test]
 fn links_inside_become_what_they_lead_to() {
     check(

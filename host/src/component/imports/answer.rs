@@ -1,12 +1,14 @@
-//! The moments at which the answer of an HTTP handler is handed over and completed, which decide what takes effect when.
+//! Commit points of an HTTP handler, tied to the start and end of its response.
 //!
-//! - Before an answer begins, what the call wrote to volatile storage takes effect. If another call changed what it read, it runs again, and
-//!   nobody has seen anything of the first time.
-//! - Before an answer ends, what the call wrote since takes effect. Its beginning cannot be taken back, so if that fails the answer breaks off.
-//! - What the call writes after that takes effect when it returns.
+//! - Before the response starts, the call's writes to volatile storage are committed. On a conflict
+//!   with another call, the handler runs again, and the first attempt is never visible.
+//! - Before the response ends, later writes are committed. The response has already started, so a
+//!   failed commit aborts it.
+//! - Writes after that are committed when the handler returns.
 //!
-//! So whoever has a whole answer can rely on everything that the handler did until it had written it. For WASI 0.2 this is done by taking the place of
-//! three functions of `wasi:http/types`, which otherwise do what the engine's own do; for 0.3, `services::handler` says when it is time.
+//! A client that has received the complete response can therefore rely on everything that the
+//! handler did up to that point. For WASI 0.2, this module wraps three of wasmtime's
+//! `wasi:http/types` functions. For 0.3, `services::handler` triggers the commits.
 
 use crate::call::pace::Pace;
 use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
@@ -22,27 +24,27 @@ use wasmtime_wasi_http::p2::bindings::http::types::{
 use wasmtime_wasi_http::p2::body::HostOutgoingBody;
 use wasmtime_wasi_http::p2::types::{HostOutgoingResponse, HostResponseOutparam};
 
-/// As the engine's own bindings call it; a component of any 0.2 finds it.
+/// The name used by wasmtime's bindings. It matches imports of any 0.2 version.
 const TYPES: &str = "wasi:http/types@0.2.12";
 
-/// What a call wrote after its answer had begun is lost.
+/// Writes made after the response started could not be committed.
 #[derive(Debug, thiserror::Error)]
 #[error("what it wrote to storage after its answer had begun had no effect: {0}")]
 pub struct RestLost(#[from] CommitError);
 
-/// The answer that an HTTP handler is about to give.
+/// Tracks the response of an HTTP handler.
 pub struct Answering {
     pace: Arc<Pace>,
-    /// The answer to HEAD says how long its body would be, and has none.
+    /// A response to HEAD declares a body length but has no body.
     is_head: bool,
-    /// Responses that the handler made, each with its body: the numbers of their resources.
+    /// Resource indexes of each response that the handler created, and of its body.
     bodies: Vec<(u32, u32)>,
-    /// The body of the one that it answered with.
+    /// The body of the response that the handler sent.
     body: Option<u32>,
 }
 
 impl Answering {
-    /// No answer yet.
+    /// Creates the state for a handler that has not responded yet.
     #[must_use]
     pub fn new(pace: Arc<Pace>, is_head: bool) -> Self {
         Self {
@@ -53,7 +55,7 @@ impl Answering {
         }
     }
 
-    /// How fast it has to be.
+    /// Returns the handler's deadline tracker.
     #[must_use]
     pub fn pace(&self) -> &Pace {
         &self.pace
@@ -61,7 +63,8 @@ impl Answering {
 }
 
 impl CallState {
-    /// Makes what the call wrote since its answer take effect. What it only read then need not be so any more.
+    /// Commits the writes made since the response started. If the call has only read since then,
+    /// conflicts are ignored.
     ///
     /// # Errors
     /// See [`RestLost`].
@@ -72,7 +75,7 @@ impl CallState {
         }
     }
 
-    /// The handler has decided what it answers.
+    /// Commits when the handler sets its response.
     fn begin_answer(&mut self, response: Option<u32>) -> wasmtime::Result<()> {
         self.commit()?;
         if let (Some(answering), Some(response)) = (&mut self.answering, response) {
@@ -86,7 +89,7 @@ impl CallState {
         Ok(())
     }
 
-    /// The handler has returned its answer, whose body may go on.
+    /// Commits when the handler returns its response, whose body may still be streaming.
     ///
     /// # Errors
     /// See [`commit`](Self::commit).
@@ -98,7 +101,7 @@ impl CallState {
         Ok(())
     }
 
-    /// All of the answer that was returned is written.
+    /// Commits once the returned response has been written completely.
     ///
     /// # Errors
     /// See [`RestLost`].
@@ -110,7 +113,7 @@ impl CallState {
         Ok(())
     }
 
-    /// Whether `body` is that of the answer.
+    /// Returns whether `body` belongs to the response that was sent.
     fn is_answer(&self, body: u32) -> bool {
         let answering = self.answering.as_ref();
         answering.is_some_and(|answering| answering.body == Some(body))
@@ -136,7 +139,7 @@ fn body(
     let (state, number) = (store.data_mut().state_mut(), response.rep());
     let body = state.http().body(response)?;
     if let (Some(answering), Ok(body)) = (&mut state.answering, &body) {
-        // The number may have been that of a response that is gone.
+        // The index may have belonged to a response that was dropped.
         answering.bodies.retain(|(made, _)| *made != number);
         answering.bodies.push((number, body.rep()));
     }
@@ -158,7 +161,7 @@ fn finish(
         Err(error) => Err(error.downcast()?),
     };
     if let Some(answering) = &mut state.answering {
-        // A response may be given after its body was finished. And the number may be that of another body next.
+        // A response may be set after its body was finished, and another body may reuse the index.
         answering.bodies.retain(|(_, made)| *made != number);
     }
     if let (true, Some(answering)) = (is_answer, &mut state.answering) {
@@ -173,10 +176,10 @@ fn finish(
     Ok((finished,))
 }
 
-/// Takes the place of the engine's own functions, which have to be there.
+/// Overrides wasmtime's functions, which must already be in the linker.
 ///
 /// # Errors
-/// A bug: they are not functions of an interface.
+/// Fails only on a host bug: the names are not functions of an interface.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     let mut types = linker.instance(TYPES)?;

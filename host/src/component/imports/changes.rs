@@ -1,4 +1,4 @@
-//! `bookshop:platform/changes`: waiting until the state of a replicated service changes, wherever it is.
+//! `bookshop:platform/changes`: waits for the state of a replicated service to change, on any host.
 
 use crate::call::call_error::CallError;
 use crate::call::dispatch::{Position, Wait};
@@ -22,22 +22,23 @@ mod generated {
 }
 use generated::bookshop::platform::call_error as wit;
 
-/// The interface, of any version.
+/// The interface name, without a version.
 pub const INTERFACE: &str = "bookshop:platform/changes";
 const WAIT: &str = "wait";
-/// The name of the call, which its trace is derived from.
+/// The name of the call, from which its trace is derived.
 const CALL: &str = "bookshop:platform/changes@0.1.wait";
-/// Longest wait, as the interface says.
+/// Maximum wait, as specified by the interface.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Service, position, milliseconds.
 type Arguments = (String, u64, u64);
 type Waited = (Result<u64, wit::CallError>,);
 
-/// Defines its function with the type by which it is imported, since the engine tells `async` imports from others. One that the interface does not have is left for the engine to refuse.
+/// Defines `function` with the type that the guest imports, because wasmtime distinguishes `async`
+/// imports from synchronous ones. An unknown function stays undefined, so that wasmtime rejects it.
 ///
 /// # Errors
-/// A bug: it was defined twice.
+/// Fails only on a host bug: the function was defined twice.
 pub fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
@@ -73,7 +74,7 @@ fn start(state: &mut CallState, (service, after, timeout_ms): Arguments) -> Posi
     let mut envelope = state.next_call(CALL);
     let signal = state.lifecycle.clone();
     if signal.is_some() {
-        // A daemon's time for a call is for the callee's work, and here begins after the wait.
+        // A daemon's call timeout covers the callee's work, so it starts after the wait.
         envelope.deadline = envelope.deadline.saturating_add(timeout);
     }
     let position = Arc::clone(&state.dispatch).wait(Wait {
@@ -88,7 +89,8 @@ fn start(state: &mut CallState, (service, after, timeout_ms): Arguments) -> Posi
     Box::pin(async move {
         tokio::select! {
             biased;
-            // A daemon without `async` could not look whether it should finish until the wait is over.
+            // A daemon without `async` could not otherwise notice a stop request until the wait
+            // ends.
             () = lifecycle::stopping(signal) => Ok(after),
             position = position => position,
         }

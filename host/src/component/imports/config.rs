@@ -1,4 +1,5 @@
-//! `wasi:config/store`: the `config` table of the service's section, with the secrets of this host that it names.
+//! `wasi:config/store`: the service's `config` table, plus the secrets that it refers to on this
+//! host.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use wasmtime::StoreContextMut;
@@ -37,10 +38,10 @@ impl store::Host for CallState {
 /// An earlier version with the same functions, which many toolchains still import.
 const DRAFT: &str = "wasi:config/store@0.2.0-draft";
 
-/// Adds the interface in both versions.
+/// Adds both versions of the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     type Context<'a> = StoreContextMut<'a, StoreData>;
     let mut draft = linker.instance(DRAFT)?;

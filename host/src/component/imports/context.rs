@@ -1,4 +1,4 @@
-//! `bookshop:platform/context`: what a component may know about the call it is in.
+//! `bookshop:platform/context`: information about the current call.
 
 use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
 use wasmtime::component::{HasSelf, Linker};
@@ -21,7 +21,8 @@ impl context::Host for CallState {
     fn now_ms(&mut self) -> u64 {
         match (&self.kept, self.service.config.replicated.is_some()) {
             (Kept::Replicated(work), _) => work.time_ms(),
-            // A query that has not read anything yet; it begins now, so that it has one time throughout.
+            // A query that has not read anything yet. Start it now, so that it sees a single time
+            // throughout.
             (Kept::Untouched | Kept::Volatile(_), true) => match self.work() {
                 Ok(work) => work.time_ms(),
                 Err(_no_state) => milliseconds(self.service.os.clock.wall()),
@@ -49,7 +50,7 @@ impl context::Host for CallState {
             None => self.envelope.deadline,
         };
         let left = deadline.saturating_sub(self.service.os.clock.monotonic());
-        // Guests subtract `now-ms` from it, so both come from the same clock.
+        // Guests subtract `now-ms` from the deadline, so both must come from the same clock.
         let now_ms = self.now_ms();
         Some(now_ms.saturating_add(milliseconds(left)))
     }
@@ -59,10 +60,10 @@ fn milliseconds(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     context::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,6 +1,6 @@
-//! `wasi:filesystem`: the folder that the configuration gives a service, which it can read and not change.
+//! `wasi:filesystem`: read-only access to the directory configured for a service.
 //!
-//! Everything is in memory, so nothing here waits or takes a file descriptor.
+//! All files are in memory, so no operation blocks or uses a file descriptor.
 
 use crate::component::files::{Folder, Node};
 use crate::component::imports::{CallState, HasCallState, StoreData};
@@ -17,13 +17,13 @@ use wasmtime_wasi::p2::bindings::filesystem::types::{
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
 use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
 
-/// What one read returns at most; a reader goes on from there.
+/// Maximum bytes returned by one read. The guest reads again for the rest.
 const READ_BYTES_MAX: usize = 1 << 20;
 
-/// What a component holds of a folder that it lists.
+/// The remaining entries of a directory listing.
 struct Listing(std::vec::IntoIter<DirectoryEntry>);
 
-/// The engine's own types stand for ours in signatures.
+/// Converts wasmtime's resource type, which the signatures require, to the type in our table.
 fn own(descriptor: &Resource<Descriptor>) -> Resource<Node> {
     Resource::new_borrow(descriptor.rep())
 }
@@ -32,7 +32,8 @@ fn own_listing(stream: &Resource<DirectoryEntryStream>) -> Resource<Listing> {
     Resource::new_borrow(stream.rep())
 }
 
-/// What `path` leads to from `folder`, and never above it: nobody knows what a component may see there.
+/// Resolves `path` relative to `folder`. Never ascends above `folder`, because the component's
+/// access to the parent is unknown.
 fn find(folder: &Arc<Folder>, path: &str) -> Result<Node, ErrorCode> {
     if path.starts_with('/') {
         return Err(ErrorCode::NotPermitted);
@@ -62,7 +63,8 @@ fn find(folder: &Arc<Folder>, path: &str) -> Result<Node, ErrorCode> {
     }
 }
 
-/// What `path` leads to, for an operation that would create or remove it; `None` if only its last name is missing.
+/// Resolves `path` for an operation that would create or remove it. Returns `None` if only the last
+/// segment is missing.
 fn find_entry(folder: &Arc<Folder>, path: &str) -> Result<Option<Node>, ErrorCode> {
     match find(folder, path) {
         Err(ErrorCode::NoEntry) if !path.is_empty() => {
@@ -133,7 +135,8 @@ impl CallState {
         }
     }
 
-    /// As on a read-only file system, a wrong path and an existing entry are reported first. Recursive `mkdir` relies on that.
+    /// As on a read-only file system, an invalid path and an existing entry are reported first.
+    /// Recursive `mkdir` relies on that.
     fn refuse_creation(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<()> {
         match self.entry_below(descriptor, path)? {
             Some(_) => Err(ErrorCode::Exist.into()),
@@ -146,7 +149,7 @@ impl CallState {
     }
 }
 
-/// What changes something is refused: nothing here can be written.
+/// Rejects a modification, because the file system is read-only.
 fn refused<T>() -> FsResult<T> {
     Err(ErrorCode::ReadOnly.into())
 }
@@ -365,7 +368,7 @@ impl types::HostDescriptor for CallState {
         descriptor: Resource<Descriptor>,
         path: String,
     ) -> FsResult<String> {
-        // There are no links, but `realpath` learns from this call whether a path exists.
+        // There are no symlinks, but `realpath` uses this call to check whether a path exists.
         self.below(&descriptor, &path)?;
         Err(ErrorCode::Invalid.into())
     }
@@ -456,10 +459,10 @@ impl types::HostDirectoryEntryStream for CallState {
     }
 }
 
-/// Takes the place of the engine's own files, which are those of the disk: adds the interfaces to a linker that has them.
+/// Overrides wasmtime's disk-backed file system interfaces, which must already be in the linker.
 ///
 /// # Errors
-/// A bug of the host.
+/// Fails only on a host bug.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     types::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;

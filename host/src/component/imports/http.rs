@@ -1,4 +1,4 @@
-//! Outgoing HTTP: only to `http:HOST:PORT` grants.
+//! Outgoing HTTP, restricted to `http:HOST:PORT` grants.
 
 use crate::call::envelope::Envelope;
 use crate::call::envelope::trace::{self, TraceParent};
@@ -12,16 +12,16 @@ use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpHooks};
 
 mod send;
 
-/// The requests a service sends.
+/// Sends the outgoing requests of a service.
 pub struct Outgoing {
     service: Arc<Service>,
-    /// The call that sends them, so that whoever gets them can go on with its trace.
+    /// Trace context of the sending call, so that the server can continue the trace.
     trace: TraceParent,
     trace_state: Option<Arc<str>>,
 }
 
 impl Outgoing {
-    /// Requests that `service` sends in the course of a call.
+    /// Creates the sender for requests that `service` makes during `call`.
     #[must_use]
     pub fn new(service: Arc<Service>, call: &Envelope) -> Self {
         Self {
@@ -31,7 +31,7 @@ impl Outgoing {
         }
     }
 
-    /// Names the trace in a request, unless the component did.
+    /// Adds the trace headers to a request, unless the component has set them.
     fn name_trace(&self, headers: &mut HeaderMap) {
         if headers.contains_key(trace::HEADER) {
             return;
@@ -61,7 +61,7 @@ impl Outgoing {
     }
 }
 
-/// The port of a request, also where its address leaves it out.
+/// Returns the port of a URI, or the default port of its scheme.
 fn port(uri: &http::Uri) -> u16 {
     let usual = match uri.scheme() == Some(&Scheme::HTTP) {
         true => 80,
@@ -70,9 +70,9 @@ fn port(uri: &http::Uri) -> u16 {
     uri.port_u16().unwrap_or(usual)
 }
 
-/// What drives a connection for as long as its answer is read.
+/// A future that drives a connection while its response is read.
 type Io = Box<dyn Future<Output = Result<(), Error>> + Send>;
-/// An answer, and what has to run beside it.
+/// A response and the future that must run alongside it.
 type Answered = Result<(http::Response<WasiBody>, Io), Error>;
 type Sent = Box<dyn Future<Output = Answered> + Send>;
 

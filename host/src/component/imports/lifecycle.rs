@@ -1,19 +1,20 @@
-//! `bookshop:platform/lifecycle`: how a daemon learns that its host wants it to finish.
+//! `bookshop:platform/lifecycle`: notifies a daemon that its host wants it to stop.
 
 use crate::component::imports::{HasCallState, StoreData};
 use tokio::sync::watch;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance};
 
-/// The interface, of any version.
+/// The interface name, without a version.
 pub const INTERFACE: &str = "bookshop:platform/lifecycle";
 const STOPPING: &str = "stopping";
 const IS_STOPPING: &str = "is-stopping";
 
-/// Defines one of its functions with the type by which it is imported. One that the interface does not have is left for the engine to refuse.
+/// Defines `function` with the type that the guest imports. An unknown function stays undefined, so
+/// that wasmtime rejects it.
 ///
 /// # Errors
-/// A bug: it was defined twice.
+/// Fails only on a host bug: the function was defined twice.
 pub fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
@@ -45,10 +46,10 @@ pub fn define(
     }
 }
 
-/// Returns once the signal is given; never where there is none to be given.
+/// Waits for the stop signal. Never returns if `signal` is `None`.
 pub(super) async fn stopping(signal: Option<watch::Receiver<bool>>) {
     if let Some(mut signal) = signal {
-        // The signal's end is the end of what owns this daemon.
+        // A closed channel means that the daemon's owner is gone.
         let _ = signal.wait_for(|stopping| *stopping).await;
     } else {
         std::future::pending().await

@@ -1,4 +1,5 @@
-//! `wasi:logging`, standard output and standard error of a guest: lines of the service's log, which bounds their length and rate.
+//! Sends a guest's `wasi:logging` calls, standard output and standard error to the service's log,
+//! which limits line length and rate.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::component::service::Service;
@@ -38,7 +39,7 @@ impl logging::Host for CallState {
             logging::Level::Error | logging::Level::Critical => Level::Error,
         };
         let (fields, from) = Fields::from(self.call()).take(&context);
-        // Each line has the service beside it, and many name only themselves.
+        // Every line already names the service, and many guests pass only that name as context.
         let message = match from.is_empty() || from == *self.service.name {
             true => message,
             false => format!("{from}: {message}"),
@@ -47,18 +48,19 @@ impl logging::Host for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     logging::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }
 
-/// Bytes a guest may write at once.
+/// Maximum bytes per write by a guest.
 const WRITE_BYTES_MAX: usize = 64 << 10;
 
-/// One of a guest's output streams. Guests open it anew for each write, so what is no whole line yet belongs to all clones.
+/// One of a guest's output streams. Guests reopen the stream for each write, so all clones share
+/// the incomplete last line.
 #[derive(Clone)]
 pub struct GuestOutput {
     service: Arc<Service>,
@@ -66,7 +68,7 @@ pub struct GuestOutput {
 }
 
 impl GuestOutput {
-    /// Lines go to the log of `service` with `level`.
+    /// Creates a stream that writes to the log of `service` at `level`.
     #[must_use]
     pub fn new(service: &Arc<Service>, level: Level) -> Self {
         Self {
@@ -75,12 +77,12 @@ impl GuestOutput {
         }
     }
 
-    /// What is written from now on is of this call.
+    /// Attributes subsequent output to `call`.
     pub fn belong_to(&self, call: Call) {
         self.output.belong_to(call);
     }
 
-    /// The call is over, and with it the line that it has begun.
+    /// Flushes the incomplete line at the end of a call.
     pub fn end_line(&self) {
         self.service.log.end_line(&self.output);
     }

@@ -1,6 +1,7 @@
-//! What a guest can import from the host, and the state of one call that the imports work on.
+//! Host imports for guests, and the per-call state that they operate on.
 //!
-//! Calls to other services leave through [`Dispatch`] and nothing else. One file per capability; [`offered`] says which need a grant.
+//! Calls to other services always go through [`Dispatch`]. Each capability has one file, and
+//! [`offered`] defines which capabilities need a grant.
 
 use crate::call::dispatch::Dispatch;
 use crate::call::envelope::Envelope;
@@ -46,72 +47,75 @@ pub mod telemetry;
 pub mod timers;
 pub mod wasi;
 
-/// A component uses state that it does not have.
+/// A component accessed state that it does not have.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 pub enum NoState {
-    /// Its service has none here, which linking should have refused.
+    /// The service has no state on this host. Linking should have rejected the import.
     #[error("the service has no state on this host")]
     Missing,
-    /// It is a daemon: it never returns from a call whose writes could take effect.
+    /// The component is a daemon, so it never returns from a call whose writes could be committed.
     #[error(
         "a daemon has no storage of its own, since it is in no call whose writes could take effect together; let it call a service, or give it `stores` for wasi:keyvalue"
     )]
     Daemon,
 }
 
-/// How long a call sees one state of its service, if it chose that itself. Longer than any call takes that does not stream.
+/// How long a call may hold a snapshot that it selected itself. Longer than any non-streaming call.
 const STATE_SEEN_MAX: Duration = Duration::from_secs(60);
 
-/// Handles (streams, pollables, HTTP bodies) that one call may hold at once.
+/// Maximum handles (streams, pollables, HTTP bodies) that one call may hold concurrently.
 pub const RESOURCES_MAX: usize = 4096;
 
-/// What a call does to its service's state.
+/// A call's transaction on its service's state.
 pub enum Kept {
-    /// Nothing so far.
+    /// The call has not accessed the state yet.
     Untouched,
-    /// It works on state that is gone with the host.
+    /// A transaction on volatile state, which is lost when the host stops.
     Volatile(Transaction),
-    /// It works on replicated state.
+    /// A transaction on replicated state.
     Replicated(Box<Work>),
 }
 
-/// The data of a store: everything that belongs to one call.
+/// The data of a wasmtime store: all state that belongs to one call.
 pub struct CallState {
-    /// Who is called.
+    /// The service being called.
     pub service: Arc<Service>,
-    /// The how-manyeth version of the service it is; 0 if that does not matter.
+    /// Version number of the service, or 0 if irrelevant.
     pub version: u32,
-    /// Identity and bounds of the call.
+    /// Identity and limits of the call.
     pub envelope: Envelope,
-    /// Calls made to other services so far.
+    /// Number of calls made to other services so far.
     pub children: u32,
-    /// Memory of the store.
+    /// Memory usage of the store.
     pub memory: MemoryMeter,
-    /// Carries out calls to other services.
+    /// Dispatches calls to other services.
     pub dispatch: Arc<dyn Dispatch>,
-    /// The call's work on its service's state, once it has begun any.
+    /// The call's transaction on its service's state, if started.
     pub kept: Kept,
-    /// The state that a query of a replicated service is to see; none for the newest when it looks.
+    /// The snapshot that a query of a replicated service must read. `None` selects the newest at
+    /// the first read.
     pub snapshot: Option<Arc<Snapshot>>,
-    /// When the call began to read the state of a replicated service, if it chose that itself.
+    /// When the call started reading replicated state, if it selected the snapshot itself.
     reading_since: Option<Duration>,
-    /// What a command changes, once it has succeeded.
+    /// The changes of a command, set once it has succeeded.
     pub effects: Option<Effects>,
-    /// Whether the host wants it to finish, if this is a daemon. Its store serves no call: it lives as long as the daemon does.
+    /// The stop signal, if this is a daemon. A daemon's store serves no call and lives as long as
+    /// the daemon.
     pub lifecycle: Option<watch::Receiver<bool>>,
-    /// Its answer, if this is a call of an HTTP handler.
+    /// The response state, if this is a call to an HTTP handler.
     pub answering: Option<Answering>,
-    /// What it has added to its service's gauges.
+    /// The amounts that this call has added to its service's gauges.
     pub added: telemetry::Added,
     table: ResourceTable,
-    /// Made at first use: most calls need no WASI at all, and seeding its generators is not free.
+    /// Created on first use, because most calls need no WASI and seeding its random generators has
+    /// a cost.
     wasi: Option<Box<Wasi>>,
     http: WasiHttpCtx,
     outgoing: http::Outgoing,
 }
 
 impl CallState {
-    /// The state of a new store.
+    /// Creates the state for a new store.
     #[must_use]
     pub fn new(service: Arc<Service>, envelope: Envelope, dispatch: Arc<dyn Dispatch>) -> Self {
         let mut table = ResourceTable::new();
@@ -138,11 +142,11 @@ impl CallState {
     }
 }
 
-/// The way from a store to its call.
+/// Access to the [`CallState`] of a store.
 pub trait HasCallState {
-    /// The state of the call.
+    /// Returns the state of the call.
     fn state(&self) -> &CallState;
-    /// The same, to change it.
+    /// Returns the state of the call mutably.
     fn state_mut(&mut self) -> &mut CallState;
 }
 
@@ -156,7 +160,7 @@ impl HasCallState for StoreData {
     }
 }
 
-/// Memory counts against the limit of the call, and for its service.
+/// Counts memory against the call's limit and in the service's metrics.
 impl ResourceLimiter for CallState {
     fn memory_growing(
         &mut self,
@@ -190,16 +194,16 @@ impl Drop for CallState {
 }
 
 impl CallState {
-    /// Gives a program the standard streams of this process, and the name `called`.
+    /// Connects a command component to this process's standard streams, with `called` as its name.
     pub fn attach(&mut self, called: &str) {
         self.wasi = Some(Box::new(Wasi::of_program(&self.service, called)));
     }
 
-    /// Which call this is, for the log.
+    /// Identifies this call for the log.
     #[must_use]
     pub fn call(&self) -> Call {
         Call {
-            // A daemon is in no call, and each of its own is another trace.
+            // A daemon is not in a call, and each call that it makes starts a new trace.
             trace_id: match self.lifecycle {
                 Some(_) => 0,
                 None => self.envelope.trace_id,
@@ -208,7 +212,7 @@ impl CallState {
         }
     }
 
-    /// A used store serves this call from now on.
+    /// Prepares a reused store for its next call.
     pub fn serve_next(&mut self, envelope: Envelope) {
         self.outgoing = http::Outgoing::new(Arc::clone(&self.service), &envelope);
         self.envelope = envelope;
@@ -217,41 +221,44 @@ impl CallState {
         }
     }
 
-    /// Whether this call is a command of a replicated service: one that must not wait for anything outside.
+    /// Returns whether this call is a command of a replicated service, which must not wait for
+    /// anything external.
     #[must_use]
     pub fn is_command(&self) -> bool {
         matches!(&self.kept, Kept::Replicated(work) if work.may_write())
     }
 
-    /// The call is over: what it has begun to write is a line of the log.
+    /// Flushes incomplete output lines to the log at the end of a call.
     pub fn end_lines(&self) {
         if let Some(wasi) = &self.wasi {
             wasi.end_lines();
         }
     }
 
-    /// The envelope of the next call that it makes, of `function`.
+    /// Creates the envelope for the next outgoing call, to `function`.
     fn next_call(&mut self, function: &str) -> Envelope {
         let now = self.service.os.clock.monotonic();
         let (name, ordinal) = (&self.service.name, self.children);
         self.children = self.children.wrapping_add(1);
         if let Some(answering) = &self.answering {
-            // Its time does not pass while it waits for its client.
+            // Time spent waiting for the HTTP client does not count against the deadline.
             self.envelope.deadline = answering.pace().deadline();
         }
         if self.lifecycle.is_none() {
             return self.envelope.child(name, function, ordinal, now);
         }
-        // A daemon serves no request, so each of its calls is one.
+        // A daemon serves no request, so each of its calls is a new request.
         let deadline = now.saturating_add(self.service.config.limits.time);
         let entropy = self.service.os.entropy.as_ref();
         Envelope::enter(entropy, name, deadline, self.envelope.hops_left)
     }
 
-    /// Makes what the call wrote to storage take effect, or, for a command, ready for it. A call that failed never gets here.
+    /// Commits the call's storage writes or, for a command, prepares them for commit. Never called
+    /// for a failed call.
     ///
     /// # Errors
-    /// [`CommitError`](crate::storage::volatile::CommitError), and what a command may not do.
+    /// [`CommitError`](crate::storage::volatile::CommitError), or a command did something that is
+    /// not allowed.
     pub fn commit(&mut self) -> wasmtime::Result<()> {
         match std::mem::replace(&mut self.kept, Kept::Untouched) {
             Kept::Untouched => {}
@@ -262,10 +269,11 @@ impl CallState {
         Ok(())
     }
 
-    /// The call's work on replicated state, begun if it was not.
+    /// Returns the call's transaction on replicated state, starting it if necessary.
     ///
     /// # Errors
-    /// [`NoState`]: the service has none, which linking should have refused, or it is not recovered yet.
+    /// [`NoState`] if the state has not been recovered yet, or if the service has none, which
+    /// linking should have rejected.
     pub fn work(&mut self) -> Result<&mut Work, NoState> {
         if matches!(self.kept, Kept::Untouched) {
             let published = self.service.published.as_ref().ok_or(NoState::Missing)?;
@@ -294,7 +302,9 @@ impl CallState {
 }
 
 impl CallState {
-    /// Lets go of a state that is seen for long, as by a handler that sends events for hours: the state store uses none of its pages again meanwhile. Whoever reads after that sees the newest one.
+    /// Releases a long-held snapshot, such as that of a handler that streams events for hours. The
+    /// state store cannot reuse a snapshot's pages while it is held. The next read sees the newest
+    /// snapshot.
     fn forget_old_state(&mut self) {
         let Some(since) = self.reading_since else {
             return;
@@ -334,10 +344,11 @@ impl WasiHttpView for CallState {
     }
 }
 
-/// Adds everything the host offers, but for what [`define`] does. What a service may really use was decided when it was loaded.
+/// Adds all host interfaces except those that [`define`] adds. Grants are checked separately, when
+/// a service is loaded.
 ///
 /// # Errors
-/// A bug: an interface was added twice.
+/// Fails only on a host bug: an interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     bookshop_wasi::add_to_linker(linker)?;
     answer::add_to_linker(linker)?;
@@ -355,11 +366,11 @@ pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     context::add_to_linker(linker)
 }
 
-/// Adds an interface of the host whose functions may wait, if `interface` is one. A component is built against it with or without
-/// `async`, and only what it imports itself tells which.
+/// Adds `interface` if it is a host interface with functions that may wait. A component can be
+/// built against these with or without `async`, and only its import types show which.
 ///
 /// # Errors
-/// A bug: an interface was added twice.
+/// Fails only on a host bug: an interface was added twice.
 pub fn define(
     linker: &mut Linker<StoreData>,
     interface: &str,

@@ -1,28 +1,29 @@
-//! Which interfaces the host provides, and which of them need a grant.
+//! The interfaces that the host provides, and the grants that they need.
 
 use crate::config::ServiceConfig;
 use crate::values::interface::{compatible, without_version};
 
-/// What a component must be granted to import an interface of the host.
+/// The configuration that a component needs in order to import a host interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Requirement {
-    /// Nothing: every component has it.
+    /// Available to every component.
     Free,
-    /// Nothing, but an `http:HOST:PORT` grant for each server that it asks.
+    /// Free to import, but each server needs an `http:HOST:PORT` grant.
     Http,
-    /// Nothing, but a name and a `tcp:HOST:PORT` grant for each database that it uses.
+    /// Free to import, but each database needs a name and a `tcp:HOST:PORT` grant.
     Postgres,
-    /// State, of any life: `replicated` or `storage`.
+    /// Needs state of either kind: `replicated` or `storage`.
     Storage,
-    /// Keys and values: those of a store, or state.
+    /// Needs either a store or state.
     KeyValue,
-    /// State that outlives the host: `replicated`.
+    /// Needs state that outlives the host: `replicated`.
     Replicated,
     /// The host has no such interface.
     Unknown,
 }
 
-/// Packages of which every interface is free. Sockets and files are among them since, without a grant, they refuse every address and hold no file.
+/// Packages whose interfaces need no grant. Sockets and files are included because, without a
+/// grant, they reject every address and expose no file.
 const FREE_PACKAGES: [&str; 6] = [
     "wasi:cli",
     "wasi:io",
@@ -50,7 +51,8 @@ const KEYVALUE_INTERFACES: [&str; 3] = [
     "wasi:keyvalue/batch",
 ];
 const REPLICATED_INTERFACES: [&str; 2] = ["bookshop:platform/timers", "bookshop:platform/outbox"];
-/// Asked for when it is used, since libraries import it for components that never send a request.
+/// Grants are checked on use, because libraries import these even in components that never send a
+/// request.
 const OUTGOING_HTTP: [&str; 2] = ["wasi:http/outgoing-handler", "wasi:http/client"];
 
 /// The versions of packages that link, for messages. `x` stands for any patch release.
@@ -68,7 +70,8 @@ const VERSIONS: [(&str, &[&str]); 11] = [
     ("bookshop:platform", &["0.1.x"]),
 ];
 
-/// Names the versions that link, if the host has the package of `interface` in other versions only.
+/// Describes the supported versions if the host has the package of `interface`, but only in other
+/// versions.
 #[must_use]
 pub fn other_versions(interface: &str) -> Option<String> {
     let (package, _) = interface.split_once('/')?;
@@ -83,7 +86,7 @@ pub fn other_versions(interface: &str) -> Option<String> {
     })
 }
 
-/// What importing `interface` requires.
+/// Returns the requirement for importing `interface`.
 #[must_use]
 pub fn requirement(interface: &str) -> Requirement {
     let path = without_version(interface);
@@ -101,16 +104,16 @@ pub fn requirement(interface: &str) -> Requirement {
     }
 }
 
-/// What the configuration gives a service, as far as imports depend on it. `default()` is a service that is given nothing.
+/// The parts of a service's configuration that affect its imports. `default()` grants nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Given {
-    /// It has `storage`.
+    /// The service has `storage`.
     pub has_storage: bool,
-    /// It has `replicated`.
+    /// The service has `replicated`.
     pub is_replicated: bool,
-    /// It has `stores`.
+    /// The service has `stores`.
     pub has_stores: bool,
-    /// It has `http` or any `grants`, with neither of which it may be `replicated`.
+    /// The service has `http` or `grants`, either of which rules out `replicated`.
     pub reaches_outside: bool,
 }
 
@@ -128,12 +131,14 @@ impl From<&ServiceConfig> for Given {
 const HTTP_LINE: &str = r#"grants = ["http:HOST:PORT"]  # for each server that it asks"#;
 const POSTGRES_LINE: &str = r#"postgres = { default = { env = "DATABASE_URL" } }  # and grants = ["tcp:HOST:PORT"] for its server"#;
 const VOLATILE_LINE: &str = r#"storage = "volatile""#;
-/// Every service may have it, whatever else that has.
+/// Valid for every service, whatever its other settings.
 const STORES_LINE: &str = r#"stores = { default = "STORE" } # and a section [store.STORE] with replicas = 1, or 3 on three hosts"#;
-/// Where the state is has to be said only where the file has several hosts, which is told here since the file is not.
+/// `hosts` is required only if the cluster file has several hosts. The file is not available here,
+/// so the hint covers both cases.
 const REPLICATED_LINE: &str = "replicated = { replicas = 1 } # with several hosts also hosts = [\"HOST\"], or replicas = 3 and three of them: each has the state";
 
-/// The line that lets a component use `interface`, if that reaches outside; it may import it without.
+/// Returns the configuration line that a component needs to use `interface`, if the interface
+/// reaches outside the cluster. Importing it needs no grant.
 #[must_use]
 pub fn grant_outside(interface: &str) -> Option<&'static str> {
     match requirement(interface) {
@@ -147,13 +152,14 @@ pub fn grant_outside(interface: &str) -> Option<&'static str> {
     }
 }
 
-/// The line to add to a service's section so that it may import `interface`; `None` if it may already.
+/// Returns the line to add to a service's section so that it may import `interface`, or `None` if
+/// it already may.
 #[must_use]
 pub fn missing_grant(interface: &str, given: Given) -> Option<&'static str> {
     match requirement(interface) {
         Requirement::Storage if !given.has_storage && !given.is_replicated => {
             Some(if given.reaches_outside {
-                // The other line would be refused beside what the service has.
+                // `replicated` would conflict with the service's `http` or `grants`.
                 VOLATILE_LINE
             } else {
                 REPLICATED_LINE
@@ -211,7 +217,7 @@ mod tests {
         check("bookshop:platform/outbox@0.1.0", Requirement::Replicated);
     }
 
-    /// What the host calls, no component may: not even one whose author imports it.
+    /// Only the host may call handlers, even if a component imports their interface.
     #[test]
     fn handlers_are_offered_to_nobody() {
         check(

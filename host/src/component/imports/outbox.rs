@@ -1,4 +1,4 @@
-//! `bookshop:platform/outbox`: calls that leave with what a command wrote.
+//! `bookshop:platform/outbox`: outgoing calls that commit atomically with a command's writes.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::replica::work::Message;
@@ -45,10 +45,10 @@ impl outbox::Host for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     outbox::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,4 +1,4 @@
-//! `bookshop:platform/scratch`: values that the calls of one service leave for one another on this host, for a while.
+//! `bookshop:platform/scratch`: expiring values shared by the calls of one service on this host.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::storage::scratch::ScratchError;
@@ -59,10 +59,10 @@ impl scratch::Host for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     scratch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

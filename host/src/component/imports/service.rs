@@ -1,7 +1,8 @@
-//! Calls to other services: an imported function becomes an [`Invocation`].
+//! Calls to other services: each call of an imported function becomes an [`Invocation`].
 //!
-//! Values are dynamic ([`Val`]), so a service with interfaces of its own needs no change of the host. An `async` import lets its
-//! caller go on; any other stops the caller's store until the answer is there, which is right because a store serves one call.
+//! Values are dynamically typed ([`Val`]), so a service can define new interfaces without changes
+//! to the host. An `async` import lets the caller continue. A synchronous import suspends the
+//! caller's store until the result arrives, which is fine because a store serves only one call.
 
 use crate::call::call_error::{CallError, ErrorPlace};
 use crate::call::dispatch::{Answer, Invocation, Reach, ServiceId};
@@ -12,23 +13,23 @@ use std::sync::Arc;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance, Val};
 
-/// One imported function and who serves it.
+/// An imported function and the service that exports it.
 struct Link {
     callee: ServiceId,
-    /// As the caller was built against it.
+    /// The signature that the caller was built against.
     types: Arc<Signature>,
     /// `interface.function`, for messages and derived keys.
     name: String,
     error_place: ErrorPlace,
 }
 
-/// The callee failed and the import's result has no room for the reason, so the caller traps.
+/// The callee failed and the import's result type cannot carry the error, so the caller traps.
 #[derive(Debug, thiserror::Error)]
 #[error("call to {function} failed")]
 pub struct FailedCall {
-    /// What was called.
+    /// The function that was called.
     pub function: String,
-    /// The reason.
+    /// The underlying error.
     #[source]
     pub error: CallError,
 }
@@ -36,7 +37,7 @@ pub struct FailedCall {
 /// Defines one function of an imported interface as a call to `callee`.
 ///
 /// # Errors
-/// A bug: the function was defined twice.
+/// Fails only on a host bug: the function was defined twice.
 pub fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     callee: ServiceId,
@@ -83,14 +84,15 @@ impl Link {
             service: self.callee,
             function: Arc::clone(&self.types.name),
             types: Some(Arc::clone(&self.types)),
-            // The engine lends the arguments, and the callee runs on a task of its own: this is the one copy a call makes.
+            // wasmtime only lends the arguments, and the callee runs on a separate task. This is
+            // the only copy that a call makes.
             arguments: Payload::Values(params.to_vec()),
             envelope,
             reach: Reach::Cluster,
         })
     }
 
-    /// A command waits for nothing but its own state: the ones after it wait for it.
+    /// A command may wait only for its own state, because later commands are queued behind it.
     fn refused(&self, state: &CallState) -> CallError {
         CallError::NotGranted {
             service: state.service.name.to_string(),

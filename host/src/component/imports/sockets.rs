@@ -1,5 +1,5 @@
-//! `wasi:sockets`: which addresses a component may use and which names it may look up, by its grants. What is refused is in its log, with the grant
-//! that would allow it.
+//! `wasi:sockets`: enforces the grants for addresses and name lookups. Each refusal is written to
+//! the service's log, with the grant that would allow it.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::component::service::Service;
@@ -23,10 +23,10 @@ use wasmtime_wasi::sockets::{SocketAddrUse, WasiSocketsView};
 mod next;
 pub mod udp;
 
-/// Whether an address may be used; what the engine asks before it does anything with a socket.
+/// The result of the address check that wasmtime runs before each socket operation.
 pub type Granted = Pin<Box<dyn Future<Output = bool> + Send + Sync>>;
 
-/// Whether a service may use a socket with `address` for this.
+/// Checks whether a service may use `address` for `purpose`.
 #[must_use]
 pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> Granted {
     let refuse = |what: &str, grant: Option<&str>| -> Granted {
@@ -35,7 +35,8 @@ pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse
     };
     match purpose {
         SocketAddrUse::TcpConnect => connects(service, address),
-        // Port 0 is what every outgoing connection binds to; whether it may be listened on is asked then.
+        // Every outgoing connection binds to port 0. Listening on such a port is checked
+        // separately.
         SocketAddrUse::TcpBind if address.port() == 0 => Box::pin(std::future::ready(true)),
         SocketAddrUse::TcpBind | SocketAddrUse::TcpListen => {
             let is_it = |grant: &Grant| matches!(grant, Grant::Listen { address: granted } if *granted == address);
@@ -43,7 +44,8 @@ pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse
                 return Box::pin(std::future::ready(true));
             }
             if matches!(purpose, SocketAddrUse::TcpListen) {
-                // Any other port was asked about when it was bound to. This one is another each time, so there is no grant for it.
+                // Any other port was checked at bind time. This one is ephemeral, so no grant can
+                // cover it.
                 let what = format!(
                     "listening on {address}, a port that the system chose; bind to one that a grant can name"
                 );
@@ -54,7 +56,7 @@ pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse
                 Some(&format!("listen:{address}")),
             )
         }
-        // Whoever comes to what may be listened on.
+        // Any client may connect to a granted listener.
         SocketAddrUse::TcpAccept => Box::pin(std::future::ready(true)),
         SocketAddrUse::UdpBind | SocketAddrUse::UdpSend | SocketAddrUse::UdpReceive => {
             udp::check(service, address, purpose)
@@ -87,7 +89,7 @@ fn connects(service: &Arc<Service>, address: SocketAddr) -> Granted {
     })
 }
 
-/// Whether one of these names, of grants, has the address.
+/// Checks whether any of the granted host `names` resolves to `address`.
 fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> Granted {
     let (literal, names): (Vec<String>, Vec<String>) = names
         .into_iter()
@@ -99,7 +101,7 @@ fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> G
         return Box::pin(std::future::ready(false));
     }
     let service = Arc::clone(service);
-    // On a task of its own, since what the engine takes may be looked at by several threads, and a lookup may not.
+    // Spawn a task, because wasmtime requires a `Sync` future and a lookup is not `Sync`.
     let asked: Task<bool> = task::spawn(async move {
         for name in names {
             if service.names.has(&name, address, &service.os).await {
@@ -111,7 +113,8 @@ fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> G
     Box::pin(async move { asked.await == Ok(true) })
 }
 
-/// Why nothing of a cluster may connect to its admin interfaces: they take its components for their operators, since these run as the same user.
+/// Describes a refused connection to an admin interface. Components run as the same user as the
+/// operator, so the interface would accept them as operators.
 #[must_use]
 pub fn closed(address: SocketAddr) -> String {
     format!(
@@ -119,13 +122,13 @@ pub fn closed(address: SocketAddr) -> String {
     )
 }
 
-/// Tells the operator of something that a service may not do, and what would allow it.
+/// Logs a refused operation for the operator, with the grant that would allow it.
 pub fn refused(service: &Service, what: &str, grant: Option<&str>) {
     let name = &service.name;
     let remedy = grant.map(|grant| match service.config.replicated {
         None if service.is_typed => format!("; to allow it, add --grant {grant}"),
         None => format!("; to allow it, add grants = [\"{grant}\"] to [service.{name}]"),
-        // It would be refused beside what the service has.
+        // A grant would conflict with `replicated`.
         Some(_) => "; a replicated service reaches nothing outside, so have another one do it, told by bookshop:platform/outbox".to_owned(),
     });
     service
@@ -133,10 +136,11 @@ pub fn refused(service: &Service, what: &str, grant: Option<&str>) {
         .warn(&format!("refused {what}{}", remedy.unwrap_or_default()));
 }
 
-/// Takes the place of what the engine has for lookups and new sockets, which knows no grants: adds the interfaces to a linker that has them.
+/// Overrides wasmtime's name lookup and socket creation, which do not check grants. The interfaces
+/// must already be in the linker.
 ///
 /// # Errors
-/// A bug of the host.
+/// Fails only on a host bug.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     ip_name_lookup::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
@@ -148,7 +152,7 @@ pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Whether a service may use TCP at all.
+/// Returns whether a service has any TCP grant.
 fn is_tcp_granted(service: &Service) -> bool {
     let mut grants = service.config.grants.iter();
     grants.any(|grant| matches!(grant, Grant::Tcp { .. } | Grant::Listen { .. }))
@@ -157,7 +161,7 @@ fn is_tcp_granted(service: &Service) -> bool {
 impl tcp_create_socket::Host for CallState {
     fn create_tcp_socket(&mut self, family: IpAddressFamily) -> SocketResult<Resource<TcpSocket>> {
         if !is_tcp_granted(&self.service) {
-            // Each takes a file descriptor of the host, so there is none that could not be used.
+            // Each socket uses a file descriptor of the host, so do not create unusable ones.
             refused(&self.service, "a TCP socket", Some("tcp:HOST:PORT"));
             return Err(ErrorCode::AccessDenied.into());
         }
@@ -165,7 +169,7 @@ impl tcp_create_socket::Host for CallState {
     }
 }
 
-/// Only what the engine needs to tell errors from traps.
+/// Implements only what wasmtime needs to distinguish errors from traps.
 impl network::Host for CallState {
     fn convert_error_code(&mut self, error: SocketError) -> wasmtime::Result<ErrorCode> {
         error.downcast()
@@ -188,12 +192,12 @@ impl network::HostNetwork for CallState {
 /// A name that needs no resolver.
 const LOCALHOST: &str = "localhost";
 
-/// The addresses of a name, on their way.
+/// The result of a name lookup.
 type Found = Result<Vec<IpAddr>, ErrorCode>;
 
-/// Looks up a name that the grants of a service have. Addresses are their own.
+/// Looks up a name that appears in a service's grants. An IP address resolves to itself.
 fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<Found>, ErrorCode> {
-    // As URLs have them, and resolvers.
+    // Normalize: URLs put IPv6 addresses in brackets, and DNS names are case-insensitive.
     let name = name.trim_matches(['[', ']']).to_ascii_lowercase();
     if let Ok(address) = name.parse::<IpAddr>() {
         return Ok(task::spawn(std::future::ready(Ok(vec![address]))));
@@ -205,7 +209,7 @@ fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<Found>, ErrorCode>
         }
     });
     if !is_granted && name == LOCALHOST {
-        // Means this machine everywhere (RFC 6761, section 6.3), so nobody is asked.
+        // `localhost` always means this machine (RFC 6761, section 6.3), so no resolver is queried.
         let addresses = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
         return Ok(task::spawn(std::future::ready(Ok(addresses.into()))));
     }
@@ -228,9 +232,9 @@ fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<Found>, ErrorCode>
     }))
 }
 
-/// What a component holds of a lookup. The engine's own type stands for it in signatures.
+/// The state of a guest's lookup. Signatures use wasmtime's resource type in its place.
 struct Lookup {
-    /// None once it is done.
+    /// `None` once the lookup has finished.
     task: Option<Task<Found>>,
     found: Result<std::vec::IntoIter<IpAddr>, ErrorCode>,
 }
@@ -294,7 +298,7 @@ impl ip_name_lookup::HostResolveAddressStream for CallState {
     }
 }
 
-/// The same for components of WASI 0.3.
+/// Name lookup for WASI 0.3 components.
 struct Lookups;
 
 impl HasData for Lookups {

@@ -1,4 +1,5 @@
-//! `bookshop:platform/storage`: the ordered keys of the service. A call's writes take effect together when it succeeds.
+//! `bookshop:platform/storage`: the service's ordered key-value state. A call's writes commit
+//! atomically when it succeeds.
 
 use crate::component::imports::{CallState, HasCallState, Kept, NoState, StoreData};
 use crate::replica::work::{Work, WorkError};
@@ -20,22 +21,22 @@ mod generated {
 }
 use generated::bookshop::platform::storage;
 
-/// Keys returned by one scan at most; the caller goes on from the last one.
+/// Maximum keys returned by one scan. The caller continues from the last key.
 const SCAN_MAX: usize = 10_000;
 
 /// A key with its value.
 pub(super) type Pair = (Vec<u8>, Vec<u8>);
 
-/// What storage is for this call.
+/// The transaction that backs this call's storage.
 pub(super) enum Place<'a> {
-    /// Gone with the host.
+    /// State that is lost when the host stops.
     Volatile(&'a mut Transaction),
-    /// Kept in the log and the state store.
+    /// State persisted in the log and the state store.
     Replicated(&'a mut Work),
 }
 
 impl CallState {
-    /// The call's work on the keys of its service, begun if it was not.
+    /// Returns the call's transaction on its service's keys, starting it if necessary.
     ///
     /// # Errors
     /// See [`NoState`].
@@ -56,19 +57,20 @@ impl CallState {
     }
 }
 
-/// A change or a read that was refused.
+/// A rejected read or write.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refused {
-    /// By volatile state.
+    /// Rejected by volatile state.
     #[error(transparent)]
     Full(#[from] Full),
-    /// By replicated state.
+    /// Rejected by replicated state.
     #[error(transparent)]
     Work(#[from] WorkError),
 }
 
 impl Refused {
-    /// Ends the call. The cause goes as it is, since that is what decides what the caller is told.
+    /// Converts to a trap. Unwraps the cause, because its type determines the error that the caller
+    /// receives.
     pub(super) fn trap(self) -> wasmtime::Error {
         match self {
             Self::Full(error) => error.into(),
@@ -100,7 +102,7 @@ impl Place<'_> {
         })
     }
 
-    /// What is stored, and what may be, in bytes.
+    /// Returns the stored size and its limit, in bytes.
     fn usage(&self) -> (u64, u64) {
         match self {
             Self::Volatile(transaction) => transaction.usage(),
@@ -158,10 +160,10 @@ impl storage::Host for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     storage::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,6 +1,7 @@
-//! `bookshop:platform/telemetry`: metrics and spans of a service's own.
+//! `bookshop:platform/telemetry`: custom metrics and spans of a service.
 //!
-//! A command of a replicated service runs once, where it is decided, so it counts there like any other call. A span costs nothing unless the call's trace is recorded.
+//! A command of a replicated service runs once, on the leader, so it is counted there like any
+//! other call. A span costs nothing unless the call's trace is recorded.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::telemetry::metrics::{Change, Labels};
@@ -29,10 +30,11 @@ mod generated {
 }
 use generated::bookshop::platform::telemetry;
 
-/// Gauges of which a call's part is known. It takes back what it added to others, or nobody does.
+/// Maximum gauges tracked per call. Additions to further gauges are not rolled back if the call
+/// fails.
 const ADDED_MAX: usize = 64;
 
-/// What a call has added to gauges and not taken back.
+/// The net amounts that a call has added to gauges.
 #[derive(Default)]
 pub struct Added(BTreeMap<(String, Labels), i64>);
 
@@ -47,17 +49,18 @@ impl Added {
         }
     }
 
-    /// The call has ended well, so it was meant.
+    /// Makes the additions permanent, because the call succeeded.
     pub fn keep(&mut self) {
         self.0.clear();
     }
 }
 
-/// A part of a call that is under way; none if nobody looks.
+/// An open span within a call. Holds `None` if the trace is not recorded.
 pub struct Span(Option<Part>);
 
 impl CallState {
-    /// Undoes what a call that did not end well has added: it can do so no more, and a gauge of what is under way would be wrong for ever.
+    /// Rolls back the gauge additions of a failed call. The call can no longer undo them, and a
+    /// gauge of in-flight work would stay wrong forever.
     pub(super) fn take_back(&mut self) {
         for ((name, labels), by) in std::mem::take(&mut self.added.0) {
             self.record(&name, labels, Change::Add(by.saturating_neg()));
@@ -92,7 +95,7 @@ impl telemetry::Host for CallState {
         self.record(&name, labels, Change::Observe(value));
     }
 
-    /// Traps if the call has as many handles as it may.
+    /// Traps if the call has reached its handle limit.
     fn begin(&mut self, name: String) -> wasmtime::Result<Resource<Span>> {
         let now = || self.service.os.clock.monotonic();
         let notes = self.envelope.notes.as_ref();
@@ -110,10 +113,10 @@ impl telemetry::HostSpan for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     telemetry::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

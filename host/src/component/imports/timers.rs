@@ -1,4 +1,4 @@
-//! `bookshop:platform/timers`: alarms that last as the service's state does.
+//! `bookshop:platform/timers`: timers that are as durable as the service's state.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker};
@@ -28,10 +28,10 @@ impl timers::Host for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     timers::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,4 +1,5 @@
-//! The WASI context of one call: the host's clocks and randomness, output to the log, no files, no socket that was not granted.
+//! The WASI context of one call: the host's clocks and randomness, output to the log, no files, and
+//! only granted sockets.
 
 use crate::component::imports::logging::GuestOutput;
 use crate::component::imports::sockets;
@@ -13,19 +14,21 @@ use std::time::Duration;
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
 use wasmtime_wasi::{HostMonotonicClock, HostWallClock, WasiCtx, WasiCtxBuilder};
 
-/// Bytes of randomness a guest gets at once: more than anybody needs, and few enough that its thread is held for a fraction of a second.
+/// Maximum random bytes per request. More than any guest needs, yet small enough to block the
+/// thread for only a fraction of a second.
 const RANDOM_BYTES_MAX: u64 = 16 << 20;
 
-/// What a store has of WASI: its context, and the outputs whose last lines end with a call.
+/// The WASI state of a store: its context, and the output streams that are flushed when a call
+/// ends.
 pub struct Wasi {
-    /// The context.
+    /// The WASI context.
     pub context: WasiCtx,
-    /// None if it has those of this process.
+    /// `None` if the guest uses this process's standard streams.
     outputs: Option<[GuestOutput; 2]>,
 }
 
 impl Wasi {
-    /// For calls of `service`.
+    /// Creates the context for calls to `service`.
     #[must_use]
     pub fn new(service: &Arc<Service>) -> Self {
         let outputs = [Level::Info, Level::Warn].map(|level| GuestOutput::new(service, level));
@@ -38,7 +41,8 @@ impl Wasi {
         }
     }
 
-    /// For a program that somebody runs by the name `called`: its standard streams are those of this process.
+    /// Creates the context for a command component named `called`, which uses this process's
+    /// standard streams.
     #[must_use]
     pub fn of_program(service: &Arc<Service>, called: &str) -> Self {
         Self {
@@ -49,20 +53,20 @@ impl Wasi {
         }
     }
 
-    /// What is written from now on is of this call.
+    /// Attributes subsequent output to `call`.
     pub fn belong_to(&self, call: Call) {
         let outputs = self.outputs.iter().flatten();
         outputs.for_each(|output| output.belong_to(call));
     }
 
-    /// A call is over.
+    /// Flushes incomplete output lines at the end of a call.
     pub fn end_lines(&self) {
         let outputs = self.outputs.iter().flatten();
         outputs.for_each(GuestOutput::end_line);
     }
 }
 
-/// A call that failed, and a daemon, end with their store.
+/// Flushes the output of a failed call or a daemon, which end when their store is dropped.
 impl Drop for Wasi {
     fn drop(&mut self) {
         self.end_lines();
@@ -85,7 +89,7 @@ fn context(
         .max_random_size(RANDOM_BYTES_MAX);
     connect(&mut builder);
     surround(&mut builder, service, called);
-    // Whether there may be a socket at all is asked by `sockets` before.
+    // `sockets` has already checked whether a socket may be created at all.
     let asked = Arc::clone(service);
     builder
         .allow_udp(true)
@@ -95,7 +99,7 @@ fn context(
     builder.build()
 }
 
-/// Gives a component its variables, arguments and input, as its configuration says.
+/// Sets a component's environment variables, arguments and standard input from its configuration.
 fn surround(builder: &mut WasiCtxBuilder, service: &Service, called: &str) {
     let around = &service.config.surroundings;
     let granted = service
@@ -106,7 +110,7 @@ fn surround(builder: &mut WasiCtxBuilder, service: &Service, called: &str) {
             Grant::Env { name } => Some(name),
             _ => None,
         });
-    // Those of `env` have a value of their own.
+    // Values set in `env` take precedence over the host's environment.
     let is_set =
         |name: &&String| !around.env.contains_key(*name) && !around.env_secrets.contains_key(*name);
     for name in granted.filter(is_set) {
@@ -118,7 +122,7 @@ fn surround(builder: &mut WasiCtxBuilder, service: &Service, called: &str) {
     for (name, value) in around.env.iter().chain(&*secrets) {
         builder.env(name, value);
     }
-    // As for any program, the first is its name.
+    // By convention, the first argument is the command name.
     builder.arg(called).args(&around.args);
     let stdin = service.files.given().stdin.clone();
     if !stdin.is_empty() {
@@ -148,7 +152,8 @@ impl HostMonotonicClock for GuestClock {
     }
 }
 
-/// Randomness for one call. Drawn ahead, and more the more was asked for: the engine asks for a number at a time, also where a guest wants a megabyte.
+/// Buffered randomness for one call. The buffer grows with demand, because wasmtime requests one
+/// number at a time even when a guest wants a megabyte.
 struct GuestRandom {
     entropy: Arc<dyn Entropy>,
     drawn: Vec<u8>,
@@ -156,7 +161,7 @@ struct GuestRandom {
 }
 
 impl GuestRandom {
-    /// A number or two is all that most calls need.
+    /// Most calls need only a number or two.
     const DRAWN_MIN: usize = 32;
     const DRAWN_MAX: usize = 16 << 10;
 
@@ -204,7 +209,7 @@ mod tests {
     use super::*;
     use std::sync::Mutex;
 
-    /// Counts up, so that a byte which is given twice is seen.
+    /// Counts up, so that reused bytes are detected.
     struct Counting(Mutex<u64>);
 
     impl Entropy for Counting {

@@ -1,4 +1,4 @@
-//! What keeps a component from being linked.
+//! Link errors.
 
 use crate::component::compat::Mismatch;
 use crate::config::Query;
@@ -6,69 +6,70 @@ use crate::values::interface;
 use crate::values::interface::FunctionName;
 use crate::values::partition::NoArgument;
 
-/// Why a component cannot be linked. Each says which component, which import or export, and what to do.
+/// A failure to link a component. Each message names the component, the import or export, and the
+/// fix.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
-    /// An import of the host needs a grant.
+    /// An imported host interface needs a grant.
     #[error(
         "{service} imports {interface}, which it is not granted; add to [service.{service}]: {line}"
     )]
     NotGranted {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The import.
         interface: String,
-        /// What to add to the configuration.
+        /// The line to add to the configuration.
         line: &'static str,
     },
     /// An import that neither the host nor any service provides.
     #[error("{service} imports {interface}, which {}", if *.platform { "this host does not offer" } else { "no service of this cluster exports; add a service that does" })]
     NoProvider {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The import.
         interface: String,
-        /// Whether the name is one of the host's own.
+        /// Whether the name belongs to a host interface.
         platform: bool,
     },
-    /// The package is there, but not in the imported version.
+    /// The package is available, but not in the imported version.
     #[error(
         "{service} imports {interface}, but {available}; build it against a version that is there"
     )]
     Version {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The import.
         interface: String,
-        /// Who has which versions.
+        /// The available versions and their providers.
         available: String,
     },
-    /// Whoever exports it does not let this service call it.
+    /// The exporter does not allow this service to call it.
     #[error("{service} imports {interface} of {exporter}, but {reason}")]
     NotCallable {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The import.
         interface: String,
         /// The service that exports it.
         exporter: String,
-        /// Why not, and what to do.
+        /// The reason and the fix.
         reason: String,
     },
-    /// Two services export what is imported.
+    /// More than one service exports the imported interface.
     #[error("{service} imports {interface}, which {} export; add to [service.{service}]: links = {{ \"{}\" = {{ to = \"{}\" }} }}", .exporters.join(" and "), interface::without_version(.interface), .exporters[0])]
     Ambiguous {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The import.
         interface: String,
         /// Names of the services that export it.
         exporters: Vec<String>,
     },
-    /// The configured link leads to a service that does not export the interface.
+    /// The configured link points to a service that does not export the interface.
     #[error("{service}: links sends {interface} to {to}, which does not export it; {}", if .exporters.is_empty() { "no service of this cluster does".to_owned() } else { format!("{} does", .exporters.join(" or ")) })]
     WrongLink {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The import.
         interface: String,
@@ -82,29 +83,29 @@ pub enum LinkError {
         "{service} imports {function}, but {exporter} does not have that function; build both against the same interface"
     )]
     NoFunction {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The function.
         function: FunctionName,
-        /// The service that should have it.
+        /// The service that should export it.
         exporter: String,
     },
-    /// The exporter's function has another type.
+    /// The exporter's function has an incompatible type.
     #[error(
         "{service} imports {function}, which {exporter} exports with another type; build both against the same interface"
     )]
     Mismatch {
-        /// The importer.
+        /// The importing service.
         service: String,
         /// The function.
         function: FunctionName,
         /// The service that exports it.
         exporter: String,
-        /// Where they differ. Boxed, since it is three texts of its own.
+        /// Where the types differ. Boxed, because it holds up to three strings.
         #[source]
         source: Box<Mismatch>,
     },
-    /// A function between services passes something that is not a value.
+    /// A function called between services passes something other than plain values.
     #[error(
         "{service}: {function} cannot be called between services: {reason}; use records, variants, lists and results instead"
     )]
@@ -113,10 +114,10 @@ pub enum LinkError {
         service: String,
         /// The function.
         function: FunctionName,
-        /// Which part.
+        /// The offending part of the signature.
         reason: String,
     },
-    /// A synchronous component waits for asynchronous imports.
+    /// A synchronous component has an asynchronous import.
     #[error(
         "{service} exports only functions that are not async ({export}) and imports {import}, which is: it could never wait for it; build it against the interfaces without async (wit/sync)"
     )]
@@ -138,7 +139,7 @@ pub enum LinkError {
         /// The import.
         name: String,
     },
-    /// An import of the host's that leads to a call of an export, which is missing.
+    /// An imported host interface needs a handler that the component does not export.
     #[error(
         "{service} imports {interface}, for which the host calls {handler} of the same component; export that"
     )]
@@ -150,17 +151,17 @@ pub enum LinkError {
         /// The interface that should be exported.
         handler: &'static str,
     },
-    /// A daemon that would be replicated.
+    /// A daemon is configured as replicated.
     #[error(
         "{service} exports {run}, which makes it a daemon, and has replicated: nothing that a daemon wrote would ever take effect; remove replicated, and keep the state in another service that this one calls"
     )]
     ReplicatedDaemon {
         /// The component.
         service: String,
-        /// What makes it a daemon.
+        /// The export that makes it a daemon.
         run: FunctionName,
     },
-    /// The configuration sends requests to what handles none.
+    /// The service has `http` but exports no HTTP handler.
     #[error(
         "{service} has http and exports no handler of requests; remove http, or build the component for wasi:http/incoming-handler@0.2 or wasi:http/handler@0.3"
     )]
@@ -168,27 +169,27 @@ pub enum LinkError {
         /// The component.
         service: String,
     },
-    /// The host would never call it.
+    /// The component exports an unsupported draft interface, which the host would never call.
     #[error(
         "{service} exports {interface}, a draft that this host does not know; build it again with tools for WASI 0.2 or 0.3.0"
     )]
     Draft {
         /// The component.
         service: String,
-        /// What it exports.
+        /// The exported interface.
         interface: String,
     },
-    /// The configuration calls something a query that the component does not export.
+    /// A configured query is not exported by the component.
     #[error("{service} has {query} among its queries and does not export it; {}", if .exports.is_empty() { "it exports nothing that services call".to_owned() } else { format!("it exports {}", .exports.join(", ")) })]
     NoQuery {
         /// The component.
         service: String,
-        /// The query as the configuration names it.
+        /// The query as written in the configuration.
         query: Query,
-        /// What could be queries.
+        /// The exports that could be queries.
         exports: Vec<String>,
     },
-    /// A function of a service with partitions that says nothing of which.
+    /// A function of a partitioned service has no partition key.
     #[error(
         "{service} is divided by {by:?}, and {function} {reason}: no call of it would find its partition; give it that argument, or, if it is a query that answers with a list, name it in across"
     )]
@@ -197,12 +198,12 @@ pub enum LinkError {
         service: String,
         /// The function.
         function: FunctionName,
-        /// The argument that it should have.
+        /// The name of the required argument.
         by: String,
-        /// What it has instead.
+        /// Why no argument qualifies.
         reason: NoArgument,
     },
-    /// A function that asks all partitions, whose answers are no lists.
+    /// A function that queries all partitions does not return a list.
     #[error(
         "{service} has {function} in across, and the answers of several partitions can only be joined if they are lists; have it answer with a list, or give it the argument that by names"
     )]
@@ -212,12 +213,12 @@ pub enum LinkError {
         /// The function.
         function: FunctionName,
     },
-    /// The engine refuses for a reason of its own.
+    /// wasmtime rejected the component for another reason.
     #[error("{service} cannot be linked: {reason}")]
     Engine {
         /// The component.
         service: String,
-        /// In the engine's words.
+        /// wasmtime's error message.
         reason: String,
     },
 }

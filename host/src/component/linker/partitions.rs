@@ -1,4 +1,5 @@
-//! Whether every function of a service with partitions can find its own, or ask all of them.
+//! Checks that every function of a partitioned service can be routed to one partition or to all of
+//! them.
 
 use super::LinkError;
 use crate::component::Functions;
@@ -7,7 +8,8 @@ use crate::values::codec::FunctionTypes;
 use crate::values::interface;
 use crate::values::partition::{self, Argument};
 
-/// Refuses what would fail at its first call. What the host itself calls, such as a timer's handler, has a partition already.
+/// Rejects functions that would fail on their first call. Functions that the host calls, such as a
+/// timer handler, already have a partition.
 pub(super) fn check(service: &ServiceConfig, exports: &Functions) -> Result<(), LinkError> {
     let replicated = service.replicated.as_ref();
     let Some(partitions) = replicated.and_then(|replicated| replicated.partitions.as_ref()) else {
@@ -17,7 +19,7 @@ pub(super) fn check(service: &ServiceConfig, exports: &Functions) -> Result<(), 
         if interface::is_platform(&function.interface) {
             continue;
         }
-        // Functions with more than values were refused before.
+        // Functions with non-value types have already been rejected.
         let Ok(types) = FunctionTypes::of(ty) else {
             continue;
         };

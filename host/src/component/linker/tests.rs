@@ -1,4 +1,4 @@
-//! What is said of components that do not fit their configuration.
+//! Tests of the error messages for components that do not match their configuration.
 
 use std::path::Path;
 
@@ -9,12 +9,12 @@ use super::*;
 use crate::component::engine;
 use crate::config::Config;
 
-/// Sets timers.
+/// Imports the timers interface.
 const TIMERS: &str = r#"
 (import "bookshop:platform/timers@0.1.0" (instance
     (export "cancel" (func (param "key" string) (result bool)))))"#;
 
-/// Has a function `depth`, exported below `NAME`.
+/// Exports a function `depth` in the interface `NAME`.
 const QUEUE: &str = r#"
 (core module $module (func (export "depth") (result i32) i32.const 1))
 (core instance $instance (instantiate $module))
@@ -26,7 +26,7 @@ fn queue(name: &str) -> String {
     QUEUE.replace("NAME", name)
 }
 
-/// A service called `a`, with these lines in its section.
+/// Parses a service called `a` with `lines` in its section.
 fn service(lines: &str) -> ServiceConfig {
     let text = format!(
         r#"
@@ -142,7 +142,7 @@ fn queries_are_among_the_exports() {
     );
 }
 
-/// Has `find`, which is called with an `id`, and `depth`, which is not.
+/// Exports `find`, which takes an `id`, and `depth`, which does not.
 const DIVIDED: &str = r#"
 (core module $module
     (func (export "depth") (result i32) i32.const 1)
@@ -189,7 +189,7 @@ fn every_function_of_a_divided_service_finds_its_partition() {
     );
 }
 
-/// A handler writes, so it is no query even if the configuration says so.
+/// A handler writes, so it cannot be configured as a query.
 #[test]
 fn a_handler_is_no_query() {
     check(

@@ -1,4 +1,4 @@
-//! Which imports of a component cannot link, whatever its service is granted. `inspect` asks this.
+//! Finds the imports of a component that cannot link under any grants. Used by `inspect`.
 
 use super::{ServiceLinker, check_offered, imported_functions, refused_import};
 use crate::component::compat;
@@ -9,10 +9,10 @@ use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, Linker, ResourceType};
 
 impl ServiceLinker {
-    /// The imports that no configuration can satisfy, each with the reason.
+    /// Returns the imports that no configuration can satisfy, each with the reason.
     ///
     /// # Errors
-    /// The engine refuses the component for a reason that concerns no single import.
+    /// wasmtime rejects the component for a reason unrelated to any single import.
     pub fn unlinkable(&self, component: &Component) -> wasmtime::Result<BTreeMap<String, String>> {
         let ty = component.component_type();
         let mut linker = self.base.clone();
@@ -38,7 +38,8 @@ impl ServiceLinker {
                 self.stand_in(&mut linker, component, name)?;
             }
         }
-        // The engine stops at the first import that it refuses. A stand-in lets it go on to the next.
+        // wasmtime stops at the first import that it rejects. Stubbing that import reveals the
+        // next.
         let mut replaced = Vec::new();
         while let Err(error) = linker.instantiate_pre(component) {
             let name = refused_import(&self.engine, component, &error);
@@ -65,7 +66,7 @@ impl ServiceLinker {
         Ok(refused)
     }
 
-    /// Defines the import `name` with functions that are never called.
+    /// Defines the import `name` with stub functions that are never called.
     fn stand_in(
         &self,
         linker: &mut Linker<StoreData>,

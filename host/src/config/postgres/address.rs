@@ -1,4 +1,5 @@
-//! The parser of database addresses: `postgres://USER:PASSWORD@HOST:PORT,HOST:PORT/DATABASE?OPTION=VALUE`.
+//! The parser of database addresses:
+//! `postgres://USER:PASSWORD@HOST:PORT,HOST:PORT/DATABASE?OPTION=VALUE`.
 //!
 //! Any part of a malformed address may belong to its password, so errors never quote a value.
 
@@ -10,23 +11,23 @@ use std::net::IpAddr;
 const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 const DEFAULT_PORT: u16 = 5432;
 
-/// Ends the errors that an unescaped character in a password can cause.
+/// Hint appended to errors that an unescaped character in a password can cause.
 const ESCAPING: &str = "in a password, write @ as %40, / as %2F, ? as %3F, & as %26 and % as %25";
 
 /// A parsed address. It has no `Debug`, because it contains the password.
 pub struct Address {
     /// The servers to try. Never empty.
     pub servers: Vec<Server>,
-    /// Everything else that the address says.
+    /// All other settings in the address.
     pub options: Options,
-    /// The path contains an `@`, so what was read as a server may be the middle of a password.
+    /// The path contains an `@`, so the parsed server may actually be part of a password.
     is_ambiguous: bool,
 }
 
-/// One server of an address. Displays as a `tcp:` grant names it.
+/// One server of an address. Displays as `HOST:PORT`, as in a `tcp:` grant.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
-    /// Where to connect: a name in lower case, or an IP address without brackets.
+    /// The host to connect to: a lowercase name, or an IP address without brackets.
     pub host: String,
     /// The TCP port.
     pub port: u16,
@@ -35,7 +36,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// Whether it is on this machine.
+    /// Returns whether the server is on this machine.
     #[must_use]
     pub fn is_local(&self) -> bool {
         self.host == "localhost" || self.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
@@ -55,7 +56,7 @@ impl Address {
     /// Parses an address.
     ///
     /// # Errors
-    /// What is wrong, as the rest of a sentence that starts with "the address".
+    /// The problem, worded to follow "the address".
     pub fn parse(text: &str) -> Result<Self, String> {
         let parts = Parts::of(text).ok_or("does not begin with postgres://")?;
         let mut options = Options {
@@ -93,7 +94,7 @@ impl Address {
         })
     }
 
-    /// Whether connections to `server` must use TLS and verify its certificate.
+    /// Returns whether connections to `server` must use TLS and verify its certificate.
     #[must_use]
     pub fn requires_tls(&self, server: &Server) -> bool {
         match self.options.ssl_mode {
@@ -103,7 +104,8 @@ impl Address {
         }
     }
 
-    /// Why the names of the servers must not be shown unless they are granted, if that is so.
+    /// If the address is ambiguous, returns the message to show instead of any server name that is
+    /// not granted.
     #[must_use]
     pub fn ambiguity(&self) -> Option<String> {
         self.is_ambiguous
@@ -121,7 +123,8 @@ pub(super) struct Parts<'a> {
 }
 
 impl<'a> Parts<'a> {
-    /// Splits an address; `None` if it has another scheme. A password may contain an unescaped `@`, `/` or `?`.
+    /// Splits an address, or returns `None` if it has another scheme. A password may contain an
+    /// unescaped `@`, `/` or `?`.
     pub(super) fn of(text: &'a str) -> Option<Self> {
         let text = text.trim_start_matches('\u{feff}').trim_ascii();
         let rest = SCHEMES.iter().find_map(|scheme| {
@@ -144,7 +147,7 @@ impl<'a> Parts<'a> {
         })
     }
 
-    /// Whether there is a password, in either of its places.
+    /// Returns whether the credentials or the query contain a password.
     pub(super) fn has_password(&self) -> bool {
         let is_password = |name| decode(name).is_ok_and(|name| name == "password");
         self.password.is_some() || self.parameters().any(|(name, _)| is_password(name))
@@ -156,7 +159,7 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// The position of the `@` that ends user and password.
+/// Returns the position of the `@` that ends the user and password.
 fn credentials_end(text: &str) -> Option<usize> {
     let first = text.find('@')?;
     let before = &text[..first];

@@ -35,7 +35,8 @@ const SUPPORTED: [&str; 28] = [
     "user",
 ];
 
-/// The other options of libpq. Errors can always name these, because they are not part of a password.
+/// The other options of libpq. Errors can always name these, because they are not part of a
+/// password.
 const UNSUPPORTED: [&str; 15] = [
     "gssdelegation",
     "gsslib",
@@ -54,11 +55,12 @@ const UNSUPPORTED: [&str; 15] = [
     "sslsni",
 ];
 
-/// Unanswered keepalive probes after which a connection is lost, and the time before each, unless the address says otherwise.
+/// Defaults for the number of failed keepalive probes after which a connection is lost, and for the
+/// interval before each probe.
 const PROBES: u32 = 3;
 const PROBE_INTERVAL: Duration = Duration::from_millis(7500);
 
-/// Whether libpq has an option of this name.
+/// Returns whether libpq has an option with this name.
 pub(super) fn is_known(name: &str) -> bool {
     SUPPORTED.contains(&name) || UNSUPPORTED.contains(&name)
 }
@@ -95,15 +97,15 @@ pub enum Target {
     /// Every server.
     #[default]
     Any,
-    /// One whose transactions may write.
+    /// A server that allows writes.
     ReadWrite,
-    /// One whose transactions may not.
+    /// A read-only server.
     ReadOnly,
-    /// One that is not in recovery.
+    /// A server that is not in recovery.
     Primary,
-    /// One in recovery.
+    /// A server in recovery.
     Standby,
-    /// A standby, or any server if there is none.
+    /// A standby if available, otherwise any server.
     PreferStandby,
 }
 
@@ -112,7 +114,7 @@ pub enum Target {
 pub struct Options {
     /// The role; by default the user that runs the host.
     pub user: Option<String>,
-    /// Its password.
+    /// The role's password.
     pub password: Option<Vec<u8>>,
     /// The database; by default the one named after the role.
     pub database: Option<String>,
@@ -128,7 +130,7 @@ pub struct Options {
     pub certificate_file: Option<PathBuf>,
     /// `sslkey`: the key of that certificate.
     pub key_file: Option<PathBuf>,
-    /// `sslnegotiation=direct`: the TLS handshake starts without asking the server first.
+    /// `sslnegotiation=direct`: the TLS handshake starts without an `SSLRequest`.
     pub is_direct_tls: bool,
     /// `channel_binding`.
     pub binding: Binding,
@@ -142,7 +144,7 @@ pub struct Options {
     pub(super) liveness: Liveness,
 }
 
-/// The options that say when a silent connection counts as lost.
+/// The options that determine when a silent connection counts as lost.
 #[derive(Default)]
 pub(super) struct Liveness {
     is_off: bool,
@@ -153,7 +155,8 @@ pub(super) struct Liveness {
 }
 
 impl Options {
-    /// How long a server may be silent on the wire before its connection is lost; `None` leaves that to the system.
+    /// Returns how long a server may be silent before its connection counts as lost. `None` uses
+    /// the system default.
     #[must_use]
     pub fn silence_max(&self) -> Option<Duration> {
         let it = &self.liveness;
@@ -162,7 +165,7 @@ impl Options {
         it.user_timeout.or((!it.is_off).then_some(by_probes))
     }
 
-    /// Whether an option only makes sense with TLS.
+    /// Returns whether any option that is set only makes sense with TLS.
     pub(super) fn implies_tls(&self) -> bool {
         self.root_file.is_some()
             || self.has_system_roots
@@ -250,7 +253,7 @@ impl Options {
     }
 }
 
-/// An option as the address has it.
+/// An option's name and value, as written in the address.
 struct Given<'a> {
     name: &'a str,
     value: &'a str,
@@ -267,7 +270,7 @@ impl Given<'_> {
         })
     }
 
-    /// A whole number. As in libpq, zero and less select the default.
+    /// Parses an integer. As in libpq, zero and negative values select the default.
     fn positive(&self) -> Result<Option<u32>, String> {
         let number = self.value.parse::<i32>();
         let number = number

@@ -1,4 +1,4 @@
-//! What holds for every key.
+//! Invariants of the reference that hold for every key.
 
 use expect_test::{Expect, expect};
 
@@ -15,7 +15,7 @@ fn keys_are_unique_and_their_tables_come_first() {
             doc.key
         );
         let table = doc.key.rsplit_once('.').map(|(table, _)| table);
-        // Tables of named tables (service, links) are not keys of their own.
+        // Parents of named tables (service, links) are not listed as keys.
         if let Some(table) = table.filter(|_| doc.name().chars().any(|c| c.is_ascii_lowercase())) {
             assert!(
                 KEYS[..index].iter().any(|earlier| earlier.key == table),

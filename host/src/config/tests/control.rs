@@ -1,4 +1,4 @@
-//! The service that is part of the host.
+//! Tests of the built-in `control` service.
 
 use super::*;
 
@@ -20,7 +20,7 @@ fn a_cluster_that_keeps_its_own_state_has_one_service_more() {
     assert_eq!(own, ["alpha", "echo"]);
     let control = config.service(builtin::CONTROL).expect("it is there");
     assert!(config.is_builtin(control));
-    // An even number of hosts has no more than an odd one could lose.
+    // An even number of replicas tolerates no more failures than the odd number below it.
     assert_eq!(control.hosts, [config.hosts[0].name.clone()]);
     let replicated = control.replicated.as_ref().expect("it is replicated");
     assert_eq!(replicated.replicas, 1);

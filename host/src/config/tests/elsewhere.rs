@@ -1,8 +1,8 @@
-//! What is not on this machine: hosts that are found by name, and components in registries.
+//! Tests of remote references: hosts addressed by name, and components in registries.
 
 use super::*;
 
-/// Two hosts with the same ports, which is possible on two machines alone.
+/// Builds two hosts with the same ports, which is valid only on separate machines.
 fn machines(alpha: &str, beta: &str) -> String {
     let named = |text: &str, machine: &str, port: &str| {
         text.replace(port, machine)

@@ -1,4 +1,4 @@
-//! What is said of a bad file: place, key, what is wrong, what to write.
+//! Tests of the errors for invalid files: location, key, problem and fix.
 
 use std::io;
 
@@ -306,7 +306,7 @@ fn hosts_do_not_meet() {
             "c:14:9: host.beta.admin: 127.0.0.1:9102 is taken by host.beta.http on line 11; give each a port of its own"
         ],
     );
-    // The same port on two machines, and ports that the system chooses, do not meet.
+    // Neither the same port on two machines nor port 0 is a conflict.
     check(
         &BETA
             .replace("127.0.0.1:8081", "10.0.0.2:8080")
@@ -420,7 +420,7 @@ fn callers_exist_and_secrets_are_somewhere() {
 fn no_grant_leads_to_an_admin_interface() {
     let read = |grants: &str| {
         let text = format!("{BASE}[service.a]\nwasm = \"a.wasm\"\ngrants = [{grants}]");
-        // What was active before a version that refuses it is still read.
+        // A file that was already active before this check existed must still parse.
         assert!(Config::parse(Path::new("c"), &text).is_ok());
         let read = Config::read(Path::new("c"), |_| Ok(text));
         read.err().map(|error| error.to_string())

@@ -1,4 +1,4 @@
-//! State that outlives its host: what a good section becomes, and what is said of a bad one.
+//! Tests of valid and invalid `replicated` sections.
 
 use expect_test::expect;
 
@@ -178,7 +178,7 @@ fn the_state_of_one_replica_is_on_one_host() {
         ]],
     );
     check(&service("hosts = [\"beta\"]"), expect![""]);
-    // Where there is one host, it is clear which.
+    // With a single host, the placement is unambiguous.
     check(
         "[service.a]\nwasm = \"a.wasm\"\nreplicated = { replicas = 1 }",
         expect![""],
@@ -336,7 +336,7 @@ fn a_service_is_divided_by_an_argument() {
         &with("partitions = 64, by = \"id\", across = [\"a:b/c.d\", \"a:b/e.f\"]"),
         expect![""],
     );
-    // Nothing is divided yet.
+    // A single partition is valid.
     check(&with("partitions = 1, by = \"id\""), expect![""]);
     check(
         &with("partitions = 8"),

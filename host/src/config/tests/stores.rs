@@ -1,4 +1,4 @@
-//! Stores, and the services that use them.
+//! Tests of stores and the services that use them.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! The keys of each section with their values, written as in a file. Two sections that are the same come to the same list.
+//! Flattens each section into its keys and values, in cluster file syntax. Equal sections produce
+//! equal lists.
 
 use super::Side;
 use crate::component::short_digest;
@@ -8,25 +9,26 @@ use crate::config::{
 use crate::config::{duration, size};
 use std::fmt::Display;
 
-/// The digest of the component, which no file has.
+/// Pseudo-key for the component's digest, which is not in the cluster file.
 pub const COMPONENT: &str = "component";
 
-/// Where a service runs.
+/// The key for a service's hosts.
 pub const HOSTS: &str = "hosts";
 
-/// Whether and how often a service's state is kept.
+/// The key for a service's replica count.
 pub const REPLICAS: &str = "replicated.replicas";
 
-/// What the keys of `config` and `env` begin with, whose values may be secrets.
+/// Prefix of the keys in `config`, whose values may be secrets.
 pub const CONFIG: &str = "config.";
-/// See [`CONFIG`].
+/// Prefix of the keys in `env`, whose values may be secrets.
 pub const ENV: &str = "env.";
 const POSTGRES: &str = "postgres.";
 
-/// Stands for a value that may be a secret: whoever reads changes and history need not know it.
+/// Placeholder for a value that may be a secret, which readers of changes and history do not need.
 pub const HIDDEN: &str = "(hidden)";
 
-/// A value as it is shown. Of `config` and `env` only where a secret is, which the file says in braces.
+/// Returns a value for display. Literal `config` and `env` values are hidden. References to
+/// secrets, written in braces, are shown.
 pub fn shown(key: &str, value: String) -> String {
     let may_be_secret = key.starts_with(CONFIG) || key.starts_with(ENV);
     match may_be_secret && value.starts_with('"') {
@@ -35,14 +37,14 @@ pub fn shown(key: &str, value: String) -> String {
     }
 }
 
-/// Keys in their order.
+/// Keys and their values, in order.
 type Keys = Vec<(String, String)>;
 
 fn key(name: impl Into<String>, value: impl Display) -> (String, String) {
     (name.into(), value.to_string())
 }
 
-/// Names as people list them.
+/// Joins host names with commas.
 pub fn names(hosts: &[HostName]) -> String {
     list(hosts)
 }
@@ -114,12 +116,12 @@ pub fn host(host: &Host) -> Keys {
 /// `[service.NAME]`.
 pub fn service(side: Side<'_>, service: &ServiceConfig) -> Keys {
     let mut keys = Vec::new();
-    // What is part of the host changes with the host, and not by a file.
+    // A built-in component changes with the host binary, not with the cluster file.
     if !side.config.is_builtin(service) {
         keys.extend(code(side, service));
     }
     keys.push(key(HOSTS, names(&service.hosts)));
-    // What everybody may call says nothing of it, and neither does what is part of the host.
+    // Unrestricted and built-in services have no `callers` key.
     keys.extend(
         service
             .callers

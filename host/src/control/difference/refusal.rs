@@ -1,4 +1,5 @@
-//! What a new cluster file must not change while the cluster runs, with the place in the file.
+//! Changes that a new cluster file may not make to a running cluster, with their locations in the
+//! file.
 
 use super::StoredService;
 use crate::config::builtin::CONTROL;
@@ -7,17 +8,19 @@ use crate::os::disk::resolved;
 use std::path::Path;
 use toml::de::{DeTable, DeValue};
 
-/// Whether what services keep may be lost.
+/// Whether a change may lose stored data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Losses {
-    /// Nothing that is kept may be lost.
+    /// No data may be lost.
     Refused,
-    /// Whoever applies has said that it may.
+    /// The operator has accepted data loss.
     Accepted,
 }
 
-/// What of the change from `before` to `after`, whose text is `text`, cannot be done; nothing if all of it can. `kept_in` is the folder in which the hosts
-/// keep their data, whatever `before` says, if that is known. `stored` is the state that they have.
+/// Returns the problems that prevent changing `before` to `after`, whose source is `text`.
+///
+/// `kept_in` is the hosts' actual data directory, if known, which may differ from the one in
+/// `before`. `stored` is the state that the hosts have.
 #[must_use]
 pub fn refusals(
     before: &Config,
@@ -39,7 +42,7 @@ pub fn refusals(
         );
         refuse(&["cluster", "name"], message);
     }
-    // Hosts that were stopped, moved and started again are there already.
+    // The hosts may already have been stopped, moved and restarted in the new directory.
     let is_there = kept_in.is_some_and(|folder| resolved(&is.data) == folder);
     if was.data != is.data && !is_there {
         let message = format!(
@@ -65,7 +68,7 @@ pub fn refusals(
             }
             continue;
         }
-        // The loss of `control`, which is in no file, is refused above.
+        // Removing the implicit `control` service is already rejected above.
         let is_control = was.control && name == CONTROL;
         if losses == Losses::Refused && !service.is_being_removed && !is_control {
             let what = match after.service(name) {
@@ -82,7 +85,7 @@ pub fn refusals(
     problems
 }
 
-/// Founded partitions stay, and so does the argument that divides.
+/// Checks that existing partitions and the partition key are preserved.
 fn divided(stored: &StoredService, after: &ServiceConfig, file: &Config) -> Option<String> {
     let groups = stored.groups.keys().map(String::as_str);
     if let Some((_, reason)) = file.misdivided(groups).pop_first() {
@@ -94,7 +97,8 @@ fn divided(stored: &StoredService, after: &ServiceConfig, file: &Config) -> Opti
     })
 }
 
-/// A group moves from host to host as long as one of the new ones has its state.
+/// Checks that each group keeps at least one host that has its state, which it needs in order to
+/// move.
 fn stranded(stored: &StoredService, after: &ServiceConfig) -> Option<String> {
     let stays = |host: &String| after.hosts.iter().any(|it| it.as_str() == host);
     let mut holders = stored.groups.values();
@@ -117,7 +121,8 @@ fn problem(config: &Config, text: &str, path: &[&str], message: String) -> Probl
     }
 }
 
-/// Line and column, from 1, of a key, or of the nearest table around it that the file has; none if it has none.
+/// Returns the one-based line and column of a key, or of the nearest enclosing table in the file,
+/// if any.
 fn place(text: &str, path: &[&str]) -> Option<(usize, usize)> {
     let document = DeTable::parse(text).ok()?;
     let (mut table, mut offset) = (document.get_ref(), None);

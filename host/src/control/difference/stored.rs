@@ -1,4 +1,5 @@
-//! The replicated state that hosts really have. A new cluster file is compared with this, not with a file that no host may have run.
+//! The replicated state that hosts actually have. A new cluster file is compared with this, because
+//! the previous file may never have run on any host.
 
 use crate::config::{Config, ServiceConfig};
 use serde::{Deserialize, Serialize};
@@ -7,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A service or store that has state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredService {
-    /// Its name.
+    /// The name of the service or store.
     pub name: String,
     /// `service` or `store`.
     pub kind: String,
-    /// The argument that partitions it.
+    /// The partition key.
     pub by: Option<String>,
     /// Its founded groups, each with the hosts that have or may have the state.
     pub groups: BTreeMap<String, BTreeSet<String>>,
@@ -41,7 +42,7 @@ impl StoredService {
         }
     }
 
-    /// The section of `config` that inherits this state.
+    /// Returns the section of `config` that inherits this state.
     #[must_use]
     pub fn heir<'a>(&self, config: &'a Config) -> Option<&'a ServiceConfig> {
         let service = config.service(&self.name);

@@ -2,7 +2,7 @@ use super::*;
 use expect_test::{Expect, expect};
 use std::path::Path;
 
-/// Hosts of this name, each with addresses of its own.
+/// Builds a host section with unique addresses.
 fn host(name: &str, number: usize) -> String {
     format!(
         "[[host]]\nname = \"{name}\"\nhttp = \"127.0.0.1:{number}1\"\npeer = \"127.0.0.1:{number}2\"\napi = \"127.0.0.1:{number}3\"\nadmin = \"127.0.0.1:{number}4\"\n"
@@ -62,7 +62,7 @@ const STORE: &str =
 fn equal_files_differ_in_nothing() {
     let text = file("", &["alpha"], &format!("{FRAUD}{STORE}"));
     check(&text, &text, expect![""]);
-    // Written otherwise, it is the same.
+    // An equivalent spelling is not a change.
     let other = text.replace(
         "f.wasm\"\n",
         "f.wasm\"\nlimits = { memory = \"65536KiB\" }\nhosts = \"all\"\n",
@@ -317,7 +317,7 @@ fn what_is_kept_is_lost_only_if_somebody_says_so() {
             "config/shop.toml:11:10: service.store: is not replicated any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
         ],
     );
-    // What keeps nothing may go.
+    // A stateless service may be removed.
     check_refused(&one, &one.replace(FRAUD, ""), Losses::Refused, expect![""]);
 }
 

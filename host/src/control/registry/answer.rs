@@ -1,4 +1,4 @@
-//! Refusals of the registry, as they come in JSON and as callers get them.
+//! The registry's rejections in their JSON form, and the errors that callers receive.
 
 use super::RegistryError;
 use serde::Deserialize;
@@ -48,32 +48,32 @@ pub(super) enum TurnRefusal {
     NotAllowed(String),
 }
 
-/// Why a file was not applied.
+/// A failure to apply a cluster file.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyError {
-    /// Another revision is active than the one that was to be replaced: compare with it and decide again.
+    /// The base revision is no longer active. Compare with the new one and decide again.
     #[error("conflict: revision {0} was applied first; look at what it changed and apply again")]
     Superseded(u64),
-    /// It is active already, as this revision.
+    /// The same file is already active as this revision.
     #[error("nothing changes: revision {0} is the same")]
     Unchanged(u64),
-    /// It can never be applied.
+    /// The request is invalid and can never be applied.
     #[error("{0}")]
     Invalid(String),
-    /// It is larger than allowed.
+    /// The request exceeds a size limit.
     #[error("too large: {what} is {actual}, at most {most} are kept")]
     TooLarge {
-        /// What is.
+        /// The quantity that is too large.
         what: String,
-        /// What it was.
+        /// Its actual value.
         actual: u64,
-        /// What it may be.
+        /// Its limit.
         most: u64,
     },
-    /// The registry takes the caller for no host.
+    /// The registry does not recognize the caller as a host.
     #[error("{0} is no host, and only hosts may")]
     NotAllowed(String),
-    /// There was no answer.
+    /// The registry call failed.
     #[error(transparent)]
     Registry(#[from] RegistryError),
 }
@@ -92,22 +92,22 @@ impl From<Refusal> for ApplyError {
     }
 }
 
-/// Why a host does not get the turn.
+/// A failure to get the turn.
 #[derive(Debug, thiserror::Error)]
 pub enum TurnError {
-    /// This host has it: ask again later.
+    /// The named host holds the turn. Retry later.
     #[error("{0} has the turn")]
     Busy(String),
-    /// Another revision is active: take that one.
+    /// Another revision is active. Switch to that one instead.
     #[error("revision {0} is active now")]
     Superseded(u64),
-    /// This host could not run the revision: wait for a newer one.
+    /// The named host could not run the revision. Wait for a newer one.
     #[error("{0} could not run this revision")]
     Failed(String),
-    /// The registry takes the caller for no host.
+    /// The registry does not recognize the caller as a host.
     #[error("{0} is no host, and only hosts may")]
     NotAllowed(String),
-    /// There was no answer.
+    /// The registry call failed.
     #[error(transparent)]
     Registry(#[from] RegistryError),
 }

@@ -1,7 +1,8 @@
-//! When the removal of a service becomes final.
+//! Decides when the removal of a service becomes final.
 //!
-//! A revision is *settled* once every reachable host runs it. Only then does the registry record the services that it lacks, and only then do
-//! hosts delete their data. A revision that no host can run therefore deletes nothing.
+//! A revision is *settled* once every reachable host runs it. Only then does the registry record
+//! the services that it lacks, and only then do hosts delete their data. A revision that no host
+//! can run therefore deletes nothing.
 
 use super::{Outcome, Registry, RegistryError};
 use crate::config::{Config, HostName, ServiceConfig};
@@ -27,7 +28,7 @@ struct Removal {
 }
 
 impl Lifecycle {
-    /// The revision that last removed each service.
+    /// Returns the revision that last removed each service.
     #[must_use]
     pub fn removals(&self) -> BTreeMap<String, u64> {
         let removals = self.removals.iter();
@@ -38,7 +39,7 @@ impl Lifecycle {
 }
 
 impl Registry {
-    /// The active revision, the settled one, and all final removals.
+    /// Returns the active revision, the settled one, and all final removals.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -52,7 +53,8 @@ impl Registry {
         }
     }
 
-    /// The cluster file of a revision, read as if it were at `path`. None if it is not kept, or if this version cannot read it.
+    /// Returns the cluster file of a revision, parsed as if it were at `path`. Returns `None` if
+    /// the file is not stored or this version cannot parse it.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -65,7 +67,8 @@ impl Registry {
         Ok(value.and_then(|value| Config::parse(path, &value.config).ok()))
     }
 
-    /// The cluster files that hosts may still run: from the active revision back to the settled one.
+    /// Returns the cluster files that hosts may still run, from the active revision back to the
+    /// settled one.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -84,7 +87,8 @@ impl Registry {
         Ok(configs)
     }
 
-    /// Settles the active revision if `host` and all other hosts run it, apart from those that are down.
+    /// Settles the active revision if `host` and all other hosts run it, apart from those that are
+    /// down.
     ///
     /// # Errors
     /// See [`RegistryError`].
@@ -104,7 +108,7 @@ impl Registry {
             let mut own = standings.iter().filter(|it| it.host == host.as_str());
             own.any(|it| it.revision == revision && it.outcome == Outcome::Running)
         };
-        // A host that restarts in its turn looks as if it were down.
+        // A host that is restarting during its turn appears to be down.
         if !runs_it(host) || self.current_turn().await?.is_some() {
             return Ok(lifecycle);
         }
@@ -140,7 +144,7 @@ impl Registry {
     }
 }
 
-/// The services that are replicated in one of the files `before`, and not in `active`.
+/// Returns the services that are replicated in any of the `before` files but not in `active`.
 fn removed(before: &[Config], active: &Config) -> BTreeSet<String> {
     let is_replicated = |service: &ServiceConfig| service.replicated.is_some();
     let services = before.iter().flat_map(|config| &config.services);

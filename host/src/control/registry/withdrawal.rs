@@ -1,33 +1,34 @@
-//! A component that a host has withdrawn from all hosts, since it was worse than another: a field of the revision that does so.
+//! The record of a component that a host withdrew from the cluster because it regressed. Stored as
+//! a field of the withdrawing revision.
 //!
-//! The first hosts say it in the summary of the revision only, and recognise it there. So that summary keeps its words, whoever writes it, and this file alone
-//! knows them.
+//! Older hosts record a withdrawal only in the revision's summary, and parse it from there. The
+//! summary's wording is therefore a stored format, which only this file knows.
 
 use super::{BY_HOST, RevisionEntry};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What stands in a summary between what was withdrawn and the host that did so.
+/// Separates the withdrawn component from the withdrawing host in a summary.
 const SINCE_ON: &str = ", since on ";
-/// What is said there of a component that had all calls.
+/// Marks the rollback of a component that was receiving all calls.
 const AS_BEFORE: &str = "as before";
-/// And of a canary.
+/// Marks the withdrawal of a canary.
 const CANARY: &str = "the canary";
 
-/// A component that was withdrawn, and why.
+/// A withdrawn component and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Withdrawal {
-    /// Its service.
+    /// The component's service.
     pub service: String,
-    /// The host that saw that it is worse.
+    /// The host that detected the regression.
     pub host: String,
-    /// Whether it was a canary. Otherwise the component before it has its place again.
+    /// Whether the component was a canary. Otherwise the previous component has been restored.
     pub canary: bool,
-    /// What the host saw.
+    /// The regression that the host observed.
     pub reason: String,
 }
 
-/// For people.
+/// The human-readable form.
 impl fmt::Display for Withdrawal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
@@ -45,7 +46,7 @@ impl fmt::Display for Withdrawal {
 }
 
 impl Withdrawal {
-    /// The summary of the revision that withdraws it.
+    /// Returns the summary for the withdrawing revision.
     pub(super) fn summary(&self) -> String {
         let Self {
             service,
@@ -60,7 +61,8 @@ impl Withdrawal {
         format!("{service}: {what}{SINCE_ON}{host}: {reason}")
     }
 
-    /// What a revision withdrew, by who applied it and its summary; `None` if it withdrew nothing.
+    /// Parses a withdrawal from a revision's author and summary. Returns `None` if the revision
+    /// withdrew nothing.
     fn recognised(by: &str, summary: &str) -> Option<Self> {
         let host = by.strip_prefix(BY_HOST)?;
         let (what, reason) = summary.split_once(&format!("{SINCE_ON}{host}: "))?;
@@ -75,7 +77,7 @@ impl Withdrawal {
     }
 }
 
-/// A revision as the registry or a host tells it, of whichever version they are.
+/// A revision entry as sent by the registry or by a host of any version.
 #[derive(Deserialize)]
 pub(super) struct ToldEntry {
     revision: u64,
@@ -109,7 +111,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// What is known of a revision of which only this is told.
+    /// Parses the withdrawal of a revision that has only an author and a summary.
     fn told(by: &str, summary: &str) -> Option<Withdrawal> {
         let entry = json!({ "revision": 7, "applied-by": by, "applied-at-ms": 5, "summary": summary, "has-config": true });
         let entry: RevisionEntry = serde_json::from_value(entry).expect("an entry");
@@ -140,7 +142,7 @@ mod tests {
         check("host:beta", step, None);
         let last = "a: 74de49524866, which was the canary, gets all calls";
         check("host:beta", last, None);
-        // Only hosts withdraw anything, whatever people write.
+        // Only hosts withdraw components, whatever a user writes in a summary.
         check("ann", "a: as before, since on beta: slow", None);
         check("host:beta", "~ service a: limits.time 1s → 2s", None);
     }
@@ -170,7 +172,7 @@ mod tests {
         let entry: RevisionEntry = serde_json::from_value(entry).expect("an entry");
         let said = entry.withdrawal.as_ref().map(ToString::to_string);
         assert_eq!(said.as_deref(), Some("a: rolled back by beta: slow"));
-        // And it is told on as it was.
+        // The field survives serialization.
         let again = serde_json::to_value(&entry).expect("JSON");
         assert_eq!(again["withdrawal"]["reason"], "slow");
     }

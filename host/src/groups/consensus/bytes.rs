@@ -1,15 +1,16 @@
-//! The engine's bytes: `host/build.rs` compiles the core module, here it becomes a component.
+//! The Raft component. `host/build.rs` compiles the core module, and this module wraps it as a
+//! component.
 
 use std::sync::OnceLock;
 use wit_component::ComponentEncoder;
 
-/// What `host/build.rs` made.
+/// The core module built by `host/build.rs`.
 const CORE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/raft_engine.wasm"));
 
-/// The component.
+/// Returns the bytes of the component.
 ///
 /// # Errors
-/// The module does not have the types of its world: this program was built wrongly.
+/// The module lacks the types of its world, which means that the binary was built incorrectly.
 pub fn component_bytes() -> wasmtime::Result<&'static [u8]> {
     static BYTES: OnceLock<Result<Vec<u8>, String>> = OnceLock::new();
     let encode = || {

@@ -1,4 +1,4 @@
-//! One replica: an instance of the engine, with the part of its group's log that it reads.
+//! One replica: an instance of the Raft component, with the part of the group's log that it reads.
 
 use super::Engines;
 use crate::replica::consensus::{Consensus, EngineError};
@@ -7,12 +7,14 @@ use crate::replica::wit;
 use std::mem;
 use wasmtime::{Store, StoreLimits, StoreLimitsBuilder};
 
-/// Memory of one replica. It needs less than one; the rest is for what passes through: entries of one step, once for each member.
+/// Memory limit of one replica. Raft itself needs less than 1 MiB. The rest is for the entries of
+/// one step, copied once per member.
 const MEMORY_BYTES_MAX: usize = 256 << 20;
-/// What one call may execute: some seconds. A call with 16 MiB of entries takes a thousandth of it.
+/// Fuel limit of one call, worth a few seconds. A call with 16 MiB of entries uses a thousandth of
+/// it.
 const FUEL_MAX: u64 = 10_000_000_000;
 
-/// What the engine's imports read.
+/// The data that the component's imports read.
 pub(super) struct State {
     window: Window,
     limits: StoreLimits,
@@ -28,7 +30,7 @@ impl wit::log_import::Host for State {
     }
 }
 
-/// A replica's engine.
+/// A replica's Raft instance.
 pub struct Instance {
     engines: Engines,
     store: Store<State>,
@@ -94,7 +96,7 @@ impl Consensus for Instance {
     }
 
     fn restart(&mut self, boot: &wit::Boot) -> Result<wit::Output, EngineError> {
-        // What trapped cannot be entered again, so a new instance takes its place.
+        // A trapped instance cannot be re-entered, so create a new one.
         let window = mem::replace(self.window_mut(), Window::new(0, 0));
         let (store, bindings) = instantiate(&self.engines, window)?;
         (self.store, self.bindings) = (store, bindings);

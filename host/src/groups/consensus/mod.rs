@@ -1,7 +1,9 @@
-//! The consensus engine as part of this program: `components/raft`, compiled once, with one long-lived instance for each group of a host.
+//! The built-in Raft implementation: `components/raft`, compiled once, with one long-lived instance
+//! for each group on a host.
 //!
-//! Replicas see it as [`Consensus`](crate::replica::consensus::Consensus), the same in production and in simulations. An instance has no clock, no
-//! randomness and nothing else from outside, so equal steps give equal answers.
+//! Replicas use it through [`Consensus`](crate::replica::consensus::Consensus), both in production
+//! and in simulations. An instance has no clock, randomness or other external input, so its steps
+//! are deterministic.
 
 mod bytes;
 mod instance;
@@ -19,10 +21,10 @@ use std::sync::OnceLock;
 use wasmtime::component::{Component, HasSelf, Linker};
 use wasmtime::{Config, Engine};
 
-/// Native stack that the engine may use; its own stack, in its memory, has 128 KiB.
+/// Native stack limit for the Raft component. Its separate stack in linear memory has 128 KiB.
 const STACK_BYTES: usize = 512 << 10;
 
-/// The compiled engine. Cheap to clone.
+/// The compiled Raft component. Cheap to clone.
 #[derive(Clone)]
 pub struct Engines {
     engine: Engine,
@@ -30,18 +32,18 @@ pub struct Engines {
 }
 
 impl Engines {
-    /// The engine; compiled, in about a second, when it is first asked for.
+    /// Returns the Raft component. The first call compiles it, which takes about a second.
     ///
     /// # Errors
-    /// The machine cannot run it.
+    /// wasmtime cannot run the component on this machine.
     pub fn new() -> Result<Self, EngineError> {
         Self::made(|engine| Component::new(engine, component_bytes()?))
     }
 
-    /// The engine, compiled once for all starts of a host: compiled code is kept.
+    /// Returns the Raft component, using compiled code cached on disk across host starts.
     ///
     /// # Errors
-    /// The machine cannot run it, or its code cannot be kept.
+    /// wasmtime cannot run the component on this machine, or the code cannot be cached.
     pub fn kept(compiler: &Compiler) -> Result<Self, EngineError> {
         Self::made(|engine| {
             let code = compiler.compiled_own(component_bytes()?, engine)?;
@@ -49,7 +51,7 @@ impl Engines {
         })
     }
 
-    /// All replicas of a process share one.
+    /// All replicas in a process share one compiled component.
     fn made(
         component: impl FnOnce(&Engine) -> wasmtime::Result<Component>,
     ) -> Result<Self, EngineError> {
@@ -82,8 +84,8 @@ fn link(
     Ok(Engines { engine, compiled })
 }
 
-/// Calls are plain and short, so nothing of what services need for waiting; but fuel, so that a bug ends the call and not the host. Unlike time, it is
-/// the same in every run.
+/// Calls are short and synchronous, so async support is off. Fuel makes a bug end the call instead
+/// of hanging the host, and unlike a timeout it is deterministic.
 fn settings() -> Config {
     let mut config = Config::new();
     config

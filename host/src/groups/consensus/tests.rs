@@ -1,4 +1,4 @@
-//! The component, as the host runs it.
+//! Tests of the Raft component as the host runs it.
 
 mod bench;
 #[path = "../../../../components/raft/tests/cluster/mod.rs"]
@@ -46,7 +46,7 @@ fn boot(id: u64, voters: &[u64]) -> (Window, Boot) {
     (window, boot)
 }
 
-/// Does what the engine says, on a disk that is done at once; the entries that are committed.
+/// Executes Raft's actions with a zero-latency disk. Returns the committed ranges.
 fn carry_out(instance: &mut Instance, output: wit::Output, now_ms: u64) -> Vec<(u64, u64)> {
     let mut committed = Vec::new();
     let mut actions = output.actions;

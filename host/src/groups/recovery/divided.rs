@@ -1,4 +1,5 @@
-//! Refuses to go on with a service that has fewer partitions than what it keeps, or is divided and was not: calls would look for their keys where they are not.
+//! Refuses to start a service that has fewer partitions than its stored data, or is partitioned
+//! although its data is not. Calls would be routed to partitions that lack their keys.
 
 use super::RecoveryError;
 use super::opening::Found;
@@ -8,7 +9,7 @@ use crate::replica::member;
 use crate::replica::wit::EntryKind;
 use crate::storage::state::{Store, View};
 
-/// Compares what is `kept` with the configuration. Groups that never wrote are no reason.
+/// Compares the stored groups with the configuration, ignoring groups that never wrote.
 pub(super) fn check(config: &Config, kept: &[Found], store: &Store) -> Result<(), RecoveryError> {
     let mut used = Vec::new();
     for found in kept {

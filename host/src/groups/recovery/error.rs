@@ -1,4 +1,4 @@
-//! Why the groups of a host cannot be brought back.
+//! Recovery errors.
 
 use crate::replica::group::GroupError;
 use crate::storage::state;
@@ -7,86 +7,86 @@ use std::error::Error;
 use std::io;
 use std::path::PathBuf;
 
-/// Why the groups cannot be brought back.
+/// A failure to recover the groups of a host.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// The state store cannot be opened.
     #[error("the state in {} cannot be used; `bookshop-host storage check` says more", .folder.display())]
     State {
-        /// Where it is.
+        /// The state store's directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: state::OpenError,
     },
-    /// The state store cannot be worked with.
+    /// An operation on the state store failed.
     #[error("the state in {} cannot be used; `bookshop-host storage check` says more", .folder.display())]
     Store {
-        /// Where it is.
+        /// The state store's directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: state::StoreError,
     },
     /// The state store cannot be read.
     #[error("the state cannot be used; `bookshop-host storage check` says more")]
     Read(#[source] state::ReadError),
-    /// The file system refuses.
+    /// A directory cannot be listed.
     #[error("cannot look into {}", .folder.display())]
     Look {
-        /// Where.
+        /// The directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// Log and state store are of different hosts or times.
+    /// The log and the state store come from different hosts or different points in time.
     #[error(
         "the log in {} does not belong to the state beside it: {what}; put back the copy that fits, or, to begin with nothing, remove both", .folder.display()
     )]
     Strange {
-        /// Where the log is.
+        /// The log's directory.
         folder: PathBuf,
-        /// What does not fit.
+        /// Description of the mismatch.
         what: String,
     },
     /// The log cannot be opened.
     #[error("the log in {} cannot be used; `bookshop-host storage check` says more", .folder.display())]
     Log {
-        /// Where it is.
+        /// The log's directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: wal::OpenError,
     },
     /// The log cannot be written.
     #[error("the log in {} cannot be written", .folder.display())]
     Write {
-        /// Where it is.
+        /// The log's directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: wal::SyncError,
     },
-    /// A group's state cannot be understood.
+    /// A group's state cannot be decoded.
     #[error("the state of service {service} cannot be used")]
     Group {
         /// The service.
         service: String,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: GroupError,
     },
-    /// Who belongs to a group cannot be understood.
+    /// A group's membership cannot be decoded.
     #[error("the members of the group of service {service} cannot be read")]
     Members {
         /// The service.
         service: String,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: Box<crate::replica::member::MemberError>,
     },
-    /// A service is divided in a way that does not fit what it keeps.
+    /// A service's partitioning does not match its stored data.
     #[error("{0}")]
     Divided(String),
     /// A thread cannot be started.
@@ -95,7 +95,7 @@ pub enum RecoveryError {
 }
 
 impl RecoveryError {
-    /// Whether there is merely no room on the disk, so that the same works later.
+    /// Returns whether the cause is a full disk, so that a later retry can succeed.
     #[must_use]
     pub fn is_full(&self) -> bool {
         let mut cause: Option<&(dyn Error + 'static)> = Some(self);

@@ -1,4 +1,4 @@
-//! Opens the log and the state store of a host, and makes sure that they belong together.
+//! Opens the log and the state store of a host, and checks that they match.
 
 use super::RecoveryError;
 use crate::os::BlockDisk;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Where a host keeps things.
+/// The locations of a host's log and state store.
 pub(crate) struct Files<'a> {
     pub blocks: &'a Arc<dyn BlockDisk>,
     pub log: PathBuf,
@@ -19,7 +19,7 @@ pub(crate) struct Files<'a> {
     pub log_options: wal::Options,
 }
 
-/// What was found.
+/// The opened log and state store, with their groups.
 pub(crate) struct Opened {
     pub store: Store,
     pub log: Log,
@@ -27,21 +27,21 @@ pub(crate) struct Opened {
     pub cut: Option<Cut>,
 }
 
-/// A group as it was left.
+/// A group as found on disk.
 pub(crate) struct Found {
     pub id: GroupId,
     pub name: String,
-    /// The replica's own record; none if this host has none of the group.
+    /// The replica's identity record, or `None` if this host has no replica of the group.
     pub identity: Option<Identity>,
-    /// The last entry that the state store has; 0 if there was no checkpoint.
+    /// The last entry in the state store, or 0 before the first checkpoint.
     pub applied: u64,
-    /// What the log has, in order.
+    /// The group's log records, in order.
     pub records: Vec<Record>,
-    /// What it had was given up.
+    /// Whether the replica's data was discarded.
     pub is_void: bool,
 }
 
-/// What the log says of groups.
+/// The log's content, by group.
 #[derive(Default)]
 struct Logged {
     entries: BTreeMap<u32, Vec<Record>>,
@@ -57,7 +57,7 @@ impl Logged {
                 payload,
             } => {
                 let entries = self.entries.entry(group).or_default();
-                // It takes the place of all from its index on.
+                // An entry replaces all entries from its index onward.
                 entries.truncate(entries.partition_point(|(at, _)| *at < index));
                 entries.push((index, Bytes::copy_from_slice(payload)));
             }
@@ -69,7 +69,7 @@ impl Logged {
 }
 
 impl Opened {
-    /// Adds the groups that this host is to have and never had.
+    /// Registers the groups that are new to this host.
     pub fn add(&mut self, names: &[String], files: &Files<'_>) -> Result<(), RecoveryError> {
         for name in names {
             if self.groups.iter().any(|found| found.name == *name) {
@@ -94,7 +94,7 @@ impl Opened {
 }
 
 impl Files<'_> {
-    /// Whether nothing was ever kept here.
+    /// Returns whether both directories are empty.
     pub fn are_missing(&self) -> Result<bool, RecoveryError> {
         for folder in [&self.log, &self.state] {
             let files = self
@@ -111,7 +111,7 @@ impl Files<'_> {
         Ok(true)
     }
 
-    /// Opens both, with a group for each of `services` and for those that were there.
+    /// Opens the log and the state store, with all existing groups and one for each of `services`.
     pub fn open(&self, services: &[&str]) -> Result<Opened, RecoveryError> {
         let store_error = |source| RecoveryError::Store {
             folder: self.state.clone(),
@@ -185,7 +185,8 @@ impl Files<'_> {
         }
     }
 
-    /// The numbers of groups mean something only to one state store: the log says by name whose they are.
+    /// Checks a group's log against the state store. Group numbers are specific to one state store,
+    /// so the log also records each group's name.
     fn compare(
         &self,
         group: state::Group,
@@ -198,7 +199,7 @@ impl Files<'_> {
         } = group;
         let mut records = logged.entries.remove(&id.0).unwrap_or_default();
         if log.first(id.0).is_none() {
-            // They were dropped for a state that came from elsewhere, or are all compacted.
+            // The entries were dropped for an installed snapshot, or have all been compacted.
             records.clear();
         }
         let Some(bytes) = logged.identities.remove(&id.0) else {
@@ -235,14 +236,14 @@ impl Files<'_> {
             && applied >= installing.index
             && is_foreign(&records, identity.start, installing)
         {
-            // The host ended between putting another replica's state in place and telling the log.
+            // The host stopped after installing a snapshot but before recording that in the log.
             identity.start = installing;
             records.clear();
             log.restart(id.0, installing.index)
                 .and_then(|()| log.set_state(id.0, &identity.to_bytes()))
                 .map_err(|error| self.not_appended(&error))?;
         }
-        // An old copy of the state store, or one that was made anew, is told by this from one that fits.
+        // This detects a state store that is an old copy or was recreated.
         if identity.start.index > applied.max(1) {
             return Err(self.strange(format!(
                 "the state of service {name} ends with entry {applied}, and the log begins after entry {}",
@@ -268,7 +269,8 @@ impl Files<'_> {
         })
     }
 
-    /// The host ended while a replica gave up what it had, or before it got anything new.
+    /// Finishes discarding a replica's data. The host stopped during the discard, or before the
+    /// replica received new data.
     fn give_up(
         &self,
         (id, name, applied): (GroupId, String, u64),
@@ -276,7 +278,7 @@ impl Files<'_> {
         store: &Store,
         log: &mut Log,
     ) -> Result<Found, RecoveryError> {
-        // The record of a deleted replica stays, and must not cost a commit at every start.
+        // A deleted replica's record remains, and must not cause a commit at every start.
         if applied > 0 {
             store.forget(id).map_err(|source| RecoveryError::Store {
                 folder: self.state.clone(),
@@ -296,7 +298,8 @@ impl Files<'_> {
     }
 }
 
-/// Whether a log does not lead to a state that came from elsewhere: it ends before, or has other entries there.
+/// Returns whether the log does not lead up to an installed snapshot, because it ends earlier or
+/// has a different entry at that index.
 fn is_foreign(records: &[Record], start: Position, installed: Position) -> bool {
     if start.index >= installed.index {
         return false;

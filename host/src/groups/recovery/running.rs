@@ -1,4 +1,4 @@
-//! The groups of a host begin to run, each on its thread.
+//! Starts the groups of a host, each on its thread.
 
 use super::{Found, Recovered, RecoveryError};
 use crate::call::dispatch::Dispatch;
@@ -20,37 +20,37 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// What comes from other hosts goes in here.
+/// Callback for events from other hosts.
 pub type Receive = Box<dyn Fn(Incoming) + Send + Sync>;
 
-/// The ways to other hosts' replicas.
+/// Connections to the replicas on other hosts.
 pub struct Network {
-    /// For messages.
+    /// Carries one-way messages.
     pub messages: Arc<dyn ReplicaNetwork>,
-    /// For what is asked.
+    /// Carries requests that expect a response.
     pub asking: Arc<dyn ReplicaRequests>,
 }
 
-/// What groups need of the rest of the host.
+/// The groups' dependencies on the rest of the host.
 pub struct Surroundings {
-    /// Carry out calls, one for each thread of the groups.
+    /// One call dispatcher per state thread.
     pub dispatches: Vec<Arc<dyn Dispatch>>,
-    /// Connects to other hosts, on the first of these threads; none if the cluster has no other host.
+    /// Connects to other hosts, on the first state thread. `None` if the cluster has no other host.
     pub connect: Option<Box<dyn FnOnce(Receive) -> Network + Send>>,
-    /// Makes consensus engines.
+    /// Creates Raft instances.
     pub start_engine: StartEngine,
 }
 
-/// What keeps the groups running; dropping it ends their threads.
+/// Keeps the groups running. Dropping it stops their threads.
 pub struct Running {
-    /// The thread on which groups run ends when this is dropped.
+    /// Dropping this stops the groups' thread.
     _stop: oneshot::Sender<()>,
     threads: Vec<JoinHandle<()>>,
     others: Others,
 }
 
 impl Running {
-    /// Waits until everything is on the disk and the threads have ended.
+    /// Stops the groups, and waits until everything is on disk and the threads have exited.
     pub fn join(self) {
         let Self {
             _stop,
@@ -60,25 +60,25 @@ impl Running {
         drop(_stop);
         others.join();
         for thread in threads {
-            // A thread that panicked has printed why.
+            // A panicked thread has already printed its message.
             let _ = thread.join();
         }
     }
 }
 
-/// A replica with its ends of the log and of the network.
+/// A replica with its channels from the log and the network.
 struct Wired {
     found: Found,
     progress: watch::Receiver<Progress>,
     incoming: mpsc::UnboundedReceiver<Incoming>,
 }
 
-/// What all replicas of the host use.
+/// Resources shared by all replicas of the host.
 struct Shared {
     services: Arc<Services>,
     store: Store,
     journal: Journal,
-    /// One for each thread, as `dispatches`.
+    /// One per thread, like `dispatches`.
     lanes: Vec<Lane>,
     dispatches: Vec<Arc<dyn Dispatch>>,
     start_engine: StartEngine,
@@ -86,7 +86,7 @@ struct Shared {
 }
 
 impl Recovered {
-    /// Starts everything.
+    /// Starts the log thread and all groups.
     ///
     /// # Errors
     /// [`RecoveryError::Thread`].
@@ -182,7 +182,7 @@ impl Recovered {
             fatal: self.fatal,
             os: self.options.os,
         }));
-        // An error means that the sender was dropped, which is how it is said.
+        // The stop signal is the sender being dropped, so an error is expected.
         let _ = stopped.await;
         drop((
             tasks,
@@ -241,10 +241,10 @@ impl Recovered {
     }
 }
 
-/// Takes what comes from other hosts to the replicas that it is for.
+/// Routes events from other hosts to their replicas.
 fn receive(routes: BTreeMap<String, mpsc::UnboundedSender<Incoming>>) -> Receive {
     Box::new(move |incoming| {
-        // A replica whose task has ended hears nothing any more.
+        // Events for a replica whose task has ended are dropped.
         match &incoming {
             Incoming::Message { service, .. } => {
                 if let Some(route) = routes.get(&**service) {

@@ -1,26 +1,27 @@
-//! Room for the answers of commands that ran, and wait until what they rest on is safe.
+//! Memory budget for the results of commands that have run and are waiting to commit.
 //!
-//! Such a command has given its permit back, so `limits.concurrency` bounds them no more. Here they are bounded in bytes; a command that finds no room
-//! keeps its permit until it is answered.
+//! Such a command has released its permit, so `limits.concurrency` no longer bounds it. This budget
+//! bounds the results in bytes. A command that does not fit keeps its permit until it responds.
 
 use crate::values::payload::values_bytes;
 use wasmtime::component::Val;
 
-/// Bytes of a group's answers. As many as of its entries that are not committed.
+/// The budget of one group. Equals its limit for uncommitted entries.
 const ROOM_BYTES: usize = 16 << 20;
-/// What a command takes besides its answer, with the task that waits for it, about.
+/// Approximate overhead of a command, including the task that waits for it.
 const COMMAND_BYTES: usize = 4 << 10;
-/// Memory that a byte of an answer may take as a dynamic value.
+/// Maximum memory that one byte of a result takes as a dynamic value.
 const VALUE_BYTES_PER_BYTE: usize = size_of::<Val>();
 
-/// The room of one group.
+/// The budget of one group.
 #[derive(Default)]
 pub(super) struct AnswerBudget {
     taken: usize,
 }
 
 impl AnswerBudget {
-    /// Takes room for an answer; how much, to be given back. None if there is too little.
+    /// Reserves space for a result. Returns the amount to release later, or `None` if the result
+    /// does not fit.
     pub fn take(&mut self, results: &[Val]) -> Option<usize> {
         let bytes = values_bytes(results).saturating_mul(VALUE_BYTES_PER_BYTE);
         let bytes = bytes.saturating_add(COMMAND_BYTES);
@@ -29,7 +30,7 @@ impl AnswerBudget {
         Some(bytes)
     }
 
-    /// Gives room back.
+    /// Releases reserved space.
     pub fn give(&mut self, bytes: usize) {
         self.taken = self.taken.saturating_sub(bytes);
     }

@@ -1,5 +1,8 @@
-//! Replicas that apply the same entries have the same state. One whose state has another hash than that of a majority, as of the same entry, is wrong: it says so, gives up
-//! what it has, and begins anew as another replica. Each looks after itself, so nobody is told by one other that it is wrong.
+//! Divergence detection. Replicas that apply the same entries must have the same state.
+//!
+//! A replica whose state hash differs from the majority's at the same entry has diverged. It logs
+//! that, discards its data and rejoins as a new replica. Each replica decides this for itself, so a
+//! single other replica cannot declare it wrong.
 
 use super::ReplicaTask;
 use crate::config::HostName;
@@ -8,33 +11,34 @@ use crate::replica::discovery::ReplicaReport;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Entries of which hashes are kept. Replicas tell them within a second, under load some ten later.
+/// Number of entries whose hashes are kept. Replicas report hashes within a second, which under
+/// load is on the order of ten hashes later.
 const ENTRIES_MAX: usize = 64;
 
-/// How long the hashes of all replicas take to be known, if they are there.
+/// Time needed to collect the hashes of all running replicas.
 const UNCLEAR_TIME: Duration = Duration::from_secs(5);
 
-/// What is known of the states of all replicas.
+/// The known state hashes of all replicas.
 #[derive(Default)]
 pub(super) struct Comparing {
-    /// By entry, then by the number of the replica.
+    /// Keyed by entry index, then by replica ID.
     hashes: BTreeMap<u64, BTreeMap<u64, String>>,
-    /// The last entry of which it was said that replicas differ.
+    /// The last entry for which a divergence was logged.
     said: u64,
-    /// An entry of which they differ while no majority is known, and since when.
+    /// An entry whose hashes differ without a known majority, and when that was first seen.
     unclear: Option<(u64, Duration)>,
 }
 
-/// What the hashes of one entry show.
+/// The result of comparing the hashes of one entry.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
-    /// Those that are known are equal.
+    /// All known hashes are equal.
     Equal,
     /// This replica differs from a majority.
     OwnDiffers,
-    /// These do.
+    /// These other replicas differ from a majority.
     OthersDiffer(Vec<u64>),
-    /// They differ, and no majority agrees on anything.
+    /// The hashes differ, and none has a majority.
     Unclear,
 }
 
@@ -63,7 +67,7 @@ fn judge(hashes: &BTreeMap<u64, String>, own: u64, members: &[u64], voters: &[u6
 }
 
 impl ReplicaTask {
-    /// Another host has said something of its replica.
+    /// Handles another host's report about its replica.
     pub(super) fn heard(&mut self, host: &HostName, told: ReplicaReport) {
         let (own, _) = self.parts.discovery.describe(&self.parts.name);
         let is_removed = self
@@ -86,7 +90,7 @@ impl ReplicaTask {
             self.leaves(&format!(
                 "{host} shows that it is no member of the group any more"
             ));
-            // Whom it leads may be no members either.
+            // Its followers may no longer be members either.
             self.was_asked_to_hand_over = true;
             return;
         }
@@ -98,7 +102,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Its own state as of an entry has this hash.
+    /// Records the hash of this replica's state as of entry `index`.
     pub(super) fn hashed(&mut self, index: u64, hash: [u8; 32]) {
         let hash = hex::encode(hash);
         let short = hash[..hash.len() / 2].to_owned();
@@ -175,7 +179,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Says that replicas differ, if those that could decide have said nothing for a while.
+    /// Reports a divergence if the replicas that could form a majority have not reported in time.
     pub(super) fn look_at_unclear(&mut self, now: Duration) {
         let Some((index, since)) = self.comparing.unclear else {
             return;
@@ -197,7 +201,7 @@ impl ReplicaTask {
         self.alarm(Some(&what));
     }
 
-    /// What `status` shows of it.
+    /// Sets the divergence shown by `status`.
     pub(super) fn alarm(&self, what: Option<&str>) {
         self.parts.compared.send_if_modified(|compared| {
             let what = what.map(ToOwned::to_owned);

@@ -1,4 +1,4 @@
-//! A transfer of leadership that is under way, and the caller that waits for it.
+//! A leadership transfer in progress, and the caller that waits for it.
 
 use super::Reply;
 use crate::config::HostName;
@@ -23,7 +23,8 @@ impl Handover {
         }
     }
 
-    /// Answers the caller if the transfer is done or overdue; otherwise returns itself.
+    /// Responds to the caller if the transfer is complete or has timed out. Otherwise returns
+    /// `self`.
     pub fn advance(self, leader: Option<&HostName>, now: Duration) -> Option<Self> {
         let outcome = if leader == Some(&self.to) {
             Ok(())
@@ -32,7 +33,7 @@ impl Handover {
         } else {
             return Some(self);
         };
-        // The caller may have gone.
+        // The caller may be gone.
         let _ = self.reply.send(outcome);
         None
     }

@@ -1,33 +1,33 @@
-//! The hash of a replica's state, so that it can be seen whether replicas agree. Made a slice at a time, of the newest entry while nothing else is to be done, and of entries of which
-//! all replicas make one.
+//! Hashes a replica's state, so that replicas can be compared. The hash is computed incrementally,
+//! for the newest entry while the group is idle and for marked entries that all replicas hash.
 
 use super::ReplicaTask;
 use crate::storage::state::ViewHash;
 use std::time::Duration;
 
-/// A state has to have been the same for so long before it is worth it.
+/// How long the state must be unchanged before hashing it is worthwhile.
 const QUIET: Duration = Duration::from_millis(100);
-/// Pairs in one slice: a fraction of a millisecond.
+/// Pairs hashed per step, which takes a fraction of a millisecond.
 const SLICE_PAIRS: usize = 500;
-/// Of the time, at most one part in so many goes into hashes of a large state that changes now and then.
+/// Hashing a large, occasionally changing state takes at most 1/`SHARE` of the time.
 const SHARE: u32 = 10;
 
-/// How far it is.
+/// Hashing progress.
 #[derive(Default)]
 pub(super) struct Hashing {
-    /// The newest entry that was seen, and when first.
+    /// The newest entry seen, and when it was first seen.
     seen: (u64, Duration),
-    /// What is being made, and of which entry.
+    /// The hash in progress and its entry index.
     making: Option<(u64, ViewHash)>,
-    /// The entry of the last one.
+    /// The entry index of the last hash.
     done: Option<u64>,
-    /// When the one that is being made was begun, and when the next may be.
+    /// When the current hash started, and the earliest start of the next.
     begun: Duration,
     not_before: Duration,
 }
 
 impl ReplicaTask {
-    /// Makes a slice of a hash, if there is one to be made. Whether there is more to do.
+    /// Advances the current hash by one step, if any is due. Returns whether work remains.
     pub(super) fn hash(&mut self, now: Duration) -> bool {
         let (_, _, index) = self.member.group().committed();
         let hashing = &mut self.hashing;
@@ -61,7 +61,8 @@ impl ReplicaTask {
         hashing.making = None;
         hashing.done = Some(index);
         hashing.not_before = now + now.saturating_sub(hashing.begun) * SHARE;
-        // Whoever reads a state that cannot be read hears of it; the host stops at the next checkpoint at the latest.
+        // Ignore read errors here. Readers of the state receive them, and the host stops by the
+        // next checkpoint.
         if let Ok(Some(hash)) = advanced {
             self.hashed(index, hash);
         }

@@ -1,4 +1,4 @@
-//! Another replica's state on its way here: being fetched, or staged until it can be installed.
+//! An incoming snapshot from another replica: being fetched, or staged for installation.
 
 use crate::groups::snapshots::{self, Fetch, Staged};
 use crate::os::task::{self, Task};
@@ -7,10 +7,10 @@ use crate::storage::state::Staging;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// How soon a disk without room is tried again, and a group without a leader.
+/// Retry interval for an install that is blocked by a full disk or a group without a leader.
 const INSTALL_PAUSE: Duration = Duration::from_millis(250);
-/// How long a state is not fetched again after that failed, and twice as long each further time, up to the maximum: all that was written so far was in vain, and what is
-/// wrong, as a full disk, may need a person.
+/// Exponential backoff after a failed fetch. Each failure wastes everything written so far, and the
+/// cause, such as a full disk, may need an operator.
 const FETCH_PAUSE_MIN: Duration = Duration::from_millis(500);
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(30);
 
@@ -18,12 +18,12 @@ pub(super) struct IncomingSnapshot {
     fetching: Option<Task<()>>,
     sender: mpsc::UnboundedSender<Staged>,
     inbox: mpsc::UnboundedReceiver<Staged>,
-    /// Fetched; it waits for the end of a checkpoint, or for room.
+    /// A fetched snapshot that is waiting for a checkpoint to end or for disk space.
     staged: Option<(Position, Staging)>,
     install_not_before: Duration,
-    /// Fetches that failed in a row.
+    /// Number of consecutive failed fetches.
     failures: u32,
-    /// The entry that the last of them was of.
+    /// The entry index of the last failed fetch.
     failed_index: u64,
 }
 
@@ -41,7 +41,7 @@ impl IncomingSnapshot {
         }
     }
 
-    /// Starts a fetch, in place of one that is under way.
+    /// Starts a fetch, replacing any fetch in progress.
     pub fn fetch(&mut self, fetch: Fetch) {
         let sender = self.sender.clone();
         self.fetching = Some(task::spawn(async move {
@@ -50,7 +50,7 @@ impl IncomingSnapshot {
         }));
     }
 
-    /// Waits for the end of a fetch. Safe to cancel.
+    /// Waits for a fetch to finish. Cancel-safe.
     pub async fn fetched(&mut self) -> Staged {
         let staged = self.inbox.recv().await.expect("it keeps a sender");
         self.fetching = None;
@@ -66,7 +66,7 @@ impl IncomingSnapshot {
         (self.failures, self.failed_index) = (0, 0);
     }
 
-    /// How long to wait before the next fetch.
+    /// Returns the backoff before the next fetch.
     pub fn pause(&self) -> Duration {
         match self.failures.checked_sub(1) {
             None => Duration::ZERO,
@@ -74,7 +74,8 @@ impl IncomingSnapshot {
         }
     }
 
-    /// Whether nothing is on its way, and a replica that has applied this entry lacks nothing of a failed fetch.
+    /// Returns whether no snapshot is pending and a replica at `applied` has caught up with the
+    /// last failed fetch.
     pub fn is_needless(&self, applied: u64) -> bool {
         self.fetching.is_none() && self.staged.is_none() && applied >= self.failed_index
     }
@@ -83,7 +84,7 @@ impl IncomingSnapshot {
         self.staged = Some((at, staging));
     }
 
-    /// Stages again what could not be installed `now`.
+    /// Restages a snapshot that could not be installed `now`.
     pub fn postpone(&mut self, at: Position, staging: Staging, now: Duration) {
         self.stage(at, staging);
         self.install_not_before = now + INSTALL_PAUSE;
@@ -93,7 +94,7 @@ impl IncomingSnapshot {
         self.staged.as_ref().map(|(_, staging)| staging)
     }
 
-    /// The staged state, if it is time to install it.
+    /// Takes the staged snapshot if it is due for installation.
     pub fn take_due(&mut self, now: Duration) -> Option<(Position, Staging)> {
         self.staged.take_if(|_| now >= self.install_not_before)
     }

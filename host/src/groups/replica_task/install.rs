@@ -1,4 +1,4 @@
-//! Fetching another replica's state, and putting it in the place of this one's.
+//! Fetches a snapshot from another replica and installs it.
 
 use super::{Ended, ReplicaTask};
 use crate::config::HostName;
@@ -58,8 +58,9 @@ impl ReplicaTask {
         }
     }
 
-    /// A state is in the store, the disk had no room to say so, and another leader has another one by now. What the replica has is older than what the store
-    /// has; its own record says that this may be, so a start makes them fit again.
+    /// Stops the host after a partial install: the snapshot is in the store, the disk was too full
+    /// to record that, and a new leader now offers a different one. The replica is behind the
+    /// store. Its identity record allows for this, so the next start reconciles them.
     fn half_installed(&self) -> Ended {
         self.parts.fatal.report(&format!(
             "the state of {} was put in place on a full disk, and is not wanted any more; the next start goes on with it",
@@ -68,13 +69,13 @@ impl ReplicaTask {
         Ended::Alone
     }
 
-    /// The replica has what it lacked, or gets it from the log.
+    /// Clears the fetch status, because the replica is up to date or can catch up from the log.
     fn has_caught_up(&mut self) {
         self.snapshot.forget_failures();
         self.parts.fetching.send_replace(None);
     }
 
-    /// A replica that could not get a state may have been sent entries instead.
+    /// Clears the fetch status if a replica whose fetch failed has received entries instead.
     pub(super) fn look_at_fetching(&mut self) {
         let is_shown = self.parts.fetching.borrow().is_some();
         if is_shown && self.snapshot.is_needless(self.member.group().committed().2) {
@@ -82,7 +83,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Puts a fetched state in place. Nothing else happens to this replica meanwhile.
+    /// Installs a fetched snapshot. The replica does nothing else during the install.
     pub(super) async fn install(&mut self, at: Position, staging: Staging) -> Result<(), Ended> {
         match self.member.wants(at) {
             Wanted::Now => {}
@@ -99,7 +100,7 @@ impl ReplicaTask {
                 return Ok(());
             }
         }
-        // A crash from here on is understood by this record.
+        // This record lets recovery handle a crash from here on.
         let record = self.member.installing(at);
         let (done, recorded) = oneshot::channel();
         self.parts
@@ -110,7 +111,7 @@ impl ReplicaTask {
         let thread = task::thread("install", move || {
             let mut staging: Staging = staging;
             let installed: Result<Base, StoreError> = staging.install(at.index);
-            // Nobody waits any more if the host stops.
+            // The receiver is gone if the host is stopping.
             let _ = reply.send((staging, installed));
         });
         let failed = |reason: String| {

@@ -1,4 +1,5 @@
-//! What a replica's task takes in between two turns of its engine, within bounds that keep heartbeats on time.
+//! Batches the inputs of a replica's task between two Raft steps, within limits that keep
+//! heartbeats on time.
 
 use super::{Ended, ReplicaTask};
 use crate::replica::network::Incoming;
@@ -6,15 +7,17 @@ use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Things that are taken in before the engine has its turn. Enough to share a turn and a sync among many, few enough not to keep those waiting who came first.
+/// Maximum inputs before a Raft step: enough to amortize the step and its fsync, but few enough not
+/// to delay the first ones.
 const TAKEN_MAX: usize = 64;
-/// The longest time for taking them in. Heartbeats leave only in the engine's turn, and large commands take milliseconds each.
+/// Time limit for collecting inputs. Heartbeats are sent only in a Raft step, and large commands
+/// take milliseconds each.
 const TAKING_MAX: Duration = Duration::from_millis(2);
-/// Bytes of messages for one turn, for the same reason.
+/// Maximum message bytes per step, for the same reason.
 const TAKEN_BYTES_MAX: usize = 1 << 20;
 
 impl ReplicaTask {
-    /// Takes everything that is there already, up to a bound.
+    /// Processes all inputs that are ready, up to the limits.
     pub(super) async fn take_ready(&mut self) -> Result<(), Ended> {
         let until = self.parts.os.clock.monotonic() + TAKING_MAX;
         let mut bytes = 0;

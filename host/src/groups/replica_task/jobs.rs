@@ -1,4 +1,4 @@
-//! Commands and handlers of a group on their way through its task: what is run, and what its caller is told.
+//! Runs a group's commands and handlers, and sends results to their callers.
 
 use super::{Ran, ReplicaTask, Waiting, refuse};
 use crate::call::call_error::CallError;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;
 
-/// Who calls a handler, as the handler sees it.
+/// The caller name that handlers see.
 const HANDLER_CALLER: &str = "host";
 
 impl ReplicaTask {
@@ -64,7 +64,8 @@ impl ReplicaTask {
         self.step(Input::Group(Event::Command { id, key, slice }))
     }
 
-    /// Refuses a command that has waited too long to finish in time. The group skips it when its turn comes.
+    /// Rejects a command that has waited too long to finish in time. The group skips it when its
+    /// turn comes.
     pub(super) fn shed(&mut self, id: CommandId, waited: Duration) {
         if let Some(waiting) = self.commands.remove(&id) {
             refuse(waiting.command, overloaded(self.name(), waited));
@@ -83,7 +84,8 @@ impl ReplicaTask {
                     if runs_again {
                         waiting.command.arguments = ran.arguments;
                     } else if let Some(bytes) = self.answer_budget.take(&results) {
-                        // Another one may run while this one waits for the disks of others.
+                        // Release the permit, so that another command can be admitted while this
+                        // one replicates.
                         waiting.room = bytes;
                         waiting.command.permit = None;
                     }
@@ -102,7 +104,7 @@ impl ReplicaTask {
         self.step(Input::Group(Event::Ran(outcome)))
     }
 
-    /// A handler failed; nobody but the operator hears of it.
+    /// Logs a handler failure. A handler has no caller, so only the operator sees it.
     fn report(&self, error: &CallError) {
         if let Some(slot) = self.slot() {
             slot.service.log.failure(&format!(
@@ -111,7 +113,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Begins a job. Returns what came of it, if that is known at once.
+    /// Starts a job. Returns the resulting event if it is known immediately.
     pub(super) fn begin(
         &mut self,
         job: Job,
@@ -130,7 +132,7 @@ impl ReplicaTask {
         let slot = self.parts.service.and_then(|id| services.get(id));
         let Some((version, slot)) = slot.and_then(|slot| Some((slot.writer(meta.form)?, slot)))
         else {
-            // Whoever can go on with the state leads or runs here soon.
+            // A version that can write this state will soon lead elsewhere or run here.
             let error = self.slot().map(|slot| match slot.running() {
                 Some(_) => self.elsewhere(),
                 None => not_running(slot),
@@ -171,7 +173,8 @@ impl ReplicaTask {
                 return Some(Event::Ran(run::unchanged(meta)));
             }
             Job::Reply { id, tag } => {
-                // Taken: if the handler has to run again, the message is sent again, and its answer is the same.
+                // Removing the reply is safe: if the handler must run again, the message is resent
+                // and yields the same result.
                 let Some(reply) = self.replies.remove(&id) else {
                     return failed;
                 };
@@ -221,7 +224,7 @@ impl ReplicaTask {
             Answer::Own => Ok(waiting.results.unwrap_or_default()),
             Answer::Recorded(recorded) => self.recorded(&waiting, &recorded),
             Answer::Refused(Refusal::NotLeading) => Err(self.elsewhere()),
-            // The router looks for the slice again.
+            // The router looks up the slice again.
             Answer::Refused(Refusal::Moved) => Err(CallError::Redirected {
                 to: self.parts.host.to_string(),
             }),
@@ -232,12 +235,12 @@ impl ReplicaTask {
                 maybe_executed: true,
             }),
         };
-        // A caller that has gone away is nobody's fault.
+        // The caller may be gone, which is not an error.
         let _ = waiting.command.reply.send(answered);
     }
 
-    /// Nothing was executed here; the leader may be asked. While nobody is known to lead, or this replica hands over, that is this one: to be asked
-    /// again, by when it knows more.
+    /// Redirects a command that was not executed to the leader. If no leader is known or this
+    /// replica is handing over, the target is this host, so the caller retries once more is known.
     fn elsewhere(&self) -> CallError {
         if self.member.roster().is_alone(self.member.id()) {
             return refused(self.name(), Refusal::NotLeading);
@@ -248,7 +251,7 @@ impl ReplicaTask {
         }
     }
 
-    /// The answer that was kept, if it can still be read.
+    /// Decodes the stored result of a deduplicated call, if its types still match.
     fn recorded(&self, waiting: &Waiting, recorded: &Recorded) -> Result<Vec<Val>, CallError> {
         let service = self.name();
         let results = waiting.types.as_ref().map(|types| &types.types.results);
@@ -272,7 +275,7 @@ impl ReplicaTask {
     }
 }
 
-/// Asks the caller to come back when the commands that wait now have had their turn.
+/// Builds an error that has the caller retry after the currently queued commands have run.
 fn overloaded(service: String, delay: Duration) -> CallError {
     CallError::Overloaded {
         service,
@@ -280,7 +283,7 @@ fn overloaded(service: String, delay: Duration) -> CallError {
     }
 }
 
-/// A refusal in the caller's terms.
+/// Converts a refusal to the error for the caller.
 #[must_use]
 pub fn refused(service: String, refusal: Refusal) -> CallError {
     let message = refusal.to_string();

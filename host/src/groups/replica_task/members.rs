@@ -1,4 +1,4 @@
-//! Who belongs to the group: changes that are asked for, and those that the leader makes by itself.
+//! Group membership: requested changes, and those that the leader makes automatically.
 
 use super::ReplicaTask;
 use crate::config::HostName;
@@ -10,18 +10,19 @@ use crate::services::group::{MemberPart, Membership, Positions};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// How far behind a replica may be that gets a vote: what is committed while the change is.
+/// Maximum lag, in entries, of a learner that is promoted. Allows for entries committed during the
+/// change.
 pub const BEHIND_MAX: u64 = 1_000;
-/// How long a change of the members may take. It needs a majority, and may have to wait for another one.
+/// Timeout of a membership change, which needs a quorum and may wait for another change.
 const CHANGE_TIME: Duration = Duration::from_secs(10);
-/// Changes that wait at once: an operator makes one after the other.
+/// Maximum pending changes. An operator normally makes them sequentially.
 const CHANGES_MAX: usize = 16;
 const NO_MAJORITY: &str = "too few of the other voters answer to go on without it; start them and let them catch up, or remove them first";
 
-/// A change that somebody waits for.
+/// A pending change with a waiting requester.
 pub(super) struct Changing {
     change: Change,
-    /// The number that a replica gets which is added.
+    /// The ID assigned if the change adds a replica.
     id: Option<u64>,
     until: Duration,
     reply: oneshot::Sender<Result<(), String>>,
@@ -53,7 +54,7 @@ impl ReplicaTask {
             }
         };
         if let Some(refusal) = refusal {
-            // The caller may have gone.
+            // The caller may be gone.
             let _ = reply.send(Err(refusal));
             return Ok(());
         }
@@ -68,7 +69,7 @@ impl ReplicaTask {
         Ok(())
     }
 
-    /// Begins changes that can begin, and says which are done.
+    /// Starts the changes that can start, and responds to those that have finished.
     pub(super) fn look_at_changes(&mut self, now: Duration) -> Result<(), MemberError> {
         for mut changing in std::mem::take(&mut self.changing) {
             let roster = self.member.roster();
@@ -91,7 +92,7 @@ impl ReplicaTask {
             if changing.id.is_none() {
                 let id = roster.next_id;
                 match self.member.check_change(&changing.change) {
-                    // It waits: a replica that is catching up may get its vote in time.
+                    // Wait, because a replica that is catching up may be promoted in time.
                     Ok(()) if self.loses_majority(&changing.change) => {
                         if now >= changing.until {
                             let _ = changing.reply.send(Err(NO_MAJORITY.into()));
@@ -126,7 +127,8 @@ impl ReplicaTask {
         Ok(())
     }
 
-    /// Whether the voters that stay and answer would be too few to commit anything, the way back included.
+    /// Returns whether the remaining responsive voters would be too few to commit anything,
+    /// including a change that undoes this one.
     fn loses_majority(&mut self, change: &Change) -> bool {
         let (Change::Remove(host) | Change::KeepOut(host)) = change else {
             return false;
@@ -146,7 +148,7 @@ impl ReplicaTask {
         2 * staying.clone().filter(answers).count() <= staying.count()
     }
 
-    /// Adds a replica for a host that has none, or none any more.
+    /// Adds a replica for a host that currently has none.
     pub(super) fn join(
         &mut self,
         host: HostName,
@@ -192,7 +194,8 @@ impl ReplicaTask {
         self.step(Input::Change(change))
     }
 
-    /// The number that an operator has given a host, or that it did not hear of: a learner that has nothing has promised nothing.
+    /// Returns an unused ID that the host already has, because an operator added it or a response
+    /// was lost. An empty learner has promised nothing, so its ID is safe to reuse.
     fn unused_number(&mut self, host: &HostName) -> Option<u64> {
         let roster = self.member.roster();
         let id = roster.id_of(host)?;
@@ -202,7 +205,8 @@ impl ReplicaTask {
         (is_learner && has_nothing).then_some(id)
     }
 
-    /// Tells those who joined, gives votes to those who have caught up, and takes those out that the configuration has no more.
+    /// Responds to hosts that have joined, promotes learners that have caught up, and removes
+    /// members that are no longer configured.
     pub(super) fn look_at_members(&mut self) -> Result<(), MemberError> {
         let roster = self.member.roster();
         self.joining.retain(|(_, _, reply)| !reply.is_closed());
@@ -243,7 +247,7 @@ impl ReplicaTask {
         Ok(())
     }
 
-    /// Whether this host leads a service that the configuration places on others only.
+    /// Returns whether this host leads a service that the configuration places only on other hosts.
     fn leads_elsewhere(&self, roster: &Roster) -> bool {
         let origin = &self.parts.origin;
         origin.is_configured && !roster.is_joint() && !origin.hosts.contains(&self.parts.host)
@@ -258,7 +262,8 @@ impl ReplicaTask {
         hosts.any(|host| self.parts.origin.hosts.contains(host))
     }
 
-    /// Lets a host lead on which the configuration places the service. New replicas may have no connection to this host.
+    /// Transfers leadership to a configured host, because new replicas may have no connection to
+    /// this one.
     fn hand_to_configured(&mut self) -> Result<(), MemberError> {
         let Ok(status) = self.member.status() else {
             return Ok(());
@@ -273,7 +278,7 @@ impl ReplicaTask {
         let successor = self.parts.origin.hosts.iter().find(could_lead).cloned();
         match successor.filter(|_| self.handover.is_none()) {
             Some(successor) => {
-                // Nobody waits for it: it is tried until it succeeds.
+                // The result is ignored: the transfer is retried until it succeeds.
                 let (reply, _) = oneshot::channel();
                 self.transfer(successor, reply)
             }
@@ -281,7 +286,8 @@ impl ReplicaTask {
         }
     }
 
-    /// Takes out whom the configuration of this host does not place the service on, once all others are there.
+    /// Removes members that this host's configuration does not list, once all listed hosts are
+    /// voters.
     fn follow_configuration(&mut self) -> Result<(), MemberError> {
         let (origin, roster) = (&self.parts.origin, self.member.roster());
         let votes = |host: &HostName| {
@@ -314,7 +320,7 @@ impl ReplicaTask {
         Ok(())
     }
 
-    /// Has others hear who the members are, once that has changed.
+    /// Publishes the membership to other hosts when it changes.
     pub(super) fn show_members(&mut self) {
         let roster = self.member.roster();
         if self.shown.as_ref() != Some(roster) {

@@ -1,4 +1,4 @@
-//! What the task of a replica works with.
+//! Dependencies of a replica's task.
 
 use crate::call::dispatch::{Dispatch, ServiceId};
 use crate::config::HostName;
@@ -20,62 +20,62 @@ use crate::storage::state::{GroupId, Store};
 use crate::telemetry::Log;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
-/// Everything a group's task works with.
+/// The channels and resources that a group's task uses.
 pub struct Parts {
-    /// How the replica comes into being, or what it was.
+    /// The replica's recovered state or bootstrap inputs.
     pub origin: bootstrap::Origin,
-    /// Its number in the log and the state store.
+    /// The group's ID in the log and the state store.
     pub id: GroupId,
     /// The service's name.
     pub name: Arc<str>,
-    /// Its service; none if the configuration has it no more. Its state is kept all the same.
+    /// The service, or `None` if it is no longer configured. Its state is retained either way.
     pub service: Option<ServiceId>,
     /// This host.
     pub host: HostName,
     /// The services of this host.
     pub services: Arc<Services>,
-    /// What it is told by this host.
+    /// Requests from this host.
     pub requests: mpsc::Receiver<Request>,
-    /// Who waits until the state is new enough.
+    /// Readers waiting for sufficiently recent state.
     pub readers: Readers,
-    /// What it is told by others. Bounded in bytes by whoever takes it from the network.
+    /// Messages from other hosts. The network layer bounds their total size.
     pub incoming: mpsc::UnboundedReceiver<Incoming>,
-    /// How far the log is.
+    /// The log's progress for this group.
     pub progress: watch::Receiver<Progress>,
     /// The log.
     pub journal: Journal,
     /// The state store.
     pub store: Store,
-    /// Asks for a checkpoint.
+    /// Requests a checkpoint.
     pub checkpoints: mpsc::Sender<CheckpointAsked>,
-    /// Makes engines.
+    /// Creates Raft instances.
     pub start_engine: StartEngine,
-    /// The ways to other replicas; none if there are no other hosts.
+    /// Sends messages to other replicas. `None` if there are no other hosts.
     pub network: Option<Arc<dyn ReplicaNetwork>>,
-    /// The same, for what is asked.
+    /// Sends requests to other replicas. `None` if there are no other hosts.
     pub asking: Option<Arc<dyn ReplicaRequests>>,
-    /// What others may fetch.
+    /// Snapshots that other hosts may fetch.
     pub pins: Pins,
-    /// What others are told of this replica.
+    /// Reports this replica to other hosts.
     pub discovery: crate::groups::discovery::Registry,
-    /// Where its committed state is shown.
+    /// Publishes the committed state.
     pub published: Published,
-    /// Where its part in the group is shown.
+    /// Publishes the replica's role in the group.
     pub standing: watch::Sender<Standing>,
-    /// Where is shown what is known of its state.
+    /// Publishes the state's hash and health.
     pub compared: watch::Sender<Compared>,
-    /// Where is shown how far it is with getting one from another replica.
+    /// Publishes the progress of a snapshot fetch.
     pub fetching: watch::Sender<Option<Fetching>>,
-    /// Sends its messages.
+    /// Delivers outbox messages.
     pub courier: Courier,
-    /// Carries out calls of its guests.
+    /// Dispatches the calls of its guests.
     pub dispatch: Arc<dyn Dispatch>,
-    /// Where to say that the host must stop.
+    /// Reports errors that must stop the host.
     pub fatal: Fatal,
-    /// Where to report.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// Calls below one of its own.
+    /// Hop limit for calls that the group originates.
     pub hops_max: u8,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }

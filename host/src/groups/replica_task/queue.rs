@@ -1,7 +1,8 @@
-//! Load shedding for the commands that wait for their turn in a group.
+//! Load shedding for the commands queued in a group.
 //!
-//! A group runs one command at a time. Under overload a plain first-in, first-out queue starts every command just before its deadline, so all of them
-//! time out. The queue therefore watches how long commands wait, and its task refuses those that would be late as `overloaded`, before they run.
+//! A group runs one command at a time. Under overload, a plain FIFO queue starts every command just
+//! before its deadline, so all of them time out. This queue therefore tracks waiting times, and the
+//! task rejects commands that would be late as `overloaded` before they run.
 
 use crate::replica::event::CommandId;
 use std::collections::VecDeque;
@@ -10,23 +11,26 @@ use std::time::Duration;
 struct Queued {
     id: CommandId,
     arrived: Duration,
-    /// When it has used three quarters of its time. The rest is kept for running and committing it.
+    /// When the command has used three quarters of its time. The rest is reserved for running and
+    /// committing it.
     late_at: Duration,
 }
 
-/// The commands that have not begun, oldest first.
+/// The commands that have not started, oldest first.
 #[derive(Default)]
 pub(super) struct Queue(VecDeque<Queued>);
 
 impl Queue {
-    /// How long the oldest command has waited. Commands for which `is_open` is false have been answered without running.
+    /// Returns how long the oldest command has waited. Commands for which `is_open` is false have
+    /// already received a response without running.
     pub fn delay(&mut self, now: Duration, is_open: impl Fn(CommandId) -> bool) -> Duration {
         while self.0.pop_front_if(|queued| !is_open(queued.id)).is_some() {}
         let oldest = self.0.front();
         oldest.map_or(Duration::ZERO, |queued| now.saturating_sub(queued.arrived))
     }
 
-    /// Adds a command, unless the queue's `delay` is more than half of its time.
+    /// Adds a command, unless the queue's `delay` exceeds half of its remaining time. Returns
+    /// whether it was added.
     pub fn enter(
         &mut self,
         id: CommandId,
@@ -46,14 +50,15 @@ impl Queue {
         is_admitted
     }
 
-    /// It is the turn of `id`, so all older commands have had theirs. Returns how long it has waited if that is too long.
+    /// Dequeues `id` and all older commands, which have had their turn. Returns its waiting time if
+    /// it is too late to start.
     pub fn begin(&mut self, id: CommandId, now: Duration) -> Option<Duration> {
         while self.0.pop_front_if(|queued| queued.id < id).is_some() {}
         let queued = self.0.pop_front_if(|queued| queued.id == id)?;
         (now > queued.late_at).then(|| now.saturating_sub(queued.arrived))
     }
 
-    /// Removes the commands that are too late to begin, and returns them with the time that they have waited.
+    /// Removes the commands that are too late to start, and returns them with their waiting times.
     pub fn take_late(&mut self, now: Duration) -> Vec<(CommandId, Duration)> {
         let mut late = Vec::new();
         self.0.retain(|queued| {
@@ -75,7 +80,7 @@ mod tests {
         Duration::from_millis(ms)
     }
 
-    /// Offers a command that has a second.
+    /// Offers a command with a one-second timeout.
     fn offer(queue: &mut Queue, id: u64, now_ms: u64) -> bool {
         let delay = queue.delay(ms(now_ms), |_| true);
         queue.enter(CommandId(id), ms(now_ms), ms(now_ms + 1_000), delay)
@@ -101,7 +106,7 @@ mod tests {
         assert_eq!(queue.take_late(ms(751)), [(CommandId(0), ms(751))]);
         assert_eq!(queue.begin(CommandId(2), ms(951)), Some(ms(751)));
         assert_eq!(queue.begin(CommandId(3), ms(951)), None);
-        // It runs again after its entry was dropped.
+        // The command runs again after its entry was dropped.
         assert_eq!(queue.begin(CommandId(3), ms(1_200)), None);
         assert_eq!(queue.take_late(ms(9_000)), []);
     }

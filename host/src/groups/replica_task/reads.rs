@@ -1,19 +1,20 @@
-//! Queries that wait for the leader's read index. Those that came together share one question, known by its number.
+//! Queries waiting for the leader's read index. Queries that arrive together share one numbered
+//! request.
 
 use crate::services::group::read_barrier::Reader;
 use std::collections::BTreeMap;
 
-/// The open questions of one replica.
+/// The pending read index requests of one replica.
 #[derive(Default)]
 pub(super) struct PendingReads {
     readers: BTreeMap<u64, Vec<Reader>>,
     next_number: u64,
-    /// Questions that found no leader.
+    /// Requests that found no leader.
     failed: Vec<u64>,
 }
 
 impl PendingReads {
-    /// Returns the number of the question to ask for them.
+    /// Registers `readers` and returns the number of their request.
     pub fn add(&mut self, readers: Vec<Reader>) -> u64 {
         let number = self.next_number;
         self.next_number += 1;
@@ -21,10 +22,10 @@ impl PendingReads {
         number
     }
 
-    /// The published state is new enough for the readers of this question.
+    /// Releases the readers of a request, because the published state is recent enough.
     pub fn release(&mut self, number: u64) {
         for reader in self.readers.remove(&number).into_iter().flatten() {
-            // The caller may have gone.
+            // The caller may be gone.
             let _ = reader.send(());
         }
     }
@@ -37,7 +38,7 @@ impl PendingReads {
         !self.failed.is_empty()
     }
 
-    /// Failed questions that a reader still waits for; the others are forgotten.
+    /// Returns the failed requests that still have a waiting reader, and drops the others.
     pub fn take_retries(&mut self) -> Vec<u64> {
         let mut retries = Vec::new();
         for number in self.failed.drain(..) {

@@ -1,4 +1,5 @@
-//! A replica takes part no more: it was removed, its host got another one meanwhile, or what it has is wrong. It keeps what it has until the group takes it in again.
+//! A replica leaves its group because it was removed, was replaced by another replica on its host,
+//! or has diverged. It keeps its data until the group adds it again.
 
 use super::{Ended, ReplicaTask};
 use crate::call::call_error::CallError;
@@ -10,7 +11,7 @@ use crate::services::group::Request;
 use tokio::sync::oneshot;
 
 impl ReplicaTask {
-    /// Takes part no more, for this reason.
+    /// Starts leaving the group, and logs the reason.
     pub(super) fn leaves(&mut self, reason: &str) {
         if self.is_leaving {
             return;
@@ -24,7 +25,8 @@ impl ReplicaTask {
         self.parts.log.warn(None, &line);
     }
 
-    /// Whether nobody relies on it any more. If it leads another one is asked to first; if none does, the others have to elect one.
+    /// Returns whether the replica can leave now. A leader first tries to transfer leadership. If
+    /// that fails, the others hold an election.
     pub(super) fn has_let_go(&mut self) -> Result<bool, MemberError> {
         if !self.member.group().leads() || self.was_asked_to_hand_over {
             return Ok(self.handover.is_none());
@@ -35,7 +37,7 @@ impl ReplicaTask {
         Ok(self.handover.is_none())
     }
 
-    /// Notes that it takes part no more, and tells whoever waits for it.
+    /// Records that the replica has left, and fails its pending commands.
     pub(super) async fn leave(&mut self) -> Ended {
         let identity = Identity {
             birth: Birth::Removed,
@@ -50,7 +52,8 @@ impl ReplicaTask {
         self.parts.origin.identity = Some(identity);
         self.parts.origin.roster = self.member.roster().clone();
         self.running = None;
-        // Nobody is to see it, and the state store uses no page again as long as somebody could.
+        // Unpublish the state: it must not be read, and the state store reuses no pages while it is
+        // visible.
         self.parts.published.clear();
         for waiting in std::mem::take(&mut self.commands).into_values() {
             let error = CallError::Unavailable {
@@ -58,7 +61,7 @@ impl ReplicaTask {
                 message: "its replica on this host was removed".into(),
                 maybe_executed: true,
             };
-            // The caller may have gone.
+            // The caller may be gone.
             let _ = waiting.command.reply.send(Err(error));
         }
         Ended::Removed

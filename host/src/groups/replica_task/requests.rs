@@ -1,4 +1,4 @@
-//! What the task of a replica is told by this host and by others, and what it tells them.
+//! Handles local requests and peer messages for a replica's task, and sends its outgoing messages.
 
 use super::ReplicaTask;
 use crate::config::HostName;
@@ -53,7 +53,7 @@ impl ReplicaTask {
         }
     }
 
-    /// Asks for all who came meanwhile, as one. Whether there were any.
+    /// Issues one read index request for all newly arrived readers. Returns whether there were any.
     pub(super) fn take_readers(&mut self) -> Result<bool, MemberError> {
         let came = self.parts.readers.take();
         if came.is_empty() {
@@ -73,7 +73,7 @@ impl ReplicaTask {
                     self.count(Counters::delivered);
                 }
                 let delivery = match reply {
-                    // What was sent when this replica led before is of no use here.
+                    // Ignore results that arrive after this replica has lost leadership.
                     Some(reply) if self.member.group().leads() => {
                         self.replies.insert(id, reply);
                         Delivery::Done
@@ -83,13 +83,14 @@ impl ReplicaTask {
                 self.step(Input::Group(Event::Delivered { id, delivery }))
             }
             Request::Freeze(reply) => {
-                // A state that waits for room may be in the store already, where nothing older may follow.
+                // A snapshot that is waiting for disk space may already be in the store, and older
+                // state must not be written over it.
                 let frozen = match self.snapshot.staged() {
                     Some(_) => None,
                     None => self.member.group_mut().freeze(),
                 };
                 self.folding = frozen.as_ref().map(|(index, _)| *index);
-                // The caller may have gone; then what was frozen counts as recent again.
+                // If the caller is gone, unfreeze the layer again.
                 if let Err(Some(_)) = reply.send(frozen) {
                     self.unfreeze();
                 }
@@ -108,7 +109,7 @@ impl ReplicaTask {
             Request::Join(host, reply) => self.join(host, reply),
             Request::Change(change, reply) => self.begin_change(change, reply),
             Request::Members(reply) => {
-                // The caller may have gone; so below.
+                // The caller may be gone, here and below.
                 let _ = reply.send(Some(self.membership()));
                 Ok(())
             }

@@ -1,4 +1,4 @@
-//! What a replica's task looks after from time to time.
+//! Periodic maintenance in a replica's task.
 
 use super::handover::Handover;
 use super::{Ended, ReplicaTask};
@@ -10,16 +10,19 @@ use crate::telemetry::Counters;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// How often, if something waits for it, and if nothing does.
+/// Maintenance intervals with and without pending work.
 pub(super) const SOON: Duration = Duration::from_millis(10);
 const IDLE: Duration = Duration::from_millis(100);
-/// Entries for replicas that lag behind: minutes of a busy shop. What the log has of them is only needed where all hosts ended at once, and is written again and again as long as the group is quiet.
+/// Entries retained for lagging replicas: minutes of traffic for a busy shop. The copy in the log
+/// is needed only if all hosts stopped together, and is rewritten repeatedly while the group is
+/// idle.
 const KEPT: Kept = Kept {
     in_memory: 8 << 20,
     in_log: 1 << 20,
 };
-/// What is kept in memory while another replica fetches the state, and a while longer. With less a large state would be too old when it has arrived, and be fetched again and
-/// again: at 20 MiB/s this is enough for one of 1 GiB while 2 MiB/s are written.
+/// Entries retained in memory during and shortly after another replica's snapshot fetch. With less,
+/// a large snapshot would be outdated on arrival and be fetched repeatedly. This covers a 1 GiB
+/// snapshot sent at 20 MiB/s while 2 MiB/s are written.
 const KEPT_FOR_FETCHING_BYTES: usize = 128 << 20;
 
 impl ReplicaTask {
@@ -61,7 +64,7 @@ impl ReplicaTask {
         self.count(|counters| counters.stepped(steps));
     }
 
-    /// Counts something that the group costs, with its service.
+    /// Updates the counters of the group's service.
     pub(super) fn count(&self, count: impl FnOnce(&Counters)) {
         if let Some(slot) = self.slot() {
             count(&slot.service.figures.counters);
@@ -93,7 +96,7 @@ impl ReplicaTask {
             None
         };
         if let Some(refusal) = refusal {
-            // The caller may have gone.
+            // The caller may be gone.
             let _ = reply.send(Err(refusal));
             return Ok(());
         }
@@ -102,7 +105,7 @@ impl ReplicaTask {
         self.step(Input::Transfer(to))
     }
 
-    /// Hands the lead over to the replica that has most of the log.
+    /// Transfers leadership to the voter with the most up-to-date log.
     pub(super) fn hand_over(
         &mut self,
         reply: oneshot::Sender<Result<(), String>>,
@@ -126,12 +129,13 @@ impl ReplicaTask {
         }
     }
 
-    /// A leader whose disk is full takes no commands; another one may have room.
+    /// Transfers leadership if the disk is full. This leader cannot accept commands, but another
+    /// replica may have space.
     fn give_way(&mut self) -> Result<(), MemberError> {
         let has_others = self.member.roster().hosts.len() > 1;
         if self.seen.is_full && has_others && self.member.group().leads() && self.handover.is_none()
         {
-            // Nobody waits for it: if it fails, it is tried again.
+            // The result is ignored: a failed transfer is retried.
             let (reply, _) = oneshot::channel();
             self.hand_over(reply)?;
         }
@@ -143,7 +147,7 @@ impl ReplicaTask {
         self.member.group_mut().unfreeze();
     }
 
-    /// A checkpoint is in the state store: the log may let go of what it has.
+    /// Compacts the log after a checkpoint has reached the state store.
     pub(super) fn folded(&mut self, base: Base) {
         self.member.group_mut().folded(base);
         self.publish();

@@ -1,4 +1,5 @@
-//! Getting a state from another host: in parts, which are written beside the state in use while the next one is on its way. The replica puts it in its place.
+//! Fetches a snapshot from another host. Each chunk is staged alongside the live state while the
+//! next is in flight. The replica then installs the snapshot.
 
 use crate::config::HostName;
 use crate::os::Os;
@@ -16,48 +17,49 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// How often in a row a part is asked for that does not come, and how long after each time.
+/// Maximum consecutive retries of a chunk, and the delay between them.
 const TRIES_MAX: u32 = 20;
 const TRY_PAUSE: Duration = Duration::from_millis(250);
-/// Parts that were fetched and wait to be written: one, so that a slow disk makes the network wait.
+/// Fetched chunks queued for writing. Only one, so that a slow disk applies backpressure to the
+/// network.
 const WAITING_MAX: usize = 1;
-/// What is written at once, in bytes as they were sent: each time takes a few syncs.
+/// Size of a write batch, in bytes as sent. Each write takes a few fsyncs.
 const WRITE_BYTES: usize = 4 << 20;
 
-/// A state that was fetched, or why not.
+/// The result of a snapshot fetch.
 pub struct Staged {
-    /// The entry that it is of.
+    /// The snapshot's log position.
     pub at: Position,
-    /// It, beside the one in use.
+    /// The staged snapshot, or the reason for the failure.
     pub staging: Result<Staging, String>,
 }
 
-/// What a fetch needs.
+/// Parameters of a snapshot fetch.
 pub struct Fetch {
-    /// Whose state.
+    /// The service whose state is fetched.
     pub service: Arc<str>,
-    /// Who has it.
+    /// The host that has the snapshot.
     pub from: HostName,
-    /// The entry that it is of.
+    /// The snapshot's log position.
     pub at: Position,
-    /// How long to wait first, since something is wrong that may take its time.
+    /// Backoff before the fetch, after earlier failures.
     pub pause: Duration,
-    /// Where it goes.
+    /// The state store to stage the snapshot in.
     pub store: Store,
-    /// As the state of this group.
+    /// The group that the snapshot is for.
     pub group: GroupId,
-    /// The way to it.
+    /// Sends requests to the other host.
     pub asking: Arc<dyn ReplicaRequests>,
-    /// Where is shown how far it is.
+    /// Publishes the progress of the fetch.
     pub shown: watch::Sender<Option<Fetching>>,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// A part with its length as it was sent.
+/// A chunk and its encoded length.
 type Part = (Chunk, usize);
 
-/// Fetches a state. Writing it blocks, so that is done by a thread of its own.
+/// Fetches a snapshot. Writes block, so they run on a dedicated thread.
 pub async fn fetch(fetch: Fetch) -> Staged {
     let staging = fetch.all().await;
     if let Err(reason) = &staging {
@@ -80,7 +82,7 @@ impl Fetch {
     }
 
     async fn all(&self) -> Result<Staging, String> {
-        // This also says that the state is wanted, so that it is kept.
+        // This request also marks the snapshot as in use, so that it stays pinned.
         let meta = part::ask_for_meta(self.at.index);
         let meta = self.asking.fetch_chunk(&self.from, &self.service, meta);
         let total_bytes = meta.await.ok().and_then(part::meta);
@@ -96,9 +98,11 @@ impl Fetch {
         let thread = task::thread("snapshot", move || {
             let written = write(&store, group, inbox);
             let is_given_up = written.is_err();
-            // Nobody waits for it any more if the host stops, or the replica wants another one.
+            // The receiver is gone if the host is stopping or the replica wants a different
+            // snapshot.
             if done.send(written).is_err() || is_given_up {
-                // A disk on which there was no room has some again. An error comes again with the next checkpoint.
+                // Free the staged data, in case the disk is full. Any error recurs in the next
+                // checkpoint.
                 while let Ok(true) = store.sweep() {}
             }
         });
@@ -110,7 +114,7 @@ impl Fetch {
             let count = pairs.fold(0, |sum, (key, value)| sum + pair_bytes(key, value));
             after = part.pairs.last().map(|(key, _)| key.clone());
             let is_last = part.is_last;
-            // If the thread has ended it says why.
+            // If the thread has exited, its result holds the reason.
             let is_ended = parts.send((part, bytes)).await.is_err();
             if is_last || is_ended {
                 drop(parts);
@@ -124,7 +128,7 @@ impl Fetch {
         }
     }
 
-    /// The part after a key, and its length.
+    /// Fetches the chunk after a key, with retries.
     async fn next(&self, after: Option<Bytes>) -> Result<Part, String> {
         let mut failures = 0;
         loop {
@@ -161,7 +165,7 @@ impl Fetch {
     }
 }
 
-/// Writes parts beside the state in use, until the last one.
+/// Stages chunks until the last one arrives.
 fn write(
     store: &Store,
     group: GroupId,

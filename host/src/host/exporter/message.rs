@@ -1,4 +1,4 @@
-//! Spans as OTLP has them: those of each service below a resource of its own.
+//! Converts spans to OTLP, with a separate resource for each service.
 
 use super::settings::Settings;
 use crate::telemetry::traces::{Entry, Name, Span};
@@ -11,12 +11,12 @@ use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use opentelemetry_proto::tonic::trace::v1::{self, ResourceSpans, ScopeSpans, Status};
 use std::collections::BTreeMap;
 
-/// The methods that the HTTP conventions know. Others are reported as `_OTHER`.
+/// The methods defined by the HTTP semantic conventions. Others are reported as `_OTHER`.
 const METHODS: [&str; 10] = [
     "CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE",
 ];
 
-/// What all spans of this host have in common.
+/// Resource attributes shared by all spans of this host.
 pub struct Resource {
     /// The cluster.
     pub cluster: String,
@@ -24,7 +24,7 @@ pub struct Resource {
     pub host: String,
 }
 
-/// The message that hands spans over.
+/// Builds the export request for `spans`.
 #[must_use]
 pub fn request(of: &Resource, settings: &Settings, spans: &[Span]) -> ExportTraceServiceRequest {
     let mut services = BTreeMap::<&str, Vec<v1::Span>>::new();
@@ -55,7 +55,7 @@ pub fn request(of: &Resource, settings: &Settings, spans: &[Span]) -> ExportTrac
     }
 }
 
-/// `OTEL_RESOURCE_ATTRIBUTES` overrides all of them but the name of the service.
+/// `OTEL_RESOURCE_ATTRIBUTES` overrides every attribute except the service name.
 fn resource_attributes(of: &Resource, settings: &Settings, service: &str) -> Vec<KeyValue> {
     let mut attributes = BTreeMap::from([
         ("service.namespace", of.cluster.as_str()),
@@ -132,7 +132,7 @@ fn shown(span: &Span, settings: &Settings) -> v1::Span {
             .parent
             .map(|parent| parent.0.to_be_bytes().into())
             .unwrap_or_default(),
-        // Those of W3C Trace Context: it is recorded.
+        // The W3C Trace Context `sampled` flag.
         flags: 1,
         name,
         kind: kind.into(),

@@ -1,4 +1,5 @@
-//! One export request over OTLP/HTTP or OTLP/gRPC, and what its response means according to the OTLP specification.
+//! Sends one export request over OTLP/HTTP or OTLP/gRPC, and interprets the response according to
+//! the OTLP specification.
 
 use super::settings::Settings;
 use crate::os::http::{Client, ConnectError, SendError, excerpt, retry_after};
@@ -13,7 +14,8 @@ use std::time::Duration;
 
 /// The largest response that is read.
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
-/// The HTTP statuses after which a request is retried. gRPC treats the same ones, from a proxy, as UNAVAILABLE.
+/// The HTTP statuses after which a request is retried. gRPC treats the same ones, from a proxy, as
+/// UNAVAILABLE.
 const RETRYABLE_STATUSES: [u16; 4] = [429, 502, 503, 504];
 /// CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE and DATA_LOSS.
 const RETRYABLE_CODES: [&str; 6] = ["1", "4", "10", "11", "14", "15"];
@@ -22,19 +24,19 @@ const RESOURCE_EXHAUSTED: &str = "8";
 /// A gRPC message starts with a compression flag and its length.
 const PREFIX_BYTES: usize = 5;
 
-/// The collector took the batch, perhaps only in part.
+/// The collector accepted the batch, possibly only in part.
 #[derive(Debug, Default)]
 pub struct Accepted {
-    /// Spans that it rejected. They must not be sent again.
+    /// Number of rejected spans. They must not be resent.
     pub rejected: usize,
-    /// Its explanation or warning; may be empty.
+    /// The collector's explanation or warning. May be empty.
     pub message: String,
 }
 
-/// The collector did not take the batch, for the reason given.
+/// The collector did not accept the batch. Each variant holds the reason.
 #[derive(Debug)]
 pub enum Failure {
-    /// The batch may be sent again, after the delay if the collector named one.
+    /// The batch may be retried, after the delay if the collector specified one.
     Retryable(String, Option<Duration>),
     /// The batch must not be sent again.
     Permanent(String),
@@ -163,7 +165,7 @@ fn text<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
     value.unwrap_or_default()
 }
 
-/// The delay of the `RetryInfo` in a base64-encoded `Status`.
+/// Returns the `RetryInfo` delay from a base64-encoded `Status`.
 fn retry_info(details: &str) -> Option<Duration> {
     let details = details.trim_end_matches('=').as_bytes();
     let status = data_encoding::BASE64_NOPAD.decode(details).ok()?;

@@ -1,6 +1,8 @@
-//! Where and how traces are exported: `telemetry.otlp` of the cluster file, and the standard `OTEL_*` environment variables.
+//! Where and how traces are exported: `telemetry.otlp` of the cluster file, and the standard
+//! `OTEL_*` environment variables.
 //!
-//! An invalid variable is ignored with a warning. Warnings never repeat a header or an endpoint, since both may contain secrets.
+//! An invalid variable is ignored with a warning. Warnings never repeat a header or an endpoint,
+//! since both may contain secrets.
 
 use crate::config::{Collector, Protocol};
 use crate::os::{Os, trust};
@@ -16,32 +18,33 @@ use std::time::Duration;
 
 /// The gRPC method that exports traces.
 pub const EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
-/// Spans in one request, unless the environment says otherwise: about a quarter of a megabyte.
+/// Default number of spans per request: about a quarter of a megabyte.
 const BATCH_MAX: usize = 1_024;
 const INTERVAL_MS: u64 = 1_000;
 const TIMEOUT_MS: u64 = 10_000;
 
-/// See the module.
+/// Trace export settings.
 pub struct Settings {
-    /// The collector, as the log names it.
+    /// The collector's name in the log.
     pub name: String,
-    /// Where requests go.
+    /// The request URL.
     pub url: Uri,
     /// OTLP/gRPC instead of OTLP/HTTP.
     pub is_grpc: bool,
     /// Sent with every request.
     pub headers: HeaderMap,
-    /// Set if the collector has its own authority or wants a client certificate.
+    /// Set if the collector uses a private CA or requires a client certificate.
     pub tls: Option<Arc<ClientConfig>>,
     /// The time limit of one request.
     pub timeout: Duration,
     /// The pause after a batch that was not full.
     pub interval: Duration,
-    /// Spans in one request.
+    /// Maximum spans per request.
     pub batch_max: usize,
     /// Added to the resource of every service.
     pub attributes: BTreeMap<String, String>,
-    /// Whether the operator opted in to the stable RPC conventions, in which `rpc.method` includes the interface.
+    /// Whether the operator opted in to the stable RPC conventions, in which `rpc.method` includes
+    /// the interface.
     pub is_method_qualified: bool,
     /// Whether spans have the deprecated `rpc.service`.
     pub has_rpc_service: bool,
@@ -56,7 +59,8 @@ struct Environment<'a> {
 type Set = (String, String);
 
 impl Settings {
-    /// None if traces are not exported. `collector`, from the cluster file, takes precedence over an endpoint in the environment.
+    /// Returns `None` if traces are not exported. `collector`, from the cluster file, takes
+    /// precedence over an endpoint in the environment.
     pub fn read(
         collector: Option<&Collector>,
         variable: &dyn Fn(&str) -> Option<String>,

@@ -26,7 +26,7 @@ use tokio::sync::mpsc;
 type Answer = (u16, &'static [(&'static str, &'static str)], &'static [u8]);
 
 const TAKEN: Answer = (200, &[("grpc-status", "0")], b"");
-/// The time limit of a request, which tells its timer from the pauses.
+/// The request timeout. Its unique value distinguishes that timer from the pauses.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(100_000);
 
 /// Reports each pause of the exporter.
@@ -61,7 +61,7 @@ struct Scene {
     _tasks: [Task<()>; 2],
 }
 
-/// The settings, and the warnings about them.
+/// Returns the settings and their warnings.
 fn read(collector: Option<&str>, variables: &[(&str, &str)]) -> (Option<Settings>, Vec<String>) {
     let collector = collector.map(|text| text.parse().unwrap());
     let variable = |name: &str| {
@@ -144,14 +144,15 @@ impl Scene {
         }
     }
 
-    /// Lets `time` pass while the collector gives this answer. Returns the exporter's next pause.
+    /// Advances the clock by `time` while the collector responds with `answer`. Returns the
+    /// exporter's next pause.
     async fn step(&mut self, time: Duration, answer: Answer) -> Duration {
         *self.answer.lock().unwrap() = answer;
         self.clock.0.advance(time);
         self.pauses.recv().await.unwrap()
     }
 
-    /// The requests so far, and the spans that were sent and dropped.
+    /// Returns the number of requests so far, and of spans sent and dropped.
     fn counts(&self) -> (usize, u64, u64) {
         let (got, unsent) = (self.got.lock().unwrap(), self.traces.unsent());
         (got.len(), unsent.sent(), unsent.dropped())
@@ -193,7 +194,8 @@ fn span(number: u64) -> Span {
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// A batch of two spans gets `answer`. `retry` is the pause in seconds before it is sent again, if it is.
+/// Sends a batch of two spans that gets `answer`. `retry` is the expected delay in seconds before a
+/// retry, if any.
 async fn check(scheme: &str, answer: Answer, retry: Option<u64>, dropped: u64) {
     let mut scene = Scene::start(scheme).await;
     scene.recorder.record(span(2));
@@ -212,7 +214,7 @@ async fn check(scheme: &str, answer: Answer, retry: Option<u64>, dropped: u64) {
         (requests, 2 - dropped, dropped),
         "{answer:?}"
     );
-    // Later spans go on.
+    // Later spans are still exported.
     scene.recorder.record(span(4));
     scene.step(SECOND, TAKEN).await;
     assert_eq!(scene.counts(), (requests + 1, 3 - dropped, dropped));

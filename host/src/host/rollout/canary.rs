@@ -1,7 +1,10 @@
-//! Canaries: what gets a share of a service's calls, whether it is worse than what is active, and when its share grows.
+//! Canaries: their share of a service's calls, regression detection, and the steps that increase
+//! the share.
 //!
-//! Each host compares what it has seen itself, and withdraws a canary at once for itself, and then for all. Shares grow by revisions that hosts apply: whoever
-//! is first; so a rollout goes on whoever dies, and whoever is down takes up what is active when it is back.
+//! Each host compares the calls that it has seen. It withdraws a bad canary locally first, then for
+//! the whole cluster. Each step is a revision applied by whichever host gets there first. A rollout
+//! therefore survives the loss of any host, and a host that was down adopts the active revision
+//! when it returns.
 
 use super::comparison::Verdict;
 use super::{POLL, Progress, Rollout, RolloutError};
@@ -11,11 +14,11 @@ use crate::os::clock::sleep;
 use crate::values::error_chain::chain;
 use std::time::Duration;
 
-/// How often canaries are compared: what is bad is to be withdrawn soon.
+/// How often canaries are compared. Short, so that a bad one is withdrawn quickly.
 const LOOK: Duration = Duration::from_millis(100);
 
 impl Rollout {
-    /// Gives canaries their share again in a process that begins.
+    /// Restores the canaries' shares after a process start.
     pub(super) async fn restore_canaries(&self) {
         let running = self.taken.taken.running();
         let components = running.map(|running| running.components.clone());
@@ -32,7 +35,7 @@ impl Rollout {
         }
     }
 
-    /// Waits until the next look at what is active, and compares canaries meanwhile.
+    /// Waits until the next poll of the active revision, comparing canaries in the meantime.
     pub(super) async fn pause(&self, progress: &mut Progress) {
         let clock = self.os.clock.as_ref();
         let until = clock.monotonic().saturating_add(POLL);
@@ -50,7 +53,7 @@ impl Rollout {
         }
     }
 
-    /// Withdraws canaries that are worse than what is active beside them.
+    /// Withdraws canaries that perform worse than their stable version.
     async fn compare_canaries(&self, progress: &mut Progress) {
         let canaries = self.services.iter().filter_map(|slot| {
             let canary = slot.canary()?;
@@ -70,13 +73,14 @@ impl Rollout {
             let service = slot.service.name.to_string();
             let line = format!("the canary {} is withdrawn: {reason}", short_digest(digest));
             self.log.warn(Some(&service), &line);
-            // It can only fail when the host stops.
+            // This fails only if the host is stopping.
             let _ = self.supervisor.canary(&service, None).await;
             progress.is_withdrawn.insert(digest.clone(), reason);
         }
     }
 
-    /// Tells the others of canaries that were withdrawn, and lets shares grow that have held for long enough.
+    /// Publishes withdrawn canaries to the cluster, and advances canaries whose step has lasted
+    /// long enough.
     pub(super) async fn look_after_canaries(
         &self,
         progress: &mut Progress,
@@ -92,7 +96,8 @@ impl Rollout {
                 now
             }
         };
-        // The same one may be tried again later, and another one in its place is not to blame.
+        // Forget withdrawals that no longer apply: the same canary may be tried again, and its
+        // replacement is not at fault.
         let canaries = || value.components.iter().filter_map(|it| it.canary.as_ref());
         let is_there = |digest: &String| canaries().any(|it| it.digest == *digest);
         progress.is_withdrawn.retain(|digest, _| is_there(digest));
@@ -121,7 +126,7 @@ impl Rollout {
             let Some(next) = component.next().filter(|_| now >= since + every) else {
                 continue;
             };
-            // Who has the turn is still on its way to this share.
+            // The host that holds the turn is still switching to the current share.
             if self.registry.current_turn().await?.is_some() {
                 continue;
             }
@@ -140,7 +145,8 @@ impl Rollout {
         Ok(())
     }
 
-    /// Puts a value in force that differs in one component. If something else is active meanwhile, nothing happens: the next look sees it.
+    /// Applies a revision that changes one component. Does nothing if another revision has become
+    /// active, which the next poll detects.
     async fn apply_change(
         &self,
         value: &Value,
@@ -157,8 +163,8 @@ impl Rollout {
         applied(self.registry.apply(&application).await)
     }
 
-    /// Withdraws a component from all hosts, by putting what is better in force in place of revision `base`. If something else is active meanwhile, nothing
-    /// happens.
+    /// Withdraws a component from all hosts by replacing revision `base`. Does nothing if another
+    /// revision has become active.
     pub(super) async fn withdraw(
         &self,
         base: u64,
@@ -174,7 +180,7 @@ impl Rollout {
     }
 }
 
-/// The components of a value with another one of a service.
+/// Returns a revision's components with one service's component replaced.
 fn with(value: &Value, component: &Component) -> Vec<Component> {
     let mut components = value.components.clone();
     for other in &mut components {
@@ -185,7 +191,7 @@ fn with(value: &Value, component: &Component) -> Vec<Component> {
     components
 }
 
-/// What is superseded, or the same, needs nothing more.
+/// Treats a superseded or unchanged revision as success.
 fn applied(answer: Result<u64, ApplyError>) -> Result<(), RolloutError> {
     match answer {
         Ok(_) | Err(ApplyError::Superseded(_) | ApplyError::Unchanged(_)) => Ok(()),

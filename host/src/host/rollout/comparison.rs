@@ -1,45 +1,48 @@
-//! Decides whether a version of a service is worse than another one, by what came of the calls of both. Has no clock: whoever watches looks again and again,
-//! and brings the figures.
+//! Decides from call statistics whether one version of a service is worse than another. This module
+//! has no clock: the caller polls and passes in the statistics.
 //!
-//! Latencies are compared in windows, by the quarter and the half of the calls that were fastest. The mean is that of the slowest few, and those wait for a
-//! processor; a busy machine has fast calls and slow ones, and a median alone jumps from one kind to the other when there are as many of both.
+//! Latencies are compared in windows, by their 25th and 50th percentiles. The mean would be
+//! dominated by the few slowest calls, which are waiting for a CPU. The median alone is unstable on
+//! a busy machine, where it jumps between fast and slow calls when they are equally common.
 
 use crate::config::Swap;
 use crate::telemetry::FiguresSnapshot;
 use crate::telemetry::histogram::Snapshot;
 use std::time::Duration;
 
-/// Answered calls of each version in a window: enough that its median is not that of one customer.
+/// Completed calls per version in a window: enough that the median does not reflect a single
+/// client.
 pub const CALLS_MIN: u64 = 20;
-/// Windows one after the other that a version has to be slower in. What lasts shorter is a moment of the machine.
+/// Consecutive windows in which a version must be slower. Anything shorter is machine noise.
 const SLOW_MIN: u32 = 3;
-/// How many times as slow as allowed a version has to be where the other one ran only before it: the machine may have been another one then.
+/// Multiplier for the latency limit when the other version only ran earlier, because the machine's
+/// load may have changed since.
 const CLEARLY: u32 = 2;
-/// Failures after which their share says something: one may be anybody's.
+/// Minimum failures for the failure rate to be meaningful. A single failure may have any cause.
 const FAILURES_MIN: u64 = 3;
 
-/// What calls say of a version.
+/// The verdict on a version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is as good as the rules ask for, as far as it was called.
+    /// The version meets the thresholds, based on the calls so far.
     Good,
-    /// It looks worse, in this respect, and what was seen is too little to say so.
+    /// The version looks worse for the given reason, but the evidence is insufficient.
     Doubtful(String),
-    /// It is worse.
+    /// The version is worse, for the given reason.
     Worse(String),
 }
 
-/// How long calls of one version took in a window.
+/// The latency of one version in a window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Pace {
-    /// What the fastest quarter did not exceed.
+    /// The 25th percentile.
     quarter: Duration,
-    /// What the faster half did not exceed.
+    /// The median.
     half: Duration,
 }
 
 impl Pace {
-    /// None of too few calls.
+    /// Returns `None` if there were too few calls.
     fn of(latency: &Snapshot) -> Option<Self> {
         let is_known = latency.count() >= CALLS_MIN;
         let pace = || {
@@ -51,33 +54,34 @@ impl Pace {
         is_known.then(pace).flatten()
     }
 
-    /// Whether this takes more than so many percent of what `other` does.
+    /// Returns whether both percentiles exceed `percent` percent of those of `other`.
     fn exceeds(self, other: Self, percent: u32) -> bool {
         let is_more = |this: Duration, other: Duration| this * 100 > other * percent;
         is_more(self.quarter, other.quarter) && is_more(self.half, other.half)
     }
 }
 
-/// A version that is compared with another one, from when it began to get calls.
+/// The comparison of a new version with another, from when the new one started receiving calls.
 #[derive(Debug, Default)]
 pub struct Comparison {
-    /// What the other one did before that.
+    /// The other version's statistics before that point.
     before: FiguresSnapshot,
-    /// What came of the calls of both since then; the other one's only where it still has some.
+    /// Statistics of both versions since then. The other version has some only if it still receives
+    /// calls.
     new: FiguresSnapshot,
     beside: Option<FiguresSnapshot>,
-    /// What came of them until the window began.
+    /// Statistics of both versions at the start of the current window.
     window: (FiguresSnapshot, FiguresSnapshot),
-    /// Windows until now.
+    /// Number of completed windows.
     windows: u32,
-    /// How many of the last ones it was slower in.
+    /// Number of most recent consecutive windows in which the new version was slower.
     slow: u32,
-    /// The last window: the new one, and the other one.
+    /// Latencies of the new and the other version in the last window.
     last: Option<(Pace, Pace)>,
 }
 
 impl Comparison {
-    /// With another version of which this was known before.
+    /// Starts a comparison against a version with the earlier statistics `before`.
     pub fn with(before: FiguresSnapshot) -> Self {
         Self {
             before,
@@ -85,7 +89,8 @@ impl Comparison {
         }
     }
 
-    /// Takes in what came of the calls until now: of the new version, and of the other one if that runs beside it.
+    /// Updates the comparison with the new version's cumulative statistics, and with the other
+    /// version's if both are running.
     pub fn look(&mut self, new: FiguresSnapshot, beside: Option<FiguresSnapshot>, rules: &Swap) {
         let pace = Pace::of(&new.since(&self.window.0).latency);
         let other = match &beside {
@@ -103,7 +108,7 @@ impl Comparison {
         (self.new, self.beside) = (new, beside);
     }
 
-    /// Whether too few calls have come back to say how long they take.
+    /// Returns whether too few calls have completed to estimate latency.
     #[must_use]
     pub fn is_unknown(&self) -> bool {
         self.windows == 0
@@ -119,7 +124,7 @@ impl Comparison {
         self.last = Some((pace, other));
     }
 
-    /// What is known now. `is_over`: it was watched for as long as there may be doubt.
+    /// Returns the current verdict. `is_over` means that the extended watch period has ended.
     #[must_use]
     pub fn verdict(&self, rules: &Swap, is_over: bool) -> Verdict {
         match self.failures(rules) {
@@ -129,7 +134,7 @@ impl Comparison {
     }
 
     fn failures(&self, rules: &Swap) -> Verdict {
-        // In parts of ten thousand, so that a share below one percent counts too.
+        // In basis points, so that rates below one percent count too.
         let share = |figures: &FiguresSnapshot| {
             let calls = figures.latency.count() + figures.faults;
             (figures.faults.saturating_mul(10_000))
@@ -172,7 +177,7 @@ impl Comparison {
                 false => Verdict::Doubtful(reason),
             };
         }
-        // Nothing shows how fast the other one would be now, so it has to be slower all the time.
+        // Without a concurrent baseline, the new version must be slower in every window.
         let reason = format!("median latency rose from {was} µs to {is} µs");
         match (self.slow == self.windows, is_over) {
             (true, true) if self.slow >= SLOW_MIN => Verdict::Worse(reason),

@@ -1,4 +1,4 @@
-//! What keeps a host from following the cluster's state.
+//! Rollout errors.
 
 use crate::control::components::ComponentsError;
 use crate::control::host_revision::RevisionError;
@@ -8,7 +8,7 @@ use crate::os::task::TaskError;
 use crate::services::supervisor::SupervisorError;
 use crate::transport::component_replication::SpreadError;
 
-/// Why a host does not get further with the cluster's state for now.
+/// A failure that currently keeps a host from following the active revision.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RolloutError {
     #[error(transparent)]
@@ -35,7 +35,7 @@ pub(super) enum RolloutError {
     Task(#[from] TaskError),
 }
 
-/// Why a host cannot run a value.
+/// The reason why a host cannot run a revision.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unfit {
     #[error("{}", .0.join("; "))]

@@ -1,18 +1,21 @@
 //! Picks the host that swaps a replicated service last.
 //!
-//! Only a leader writes, so a new version must not lead before every replica can read what it writes. With partitions several hosts lead, and only one can be
-//! last. The others hand their partitions to it before they swap; `host/leaders` spreads them again afterwards.
+//! Only a leader writes, so a new version must not lead before every replica can read what it
+//! writes. With partitions, several hosts lead, and only one can be last. The others transfer their
+//! partitions to it before they swap. `host/leaders` rebalances them afterwards.
 
 use super::Rollout;
 use crate::config::HostName;
 use crate::services::Slot;
 use std::time::Duration;
 
-/// How long a host tries to hand over its partitions. A transfer fails for good if the target has no vote in that partition.
+/// How long a host tries to transfer its partitions. A transfer fails permanently if the target is
+/// not a voter in that partition.
 const GATHER_MAX: Duration = Duration::from_secs(10);
 
 impl Rollout {
-    /// Returns those of the `ready` hosts that have to swap before this one. `since` is when this host began to hand over its partitions.
+    /// Returns the `ready` hosts that must swap before this one. `since` is when this host started
+    /// transferring its partitions.
     pub(super) async fn gather<'a>(
         &self,
         slot: &Slot,
@@ -38,7 +41,7 @@ impl Rollout {
             return ready;
         }
         for group in slot.groups.iter().filter(|group| group.serves()) {
-            // The next round repeats a transfer that fails.
+            // The next round retries a failed transfer.
             let _ = group.transfer(last.clone()).await;
         }
         ready

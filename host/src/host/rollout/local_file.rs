@@ -20,7 +20,7 @@ impl Rollout {
         first.map(drop).map_err(RolloutError::First)
     }
 
-    /// The text of the file that this host was started with, and all components that it names.
+    /// Returns the text of the file that this host was started with, and all its components.
     pub(super) async fn own(&self) -> Result<(String, Vec<Component>), RolloutError> {
         let text = self.own_text()?;
         let components = self.own_components().await?;
@@ -33,7 +33,7 @@ impl Rollout {
         Ok((text, components.into_iter().collect::<Result<_, _>>()?))
     }
 
-    /// Each component that the file names, or why it cannot be used.
+    /// Returns each component of the file, or the reason why it is unusable.
     pub(super) async fn own_components(
         &self,
     ) -> Result<Vec<Result<Component, ComponentsError>>, RolloutError> {
@@ -46,7 +46,8 @@ impl Rollout {
         Ok(read.await?)
     }
 
-    /// The text as it was at the start. A later edit could remove state, so only `apply` may make it active.
+    /// Returns the file's text as of startup. A later edit could remove state, so only `apply` may
+    /// make it active.
     pub(super) fn own_text(&self) -> Result<String, RolloutError> {
         let text = self
             .status

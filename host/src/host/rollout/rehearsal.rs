@@ -1,4 +1,4 @@
-//! A value before it is taken up: whether this host could run it.
+//! A dry run that checks whether this host could run a revision before adopting it.
 
 use super::{Rollout, Unfit};
 use crate::config::{self, Config};
@@ -11,7 +11,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 impl Rollout {
-    /// Compiles what is not compiled yet, and loads and links all services, those of other hosts too, while this one serves.
+    /// Compiles, loads and links all services, including those of other hosts, while this host
+    /// keeps serving.
     pub(super) async fn rehearse(&self, config: Config) -> Result<(), Unfit> {
         self.try_addresses(&config)?;
         let config = Arc::new(config);
@@ -36,7 +37,7 @@ impl Rollout {
         Err(Unfit::Services(said))
     }
 
-    /// Whether this host can listen where it does not listen yet.
+    /// Checks that this host can listen on its new addresses.
     fn try_addresses(&self, config: &Config) -> Result<(), Unfit> {
         let name = self.host.as_str();
         let (Some(now), Some(next)) = (self.config.host(name), config.host(name)) else {
@@ -54,7 +55,7 @@ impl Rollout {
         let others = addresses(next);
         let others = others.iter().filter(|(_, address)| !own.contains(address));
         for (key, address) in others {
-            // Closed again at once.
+            // The listener is closed again immediately.
             let mut held = Listeners::default();
             listening::listen(&self.os, name, key, *address, &mut held).map_err(Box::new)?;
         }

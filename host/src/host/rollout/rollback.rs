@@ -1,10 +1,10 @@
-//! The way back for all hosts from something that one of them has tried while it served.
+//! Cluster-wide rollback of a change that failed on a serving host.
 
 use super::{Rollout, RolloutError};
 use crate::control::registry::{Value, Withdrawal};
 
 impl Rollout {
-    /// Puts what this host runs in force again, in place of `revision`, which it has tried in vain.
+    /// Reactivates this host's current configuration in place of `revision`, which failed here.
     pub(super) async fn roll_back(&self, revision: u64, reason: &str) -> Result<(), RolloutError> {
         let (config, components) = match &self.taken.taken.value {
             Some(Value {
@@ -14,7 +14,7 @@ impl Rollout {
         };
         let tried = self.registry.at(revision).await?;
         let tried = tried.map_or_else(Vec::new, |tried| tried.components);
-        // Of several that changed at once none is tried while a host serves.
+        // Only single-component changes are tried while a host serves.
         let Some(worse) = tried.into_iter().find(|it| !components.contains(it)) else {
             return Ok(());
         };

@@ -1,4 +1,5 @@
-//! The one step that takes this host to another revision: planned, checked without effect, performed.
+//! The single step that moves this host to another revision: planned, checked without side effects,
+//! then performed.
 
 use super::{Rollout, RolloutError, Unfit};
 use crate::component::Digest;
@@ -6,26 +7,26 @@ use crate::config::{Config, Pinned};
 use crate::control::registry::Component;
 use std::future::pending;
 
-/// What makes a host run a revision.
+/// The action that moves a host to a revision.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Step {
-    /// One component takes the place of another, while the host serves.
+    /// Hot swap one component.
     Swap {
         service: String,
         component: Pinned,
         before: Option<Pinned>,
     },
-    /// One component gets another share of the calls of a service, or none any more.
+    /// Change a canary's share of a service's calls, or remove the canary.
     Canary {
         service: String,
         canary: Option<(Pinned, u32)>,
     },
-    /// The host restarts in place.
+    /// Restart the host in place.
     Restart,
 }
 
 impl Rollout {
-    /// What makes this host run a revision; `None` when it already does.
+    /// Returns the step that moves this host to a revision, or `None` if the host already runs it.
     pub(super) async fn plan(
         &self,
         config: &Config,
@@ -43,12 +44,13 @@ impl Rollout {
         }
         let running = match self.taken.taken.running() {
             Some(running) => running.components.clone(),
-            // A component that was missing at the start is new to this host.
+            // A component that was missing at startup is new to this host.
             None => self.own_components().await?.into_iter().flatten().collect(),
         };
         let others = components.iter().filter(|it| !running.contains(it));
         let mut others = others.filter(|it| config.service(&it.service).is_some());
-        // Several at once could only be checked together, one after the other they would meet in between.
+        // Several changed components need a restart. They can only be checked together, and
+        // swapping them in sequence would mix old and new versions.
         Ok(Some(match (others.next(), others.next()) {
             (None, _) => return Ok(None),
             (Some(component), None) => {
@@ -72,10 +74,10 @@ impl Rollout {
         }))
     }
 
-    /// Loads and links what the step needs, and runs none of it.
+    /// Loads and links what the step needs, without running it.
     pub(super) async fn check(&self, step: &Step, config: Config) -> Result<(), Unfit> {
         match step {
-            // All else is loaded and linked already.
+            // All other services are already loaded and linked.
             Step::Swap {
                 service, component, ..
             }
@@ -88,7 +90,7 @@ impl Rollout {
         }
     }
 
-    /// Does not return from a restart that has begun.
+    /// Performs the step. Does not return once a restart has started.
     pub(super) async fn perform(&mut self, step: Step) -> Result<(), Unfit> {
         match step {
             Step::Swap {

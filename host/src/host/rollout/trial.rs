@@ -1,4 +1,4 @@
-//! A value on trial: whether the host serves with it.
+//! The trial of a revision, which checks that the host can serve with it.
 
 use super::Rollout;
 use crate::control::host_revision::{Before, Trial};
@@ -10,25 +10,25 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often a host on trial looks whether it serves.
+/// How often a host on trial checks whether it is serving.
 const TRIAL_POLL: Duration = Duration::from_millis(50);
-/// How long a service that cannot be loaded is tried again: what fails for longer does not mend itself.
+/// How long a service that fails to load is retried. A longer failure will not fix itself.
 const LOADING_MAX: Duration = Duration::from_secs(5);
-/// How long the groups of a host on trial may take to know their leaders. Less than the turn lasts.
+/// How long the groups of a host on trial may take to find their leaders. Shorter than a turn.
 const TRIAL_MAX: Duration = Duration::from_secs(60);
-/// How long to wait until what cannot be written is written again.
+/// Retry interval after a failed write.
 const WRITE_PAUSE: Duration = Duration::from_secs(1);
 
-/// What keeps a host from serving.
+/// A condition that keeps a host from serving.
 enum Hindrance {
     /// A service cannot be loaded.
     Failed(String),
-    /// Something takes its time.
+    /// A service or group is not ready yet.
     Late(String),
 }
 
 impl Rollout {
-    /// Waits until the host serves with the value on trial, and settles on it, or goes back.
+    /// Waits until the host serves with the revision on trial and adopts it, or rolls back.
     pub(super) async fn stand_trial(&mut self, trial: Trial) {
         let clock = Arc::clone(&self.os.clock);
         let began = clock.monotonic();
@@ -63,7 +63,7 @@ impl Rollout {
         }
     }
 
-    /// How the services of this host are now.
+    /// Captures the current health of this host's services.
     pub(super) fn before(&self) -> Before {
         let ailing = self
             .services
@@ -80,7 +80,7 @@ impl Rollout {
         }
     }
 
-    /// What keeps the host from serving as it did before.
+    /// Returns the first condition that keeps the host from serving as it did before.
     fn hindrance(&self, before: &Before) -> Option<Hindrance> {
         self.services.iter().find_map(|slot| {
             let name = slot.service.name.as_ref();
@@ -102,7 +102,8 @@ impl Rollout {
         })
     }
 
-    /// Writes until it is written: a host that forgot this would begin with something else next time.
+    /// Persists the adopted revision, retrying until it succeeds. Otherwise the host would start
+    /// with a different revision next time.
     async fn write(&self) {
         while let Err(error) = self.taken.write() {
             self.log.error(None, &chain(&error));
@@ -113,13 +114,13 @@ impl Rollout {
     async fn begin_anew(&self) {
         match self.restart.ask() {
             Ok(()) => pending().await,
-            // It runs what it cannot run well, until somebody starts it again.
+            // The host keeps running the bad revision until an operator restarts it.
             Err(error) => self.log.error(None, &chain(&error)),
         }
     }
 }
 
-/// The replicas of a service on this host, with the names of their groups.
+/// Returns a service's local replicas with their group names.
 fn groups(slot: &Slot) -> impl Iterator<Item = (String, &GroupHandle)> {
     let names = slot.service.config.groups().map(|name| name.to_string());
     names.zip(&slot.groups)

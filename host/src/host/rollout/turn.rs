@@ -1,4 +1,5 @@
-//! When a host may take something up: once all that are there could, and one after another.
+//! Decides when a host may switch to a revision: once all reachable hosts are ready, and one host
+//! at a time.
 
 use super::{Rollout, RolloutError};
 use crate::config::HostName;
@@ -7,17 +8,20 @@ use crate::os::clock::sleep;
 use crate::transport::peers::Health;
 use std::time::Duration;
 
-/// How often a host that waits asks again.
+/// Polling interval while a host waits.
 const TURN_POLL: Duration = Duration::from_millis(200);
-/// A host that is there says that it is ready once it has fetched, compiled and linked everything. One that does not for so long has other troubles, and must
-/// not keep the others from what they are to run.
+/// How long to wait for a reachable host to fetch, compile and link everything. A host that takes
+/// longer has other problems, and must not block the rest.
 const READY_MAX: Duration = Duration::from_secs(60);
 
 impl Rollout {
-    /// Waits until all hosts that are there could run `revision`, so that none begins with what another cannot run. A host that leads a service which is
-    /// `swapped` waits until all others run it, so the next leader can read what the new version writes. If several hosts lead partitions of it, they first
-    /// [gather](Self::gather) those on one host. False if a host cannot, or it is not to be taken up
-    /// any more.
+    /// Waits until all reachable hosts are ready for `revision`, so that none switches to a
+    /// revision that another cannot run. Returns `false` if a host cannot run it or it has been
+    /// superseded.
+    ///
+    /// A host that leads the `swapped` service waits until all others run the new version, so that
+    /// the next leader can read what that version writes. If several hosts lead partitions of the
+    /// service, they first [gather](Self::gather) them on one host.
     pub(super) async fn all_ready(
         &self,
         hosts: &[HostName],
@@ -44,7 +48,7 @@ impl Rollout {
                         Outcome::Ready | Outcome::Running => {}
                     },
                     None if self.is_reachable(host) => missing.push(host.as_str()),
-                    // It takes up whatever is active when it is back.
+                    // A host that is down adopts the active revision when it returns.
                     None => {}
                 }
             }
@@ -67,7 +71,7 @@ impl Rollout {
         }
     }
 
-    /// Whether another host answers.
+    /// Returns whether another host is up.
     pub(super) fn is_reachable(&self, host: &HostName) -> bool {
         let mut peers = self.peers.indexes().map(|index| self.peers.get(index));
         let peer = peers.find(|peer| peer.name == *host);
@@ -83,13 +87,13 @@ impl Rollout {
         self.publish_obstacle(Some(format!("{host} cannot run it")));
     }
 
-    /// Waits for the turn of this host. False if the revision is not to be taken up any more.
+    /// Waits for this host's turn. Returns `false` if the revision should no longer be adopted.
     pub(super) async fn turn(&self, revision: u64) -> Result<bool, RolloutError> {
         loop {
             match self.registry.take_turn(&self.host, revision).await {
                 Ok(()) => return Ok(true),
                 Err(TurnError::Busy(_)) => sleep(self.os.clock.as_ref(), TURN_POLL).await,
-                // The next look finds the newer one.
+                // The next poll finds the newer revision.
                 Err(TurnError::Superseded(_)) => return Ok(false),
                 Err(TurnError::Failed(host)) => {
                     self.stays(&host, revision);

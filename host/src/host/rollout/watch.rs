@@ -1,4 +1,4 @@
-//! A component that has just taken the place of another, watched and compared with it.
+//! Monitors a component after a hot swap and compares it with its predecessor.
 
 use super::comparison::{CALLS_MIN, Comparison, Verdict};
 use super::{Rollout, Unfit};
@@ -10,18 +10,20 @@ use crate::telemetry::figures::Recent;
 use crate::values::error_chain::chain;
 use std::time::Duration;
 
-/// How often the figures are looked at: what is bad is to be withdrawn soon.
+/// How often the statistics are checked. Short, so that a bad component is withdrawn quickly.
 const LOOK: Duration = Duration::from_millis(100);
-/// How many times as long a host watches while what it sees would be too bad if it were more: where few customers come, the first failure is no proof, but
-/// no reason to give the turn to the next host either.
+/// Multiplier for the watch period while the verdict is doubtful. With little traffic, one failure
+/// proves nothing, but the turn should not pass to the next host yet.
 const DOUBT_MAX: u32 = 5;
-/// But no longer than this: the turn of a host ends after 120 s, whatever it does, and the next one begins.
+/// Upper limit of the extended watch period. A host's turn expires after 120 s regardless, and the
+/// next one starts.
 const DOUBT_END: Duration = Duration::from_secs(100);
-/// The share of the calls that the version before keeps while it is compared with the new one. A larger one would tell sooner who is faster, and later who fails.
+/// The share of calls that the previous version keeps for comparison. A larger share would detect
+/// slowness sooner, but failures later.
 const FORMER_PERCENT: u32 = 25;
 
 impl Rollout {
-    /// Replaces one component while this host serves, and puts the one before back if that was better.
+    /// Hot swaps one component, and rolls back if the previous one performed better.
     pub(super) async fn swap(
         &self,
         service: &str,
@@ -46,17 +48,17 @@ impl Rollout {
             took.as_secs_f64() * 1e3
         );
         self.log.info(Some(service), &line);
-        // Where it does not run there is nothing to see.
+        // A host that does not run the service has nothing to monitor.
         if !slot.service.config.is_placed_on(&self.host) {
             return Ok(());
         }
         let watched = self.watch(slot, recent).await;
-        // The version before gets no calls from here on. It can only fail when the host stops.
+        // Stop sending calls to the previous version. This fails only if the host is stopping.
         let _ = self.supervisor.canary(service, None).await;
         let (Err(worse), Some(before)) = (watched, before) else {
             return Ok(());
         };
-        // What the new one has written, the one before may not be able to read.
+        // The previous version may be unable to read what the new one has written.
         if let Err(reason) = self.supervisor.fits(service, before.clone()).await {
             let line = format!("{worse}; it stays all the same: {}", chain(&reason));
             self.log.warn(Some(service), &line);
@@ -70,7 +72,8 @@ impl Rollout {
         Err(worse)
     }
 
-    /// Watches a service for as long as its configuration says, and longer while there is doubt; `before` is what came of its calls until the swap.
+    /// Monitors a service for its configured watch period, and longer while the verdict is
+    /// doubtful. `before` holds its statistics before the swap.
     async fn watch(&self, slot: &Slot, before: Recent) -> Result<(), Unfit> {
         let (clock, rules) = (&self.os.clock, &slot.service.config.swap);
         let figures = &slot.service.figures;
@@ -88,7 +91,8 @@ impl Rollout {
                 None => (figures.snapshot().since(&at_swap), None),
             };
             comparison.look(new, beside, rules);
-            // Slow calls are few: customers wait for one before they make the next.
+            // Slow calls yield few samples, because clients wait for one call before making the
+            // next.
             let is_late = is_busy && comparison.is_unknown() && slot.admission.running() > 0;
             match comparison.verdict(rules, watched >= longest) {
                 Verdict::Worse(reason) => return Err(Unfit::Worse(reason)),
@@ -106,9 +110,11 @@ impl Rollout {
     }
 }
 
-/// The share of the calls that the version before keeps while the next one is watched, in percent; 0 if it keeps none. Two versions at once are for services
-/// whose calls leave nothing behind that the other one would have to read, and of use only where enough calls come; and what fails is not called for the
-/// sake of comparison.
+/// Returns the percentage of calls that the previous version keeps during the watch period, or 0.
+///
+/// Two versions run side by side only if the service is stateless, so that neither has to read the
+/// other's data. The service must also have enough traffic, and a failing previous version is not
+/// called just for comparison.
 fn former_percent(slot: &Slot, recent: &Recent) -> u32 {
     let config = &slot.service.config;
     let Swap {
@@ -129,7 +135,7 @@ fn former_percent(slot: &Slot, recent: &Recent) -> u32 {
     }
 }
 
-/// How many calls are answered in so long a time, if it goes on as it did.
+/// Estimates how many calls complete within `time` at the recent rate.
 fn answered_within(recent: &Recent, time: Duration) -> u64 {
     let answered = u128::from(recent.figures.latency.count()) * time.as_millis();
     let answered = answered.checked_div(recent.within.as_millis()).unwrap_or(0);
@@ -151,7 +157,7 @@ mod tests {
         };
         let (minute, watch) = (Duration::from_secs(60), Duration::from_secs(2));
         assert_eq!(answered_within(&recent(minute), watch), 20);
-        // Nothing is known of a host that has just started.
+        // A host that has just started has no statistics.
         assert_eq!(answered_within(&recent(Duration::ZERO), watch), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! The second stage: the host's addresses, and the certificates by which others know it.
+//! The second startup stage: binds the host's addresses and loads its certificates.
 
 use super::super::{StartError, listening, parts};
 use super::opened::Opened;
@@ -7,23 +7,23 @@ use crate::os::network::TcpListener;
 use crate::transport::certificates::Credentials;
 use std::net::SocketAddr;
 
-/// Where a host listens. Nobody accepts yet.
+/// The bound addresses of a host, which is not accepting connections yet.
 pub struct Bound {
-    /// For HTTP.
+    /// The HTTP address.
     pub http: SocketAddr,
-    /// For other hosts.
+    /// The address for other hosts.
     pub peer: SocketAddr,
-    /// For programs outside the cluster.
+    /// The address for external clients.
     pub api: SocketAddr,
-    /// For who operates it.
+    /// The admin address.
     pub admin: SocketAddr,
-    /// The sockets once more, so that a restart in place may keep them open.
+    /// Duplicates of the sockets, so that a restart in place can keep them open.
     pub held: Listeners,
-    /// What the host shows to others, and expects of them.
+    /// The host's certificate and the means to verify its peers.
     pub credentials: Credentials,
 }
 
-/// What connections are accepted from.
+/// The listening sockets.
 pub struct Sockets {
     pub http: TcpListener,
     pub peer: TcpListener,

@@ -1,4 +1,4 @@
-//! The third stage: replicated state is recovered, and every service is loaded and linked.
+//! The third startup stage: recovers replicated state, and loads and links every service.
 
 use super::super::{COMPILED_FOLDER, StartError, parts};
 use super::bound::Bound;
@@ -13,27 +13,28 @@ use crate::services::supervisor::{self, Supervisor};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The services of a host. None of them is called yet.
+/// The loaded services of a host, before any is called.
 pub struct Loaded {
     /// The services.
     pub services: Arc<Services>,
-    /// Stops and starts them.
+    /// Stops and starts the services.
     pub supervisor: Supervisor,
-    /// Its task.
+    /// The supervisor's task.
     pub supervising: Task<()>,
-    /// Makes machine code of components.
+    /// Compiles components.
     pub compiler: Compiler,
     /// Makes guests yield.
     pub ticker: Ticker,
-    /// The cluster file as it was at the start, if it could be read.
+    /// The cluster file's text at startup, if it could be read.
     pub text: Option<Arc<str>>,
 }
 
 impl Loaded {
-    /// Recovers what the host keeps, and loads its services. `program` is a `bookshop-host`, to compile components with.
+    /// Recovers the host's stored data and loads its services. `program` is the `bookshop-host`
+    /// binary used to compile components.
     ///
     /// # Errors
-    /// See [`StartError`]. A service that cannot be loaded is none.
+    /// See [`StartError`]. A service that fails to load is not an error.
     pub async fn load(
         opened: &Opened,
         bound: &Bound,

@@ -1,4 +1,4 @@
-//! The first stage: the host's folder, and the configuration that is active for it.
+//! The first startup stage: locks the host's directory and determines its active configuration.
 
 use super::super::{parts, private, whose};
 use crate::admin::Door;
@@ -15,40 +15,40 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// A host that has its folder for itself.
+/// A host that holds the lock on its directory.
 pub struct Opened {
-    /// The configuration that is active: that of the cluster's own state, if there is one.
+    /// The active configuration: the adopted revision, if any, or else the file.
     pub config: Arc<Config>,
-    /// The one that the host was started with.
+    /// The configuration that the host was started with.
     pub file: Arc<Config>,
-    /// Its name.
+    /// The host's name.
     pub host: HostName,
-    /// Its folder.
+    /// The host's directory.
     pub folder: PathBuf,
-    /// The revision that it runs, or 0.
+    /// The revision that the host runs, or 0.
     pub revision: u64,
-    /// Whether no host has run in its folder before.
+    /// Whether no host has run in this directory before.
     pub is_new: bool,
-    /// How many files it may have open.
+    /// The limit on open files.
     pub open_files: u64,
-    /// Its log.
+    /// The host's diagnostic log.
     pub log: Log,
-    /// Keeps other processes out of the folder.
+    /// Keeps other processes out of the directory.
     pub lock: FolderLock,
-    /// The outside.
+    /// Access to the operating system.
     pub os: Os,
 }
 
-/// What the folder says of operating the host.
+/// Operational state read from the host's directory.
 pub struct Operation {
-    /// Who may.
+    /// Access control for the admin interface.
     pub door: Door,
-    /// Which revision of the cluster's state the host has taken; none if the cluster keeps none.
+    /// The host's adopted revision, or `None` if `control` is disabled.
     pub taken: Option<RevisionFile>,
 }
 
 impl Opened {
-    /// Takes the folder of the host called `name`.
+    /// Locks and opens the directory of the host called `name`.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -73,7 +73,7 @@ impl Opened {
             true => Some(RevisionFile::begin(&folder, os)?),
             false => None,
         };
-        // What the cluster's state says goes before the file.
+        // The adopted revision takes precedence over the file.
         let config = match &taken {
             Some(taken) => Arc::new(effective(file, name, &taken.taken)?),
             None => Arc::clone(file),

@@ -1,4 +1,5 @@
-//! The host's own affairs: its admin interface, probes of other hosts, certificates, and following the cluster's state.
+//! The host's background tasks: the admin interface, peer probes, certificate reloading, and
+//! following the active revision.
 
 use super::super::exporter::Exporter;
 use super::super::leaders::Leaders;
@@ -24,15 +25,15 @@ use crate::transport::probe::{self, Schedule};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// The tasks of a host that nobody outside causes.
+/// The background tasks of a host.
 pub struct Tended {
     /// Serves the admin interface.
     pub administration: Task<()>,
-    /// All others.
+    /// All other tasks.
     pub tasks: Vec<Task<()>>,
 }
 
-/// Begins them all.
+/// Starts all background tasks.
 pub fn start(
     opened: &Opened,
     loaded: &Loaded,
@@ -138,7 +139,7 @@ fn registry(opened: &Opened, loaded: &Loaded, wired: &Wired) -> Registry {
     )
 }
 
-/// What moves the host to the cluster's active revision.
+/// Builds the task that moves the host to the cluster's active revision.
 fn rollout(
     opened: &Opened,
     loaded: &Loaded,

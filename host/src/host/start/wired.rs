@@ -1,4 +1,5 @@
-//! The fourth stage: calls find their way, here and to other hosts, and replicas, daemons and serving threads begin.
+//! The fourth startup stage: sets up local and remote call routing, and starts replicas, daemons
+//! and serving threads.
 
 use super::super::StartError;
 use super::super::parts;
@@ -36,38 +37,38 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use tokio::sync::{mpsc, watch};
 
-/// A host that makes calls, and takes none from outside yet.
+/// A host that can make calls but does not accept external ones yet.
 pub struct Wired {
-    /// What its threads share.
+    /// State shared by the host's threads.
     pub shared: Shared,
-    /// Its replicas.
+    /// The host's replicas.
     pub groups: groups::Running,
-    /// Ends the host when what it keeps is not safe any more.
+    /// Stops the host when its stored data is no longer safe.
     pub fatal: Fatal,
-    /// States of replicas that others fetch.
+    /// Snapshots that other hosts may fetch.
     pub pins: Pins,
-    /// What is known of them.
+    /// Discovery information about the replicas.
     pub replicas: Registry,
-    /// What they write to their log.
+    /// Counters for the replicas' log writes.
     pub log_counters: Arc<LogCounters>,
-    /// Its daemons.
+    /// The host's daemons.
     pub daemons: Daemons,
-    /// Its serving threads.
+    /// The serving threads.
     pub threads: Vec<JoinHandle<()>>,
-    /// The ways to them.
+    /// Channels to the serving threads.
     pub handovers: Handovers,
-    /// Connections of the host's own thread to other hosts.
+    /// Connections from the host's own thread to other hosts.
     pub wire: Arc<Wire>,
-    /// Carries out calls of that thread.
+    /// Dispatches the calls of that thread.
     pub dispatch: Arc<dyn Dispatch>,
-    /// Tells all that accept and serve to end.
+    /// Signals all accepting and serving tasks to stop.
     pub stop: watch::Sender<bool>,
-    /// Tells other hosts what this one is about to do.
+    /// Announces to other hosts what this one is about to do.
     pub intention: watch::Sender<Intention>,
 }
 
 impl Wired {
-    /// Connects what was loaded. Connections of other hosts' replicas come by `accepted`.
+    /// Connects the loaded parts. Replica connections from other hosts arrive on `accepted`.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -170,7 +171,7 @@ fn shared(
     }
 }
 
-/// What replicas need of the rest of the host.
+/// Builds the replicas' dependencies on the rest of the host.
 fn surroundings(
     shared: &Shared,
     recovered: &Recovered,

@@ -1,7 +1,9 @@
-//! Cluster time: the median of the hosts' wall clocks, which replicated services use in place of this host's clock.
+//! Cluster time: the median of the hosts' wall clocks, which replicated services use in place of
+//! this host's clock.
 //!
-//! Probes (`transport/probe`, and the simulator) record readings of the peers' clocks. A reading is stored as an offset from this host's monotonic
-//! clock, so it stays usable while the peer is down and when this host's wall clock jumps.
+//! Probes (`transport/probe`, and the simulator) record readings of the peers' clocks. A reading is
+//! stored as an offset from this host's monotonic clock, so it stays usable while the peer is down
+//! and when this host's wall clock jumps.
 
 use super::{Clock, Sleep};
 use arc_swap::ArcSwap;
@@ -11,28 +13,31 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How long a jump ahead has to last before cluster time follows it. Group time cannot go back, so a brief mistake must not reach it.
+/// How long a forward jump must last before cluster time follows it. Group time cannot go back, so
+/// a brief error must not reach it.
 const JUMP_PATIENCE: Duration = Duration::from_secs(60);
-/// Smaller steps ahead are followed at once.
+/// Smaller forward steps are followed immediately.
 const STEP_MS_MAX: i64 = 1_000;
-/// Older readings count only if fewer than two peers have a newer one: a host that is gone must not outvote those that run.
+/// Older readings count only if fewer than two peers have a fresh one, so that a host that is down
+/// cannot outvote running hosts.
 const FRESH_MS: i64 = 10_000;
 /// Marks an atomic that has no value.
 const UNSET: i64 = i64::MIN;
 
-/// How far peers have confirmed cluster time since this host started.
+/// The extent to which peers have confirmed cluster time since this host started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Confirmation {
-    /// The first probes are under way.
+    /// The first probes are in flight.
     Pending,
-    /// No peer has answered, or the cluster has one host.
+    /// No peer has responded, or the cluster has one host.
     Alone,
-    /// Two peers have answered, or the only one that can be reached.
+    /// Two peers have responded, or the only reachable one has.
     Confirmed,
 }
 
 impl Confirmation {
-    /// Whether a group may use the time. A group with several replicas cannot work without a peer, so it waits for that peer's clock.
+    /// Returns whether a group may use the time. A group with several replicas cannot work without
+    /// a peer, so it waits for that peer's clock.
     #[must_use]
     pub fn suffices(self, has_other_replicas: bool) -> bool {
         match self {
@@ -46,13 +51,14 @@ impl Confirmation {
 /// Cluster time at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClusterNow {
-    /// Milliseconds since 1970-01-01T00:00:00Z.
+    /// Milliseconds since the Unix epoch.
     pub wall_ms: u64,
-    /// Whether it can be relied on.
+    /// Whether the time can be relied on.
     pub confirmation: Confirmation,
 }
 
-/// Cluster time as `clock` knows it; the plain wall time if the clock belongs to no cluster.
+/// Returns cluster time according to `clock`, or plain wall time if the clock belongs to no
+/// cluster.
 #[must_use]
 pub fn now(clock: &dyn Clock) -> ClusterNow {
     match clock.cluster() {
@@ -71,7 +77,7 @@ struct Offset {
     high: i64,
 }
 
-/// Any offset: the vote of this host's own clock, which is read later.
+/// An unbounded range. It is the vote of this host's own clock, which is read later.
 const ANY: Offset = Offset {
     low: i64::MIN,
     high: i64::MAX,
@@ -84,13 +90,15 @@ struct Readings {
     probed: BTreeSet<usize>,
     /// The newest reading of each peer, and when it arrived.
     newest: BTreeMap<usize, (i64, Offset)>,
-    /// Cluster time at the first reading. While only one peer has been heard, it shows which of the two clocks has jumped since.
+    /// Cluster time at the first reading. While only one peer has responded, this shows which of
+    /// the two clocks has jumped since.
     first: Option<Offset>,
 }
 
 impl Readings {
-    /// The range into which the own clock is clamped to give the median of all clocks. With an even number it is the earlier of the middle two,
-    /// because a late timer does less harm than an early one.
+    /// Returns the range to which the local clock is clamped to give the median of all clocks. With
+    /// an even number of clocks, the earlier of the middle two wins, because a late timer does less
+    /// harm than an early one.
     fn median(&self) -> Offset {
         let mut newest: Vec<_> = self.newest.values().copied().collect();
         newest.sort_by_key(|(at_ms, _)| Reverse(*at_ms));
@@ -118,7 +126,7 @@ impl Readings {
     }
 }
 
-/// What one host knows of the clocks of its cluster.
+/// One host's readings of the clocks in its cluster.
 pub struct ClusterTime {
     readings: Mutex<Readings>,
     /// Derived from the readings, so that reading the time takes no lock.
@@ -126,12 +134,12 @@ pub struct ClusterTime {
     jump_patience_ms: i64,
     /// The highest offset that cluster time has had.
     accepted: AtomicI64,
-    /// Since when the median has been too far ahead of `accepted`.
+    /// When the median first became too far ahead of `accepted`.
     jumped_at_ms: AtomicI64,
 }
 
 impl ClusterTime {
-    /// For a host without peers, until [`restart`](Self::restart).
+    /// Creates the state for a host without peers. [`restart`](Self::restart) sets the peer count.
     #[must_use]
     pub fn new(jump_patience: Duration) -> Self {
         Self {
@@ -157,7 +165,8 @@ impl ClusterTime {
     /// Records that `peer` read `wall_ms` between the monotonic moment `sent` and now.
     pub fn heard(&self, clock: &dyn Clock, peer: usize, wall_ms: i64, sent: Duration) {
         let now_ms = millis(clock.monotonic());
-        // The margins cover rounding. A host whose clock is inside the range uses it unchanged, so network delay adds no jitter.
+        // The margins cover rounding. A host whose clock is inside the range uses it unchanged, so
+        // network delay adds no jitter.
         let offset = Offset {
             low: wall_ms.saturating_sub(now_ms + 2),
             high: wall_ms.saturating_sub(millis(sent) - 2),
@@ -172,7 +181,7 @@ impl ClusterTime {
         let is_new = readings.newest.insert(peer, (now_ms, offset)).is_none();
         self.publish(&readings);
         if is_new {
-            // A further clock corrects the median; that is no jump.
+            // An additional clock corrects the median, which does not count as a jump.
             self.accepted.store(UNSET, Ordering::Relaxed);
         }
     }
@@ -196,7 +205,7 @@ impl ClusterTime {
         }
     }
 
-    /// `offset`, or the offset from before a jump ahead that has not lasted long enough.
+    /// Returns `offset`, or the previous offset if a forward jump has not lasted long enough.
     fn without_jump(&self, offset: i64, now_ms: i64) -> i64 {
         let accepted = self.accepted.load(Ordering::Relaxed);
         let jumped_at_ms = self.jumped_at_ms.load(Ordering::Relaxed);

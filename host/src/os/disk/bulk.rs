@@ -1,26 +1,28 @@
-//! Operations on many files at once: unpacking an application, and noticing edits without reading contents.
+//! Bulk file operations: unpacking an application, and detecting edits without reading contents.
 
 use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Up to this many files are synced one by one. For more, one sync of the whole file system is faster.
+/// Up to this many files are synced one by one. For more, one sync of the whole file system is
+/// faster.
 const SYNCED_SINGLY_MAX: usize = 256;
 
 /// Whether written files must survive a crash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Durability {
-    /// They are on the disk when the call returns.
+    /// The files are on disk when the call returns.
     Synced,
-    /// They are temporary.
+    /// The files are temporary and are not synced.
     Unsynced,
 }
 
-/// Writes files below the existing folder `root`, in order, and replaces each one atomically. A name that ends with `/` is a folder.
+/// Writes files under the existing directory `root`, in order, and replaces each one atomically. A
+/// name that ends with `/` is a directory.
 ///
 /// # Errors
-/// The path that cannot be written, and why.
+/// Returns the path that could not be written, with the cause.
 pub fn write_files(
     root: &Path,
     files: &[(&str, &[u8])],
@@ -28,7 +30,8 @@ pub fn write_files(
 ) -> Result<(), (PathBuf, io::Error)> {
     let is_synced = durability == Durability::Synced;
     let sync_each = is_synced && files.len() <= SYNCED_SINGLY_MAX;
-    // Staged in `root`, so that a service never sees a partial file and names may have the full length.
+    // Staged in `root`, so that a service never sees a partial file and names may have the full
+    // length.
     let staged = root.join(format!(".unpacking.{}", std::process::id()));
     for (name, content) in files {
         let path = root.join(name);
@@ -79,7 +82,8 @@ fn sync_file_system(_folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Metadata that changes whenever a file is written or replaced, even if its modification time is restored.
+/// Metadata that changes whenever a file is written or replaced, even if its modification time is
+/// restored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Stamp {
     inode: u64,
@@ -88,7 +92,8 @@ pub struct Stamp {
     status_changed: (i64, i64),
 }
 
-/// The stamp of the file that `path` leads to; `None` if there is none.
+/// Returns the stamp of the file at `path`, following symlinks, or `None` if the file does not
+/// exist.
 #[must_use]
 pub fn stamp(path: &Path) -> Option<Stamp> {
     let metadata = fs::metadata(path).ok()?;

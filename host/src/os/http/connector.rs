@@ -1,4 +1,5 @@
-//! Opens the connections of a [`Client`](super::Client): TCP through [`Network`](crate::os::Network), then a proxy tunnel and TLS where needed.
+//! Opens the connections of a [`Client`](super::Client): TCP through
+//! [`Network`](crate::os::Network), then a proxy tunnel and TLS where needed.
 
 use super::{Options, cause};
 use crate::os::connect::{NotConnected, addresses, connect, is_closed};
@@ -23,13 +24,14 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsConnector;
 use tower_service::Service;
 
-/// Closes a connection whose server has stopped reading, also after the request's sender has gone.
+/// Timeout for a connection whose server has stopped reading. It applies even after the request was
+/// dropped.
 const SILENT_MAX: Duration = Duration::from_secs(600);
 
-/// Why there is no connection.
+/// The reason a connection attempt failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ConnectError {
-    /// The name leads to one of [`Options::closed`].
+    /// The name resolves to one of [`Options::closed`].
     #[error("{0} is the admin interface of a host")]
     Closed(SocketAddr),
     /// The name has no address, or no address accepts the connection.
@@ -43,9 +45,9 @@ pub enum ConnectError {
         "the proxy {proxy} failed: {reason}; check HTTP_PROXY, HTTPS_PROXY, ALL_PROXY and NO_PROXY"
     )]
     Proxy {
-        /// Its URL, without a password.
+        /// The proxy URL, without the password.
         proxy: String,
-        /// What failed.
+        /// The cause of the failure.
         reason: String,
     },
 }
@@ -94,7 +96,8 @@ impl Connector {
         }))
     }
 
-    /// The proxy that receives requests for `url` as plain HTTP/1.1. All other proxied traffic uses a tunnel.
+    /// Returns the proxy that receives requests for `url` as plain HTTP/1.1. All other proxied
+    /// traffic uses a tunnel.
     pub(super) fn forwarding_proxy(&self, url: &Uri) -> Option<Intercept> {
         let is_forwarded = !is_secure(url) && !self.0.options.is_http2;
         self.0.proxies.intercept(url).filter(|_| is_forwarded)
@@ -143,13 +146,13 @@ impl Connector {
         })
     }
 
-    /// The proxy resolves the name, so the check for closed addresses needs a lookup of its own.
+    /// The proxy resolves the name, so the check for closed addresses needs a separate lookup.
     async fn check_proxied(&self, url: &Uri) -> Result<(), ConnectError> {
         let (closed, port) = (&self.0.options.closed, port(url));
         let Some(same_port) = closed.iter().find(|closed| closed.port() == port) else {
             return Ok(());
         };
-        // A name that only the proxy can resolve might lead anywhere.
+        // A name that only the proxy can resolve might point anywhere.
         let found = addresses(self.0.network.as_ref(), host(url)).await;
         let found = found.map_err(|_| ConnectError::Closed(*same_port))?;
         let mut found = found.into_iter().map(|ip| SocketAddr::new(ip, port));
@@ -212,7 +215,7 @@ impl Service<Uri> for Connector {
     }
 }
 
-/// Connects to a proxy itself.
+/// Connects to the proxy itself.
 struct ToProxy(Connector);
 
 impl Service<Uri> for ToProxy {

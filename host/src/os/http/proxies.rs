@@ -1,13 +1,14 @@
-//! Proxy settings from `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY`, in upper or lower case. Loopback is always exempt.
+//! Proxy settings from `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY`, in upper or lower
+//! case. Loopback is always exempt.
 
 use crate::os::process;
 use hyper_util::client::proxy::matcher::Matcher;
 use std::net::IpAddr;
 
-/// Loopback, in the syntax of `NO_PROXY`. `localhost` also covers the names below it.
+/// Loopback, in `NO_PROXY` syntax. `localhost` also covers its subdomains.
 const LOOPBACK: &str = "localhost,127.0.0.0/8,::1";
 
-/// Which proxy serves which requests. The URLs may contain passwords, so this is never printed.
+/// Proxy settings. The URLs may contain passwords, so this is never printed.
 #[derive(Clone, Default)]
 pub struct Proxies {
     /// The proxy for `http` URLs.
@@ -19,7 +20,7 @@ pub struct Proxies {
 }
 
 impl Proxies {
-    /// The settings of this process.
+    /// Reads the settings from the process environment.
     #[must_use]
     pub fn from_environment() -> Self {
         Self::read(process::variable)
@@ -32,7 +33,7 @@ impl Proxies {
             values.find(|value| !value.is_empty()).map(str::to_owned)
         };
         let exempt = set("NO_PROXY").unwrap_or_default();
-        // The matcher applies `*` to names only, and users mean addresses too.
+        // The matcher applies `*` to names only, but users expect it to cover IP addresses too.
         if exempt.split(',').any(|host| host.trim() == "*") {
             return Self::default();
         }

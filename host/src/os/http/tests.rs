@@ -1,4 +1,4 @@
-//! The client against servers and proxies on loopback.
+//! Tests of the client against servers and proxies on loopback.
 
 use super::*;
 use crate::os::network::TcpListener;
@@ -14,7 +14,7 @@ fn listen(os: &Os) -> (TcpListener, SocketAddr) {
     (listener, address)
 }
 
-/// Reads the head of a request, answers 200, and returns the head.
+/// Reads a request head, responds with 200, and returns the head.
 async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> String {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {

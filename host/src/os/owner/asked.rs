@@ -1,11 +1,12 @@
-//! Asks the kernel for the user of one socket after the other (sock_diag(7)), which takes no longer on a machine with many connections.
+//! Queries the kernel for each socket's owner (sock_diag(7)). The cost does not depend on how many
+//! connections the machine has.
 
 use socket2::{Domain, Protocol, Socket, Type};
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-/// Numbers of the kernel's interface: linux/netlink.h, linux/sock_diag.h, linux/inet_diag.h.
+/// Kernel constants from linux/netlink.h, linux/sock_diag.h and linux/inet_diag.h.
 const AF_NETLINK: i32 = 16;
 const NETLINK_SOCK_DIAG: i32 = 4;
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
@@ -18,18 +19,19 @@ const ENOENT: i32 = 2;
 
 const HEADER_BYTES: usize = 16;
 const QUESTION_BYTES: usize = 72;
-/// Where question and answer have the ports of both ends, and the answer the user and the inode of the socket.
+/// Byte offsets: both ports in the request and the response, then the UID and inode in the
+/// response.
 const ASKED_PORTS: std::ops::Range<usize> = 24..28;
 const PORTS: std::ops::Range<usize> = 20..24;
 const USER: usize = 80;
 const INODE: usize = 84;
-/// It comes at once, if the kernel knows the question.
+/// The response is immediate if the kernel supports the request.
 const WITHIN: Duration = Duration::from_secs(1);
 
-/// The users of sockets, as [`owners`](super::owners) has them.
+/// Returns the owners of sockets, as described for [`owners`](super::owners).
 ///
 /// # Errors
-/// The kernel does not answer such questions, or not this process.
+/// The kernel does not support this query, or denies it to this process.
 pub fn owners(connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>> {
     let protocol = Some(Protocol::from(NETLINK_SOCK_DIAG));
     let mut kernel = Socket::new(Domain::from(AF_NETLINK), Type::DGRAM, protocol)?;
@@ -57,7 +59,7 @@ fn owner(kernel: &mut Socket, theirs: SocketAddr, ours: SocketAddr) -> io::Resul
             _ => Err(io::Error::from_raw_os_error(code)),
         };
     }
-    // Without a connection, whoever listens at the port is named.
+    // If no connection matches, the kernel returns the socket that listens on the port.
     let is_same = answer[PORTS] == question[ASKED_PORTS];
     let is_open = number(INODE)? != 0;
     Ok((is_same && is_open).then_some(number(USER)?))
@@ -75,7 +77,7 @@ fn question(theirs: SocketAddr, ours: SocketAddr) -> [u8; QUESTION_BYTES] {
     put(4, &SOCK_DIAG_BY_FAMILY.to_ne_bytes());
     put(6, &NLM_F_REQUEST.to_ne_bytes());
     put(16, &[family, IPPROTO_TCP]);
-    // In whatever state it is.
+    // Match any TCP state.
     put(20, &u32::MAX.to_ne_bytes());
     for (number, (ip, port)) in ends.into_iter().enumerate() {
         put(24 + 2 * number, &port.to_be_bytes());
@@ -84,7 +86,7 @@ fn question(theirs: SocketAddr, ours: SocketAddr) -> [u8; QUESTION_BYTES] {
             IpAddr::V6(ip) => put(28 + 16 * number, &ip.octets()),
         }
     }
-    // Whichever socket has these addresses now.
+    // No cookie: match whichever socket has these addresses now.
     put(64, &u64::MAX.to_ne_bytes());
     question
 }

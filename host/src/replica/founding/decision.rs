@@ -1,20 +1,22 @@
-//! Decides what a replica that is not running does next: run, found its group, join it, delete its state, or wait.
+//! Decides the next step for a replica that is not running: run, found its group, join it, delete
+//! its state, or wait.
 //!
-//! A group must be founded once. The founders first prepare, when every host has confirmed that it has no replica. They start when all of them
-//! are prepared. A host without a replica in a group that exists asks the leader for a new ID, because it may have forgotten its votes.
+//! A group must be founded only once. The founders first prepare, after every host has confirmed
+//! that it has no replica. They start when all of them are prepared. A host that has no replica of
+//! an existing group requests a new ID from the leader, because it may have lost its votes.
 
 use super::{Founding, Lineage};
 use crate::config::HostName;
 use crate::replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
 
-/// The state of the group according to the service `control`.
+/// The state of the group according to the `control` service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Control {
-    /// The cluster has no such service, or this is its own group.
+    /// The cluster has no `control` service, or this is that service's group.
     Off,
-    /// It has not answered since the host started.
+    /// `control` has not responded since the host started.
     Unknown,
-    /// Its last answer.
+    /// The latest response from `control`.
     Known {
         /// The active revision, or 0 if there is none.
         revision: u64,
@@ -34,7 +36,8 @@ impl Control {
         };
         match &replica.lineage {
             Some(lineage) => lineage.revision < removed_in,
-            // Hosts of earlier versions store no lineage. Deleting a newer founding on a guess could lose data.
+            // Hosts of earlier versions store no lineage. Deleting a newer founding on a guess
+            // could lose data.
             None => replica.founding().is_legacy(),
         }
     }
@@ -47,14 +50,14 @@ impl Control {
     }
 }
 
-/// Another host of the cluster file.
+/// Another host in the cluster file.
 #[derive(Debug, Clone)]
 pub struct Peer {
-    /// Its name.
+    /// The peer's name.
     pub host: HostName,
-    /// Its answer, if it gave one.
+    /// The peer's response, if any.
     pub survey: Option<Survey>,
-    /// Whether replicas can exchange messages with it.
+    /// Whether replicas can exchange messages with the peer.
     pub is_connected: bool,
 }
 
@@ -63,9 +66,9 @@ pub struct Peer {
 pub struct Situation {
     /// This host.
     pub host: HostName,
-    /// Its replica.
+    /// This host's replica.
     pub own: ReplicaReport,
-    /// Its cluster file and revision.
+    /// This host's cluster file and revision.
     pub facts: HostFacts,
     /// The state according to `control`.
     pub control: Control,
@@ -78,28 +81,29 @@ pub struct Situation {
 /// The next step of a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Decision {
-    /// Take part in the group.
+    /// Participate in the group.
     Run,
-    /// Stop taking part, and keep the state until the group adds the host again.
+    /// Stop participating, and keep the state until the group adds the host again.
     Retire,
     /// Delete the replica, for this reason.
     Delete(&'static str),
-    /// Record a founder's replica that must not take part yet.
+    /// Persist a founder's replica, which must not participate yet.
     Prepare(Founding, Option<Lineage>),
-    /// Record that the prepared replica takes part.
+    /// Persist that the prepared replica now participates.
     Start,
-    /// Ask this leader for a new ID in its founding.
+    /// Request a new ID in this founding from this leader.
     Join(HostName, Founding, Option<Lineage>),
-    /// This host has a replica of another founding. Only an operator can choose between the two.
+    /// The given host has a replica of another founding. Only an operator can choose between the
+    /// two.
     Conflict(HostName),
-    /// Ask again later, for this reason.
+    /// Retry later, for this reason.
     Wait(String),
     /// The host is not meant to have a replica.
     Idle,
 }
 
 impl Situation {
-    /// The next step.
+    /// Returns the next step.
     #[must_use]
     pub fn decide(&self) -> Decision {
         if self.control.has_removed(&self.own) {
@@ -116,7 +120,7 @@ impl Situation {
         }
     }
 
-    /// The layout of the group, if the host's cluster file gives the host a replica.
+    /// Returns the group's layout if this host's cluster file places a replica here.
     fn placement(&self) -> Option<&Layout> {
         let layout = self.facts.layout.as_ref();
         layout.filter(|layout| layout.has(&self.host))
@@ -127,13 +131,14 @@ impl Situation {
         peers.filter_map(|peer| Some((&peer.host, peer.survey.as_ref()?)))
     }
 
-    /// The replicas on other hosts that take part in a group, or did.
+    /// Returns the current and former replicas on other hosts.
     fn replicas(&self) -> impl Iterator<Item = (&HostName, &ReplicaReport)> + Clone {
         let reports = self.answers().map(|(host, it)| (host, &it.replica));
         reports.filter(|(_, it)| matches!(it.birth, Some(Born::Started | Born::Removed)))
     }
 
-    /// The replicas on other hosts that take part in a founding that was neither removed nor replaced.
+    /// Returns the replicas on other hosts that are active in a founding that was neither removed
+    /// nor replaced.
     fn members(&self) -> impl Iterator<Item = (&HostName, &ReplicaReport)> + Clone {
         self.replicas().filter(|(_, replica)| {
             let replaces = |other: &ReplicaReport| other.replaces(replica.founding());
@@ -148,7 +153,7 @@ impl Situation {
         replica.birth == Some(Born::Started) && replica.founding().fits(self.own.founding())
     }
 
-    /// The newest revision that any host has seen.
+    /// Returns the newest revision that any host has seen.
     fn newest_revision(&self) -> u64 {
         let facts = self.answers().filter_map(|(_, it)| it.host.as_ref());
         let revisions = facts.map(|facts| facts.revision);
@@ -190,7 +195,7 @@ impl Situation {
 
     fn join(&self) -> Decision {
         match &self.control {
-            // The other replicas may be those of a removed service, on hosts that were down.
+            // The other replicas may belong to a removed service, on hosts that were down.
             Control::Unknown if self.newest_revision() > 0 => {
                 return Decision::Wait(CONTROL_SILENT.into());
             }
@@ -203,7 +208,8 @@ impl Situation {
             Control::Off | Control::Unknown | Control::Known { .. } => {}
         }
         let led = self.members().filter(|(_, it)| it.leader.is_some());
-        // After `group recover` by an earlier version, the old and the new generation may both have a leader for a moment.
+        // After `group recover` by an earlier version, the old and the new generation may both
+        // briefly have a leader.
         let Some((host, newest)) = led.clone().max_by_key(|(_, it)| super::number(it.next_id))
         else {
             return Decision::Wait(self.without_leader());
@@ -239,7 +245,7 @@ impl Situation {
         }
     }
 
-    /// Prepares a new group, or returns why that is not safe.
+    /// Prepares a new group, or returns the reason that this is unsafe.
     fn found(&self) -> Result<Decision, String> {
         let Some(layout) = self.placement() else {
             return Ok(Decision::Idle);
@@ -285,7 +291,7 @@ impl Situation {
         }
     }
 
-    /// The answers of the other founders in their order, or who is missing.
+    /// Returns the other founders' responses in order, or an error that lists the missing ones.
     fn founders(&self, hosts: &[String]) -> Result<Vec<(&HostName, &Survey)>, String> {
         let peers = hosts.iter().filter_map(|host| {
             let mut peers = self.peers.iter();
@@ -306,7 +312,8 @@ impl Situation {
         Ok(answers.collect())
     }
 
-    /// The revision under which the group is founded, or why this host's cluster file is not enough to found it.
+    /// Returns the revision under which to found the group, or the reason that this host's cluster
+    /// file is not sufficient.
     fn permission(&self, own: &Layout) -> Result<u64, String> {
         match &self.control {
             Control::Known {
@@ -325,7 +332,7 @@ impl Situation {
         if let Some((host, _)) = facts.clone().find(|(_, it)| it.is_some_and(differs)) {
             return Err(other_file(host));
         }
-        // A majority of hosts that start for the first time is a new cluster.
+        // A majority of hosts starting for the first time indicates a new cluster.
         let new = facts
             .clone()
             .filter(|(_, it)| it.is_some_and(|it| it.is_new));
@@ -341,7 +348,7 @@ impl Situation {
         ))
     }
 
-    /// Starts a prepared replica, or drops it. It has no state and has cast no vote.
+    /// Starts or deletes a prepared replica, which has no state and has cast no vote.
     fn start(&self) -> Decision {
         if self.replicas().any(|(_, it)| self.is_own_group(it)) {
             // That founder has seen all founders prepared.

@@ -26,7 +26,7 @@ fn survey(replica: ReplicaReport, hosts: &[&str]) -> Option<Survey> {
     Some(Survey { replica, host })
 }
 
-/// The only member of a founding, which leads.
+/// Builds the report of a founding's only member, which is the leader.
 fn leader(host: &str, founding: Founding) -> ReplicaReport {
     ReplicaReport {
         birth: Some(Born::Started),
@@ -40,7 +40,7 @@ fn leader(host: &str, founding: Founding) -> ReplicaReport {
     }
 }
 
-/// What host number `own` sees of all hosts.
+/// Builds the situation as seen by host number `own`.
 fn situation(own: usize, hosts: &[Option<Survey>], drawn: Founding) -> Situation {
     let here = hosts[own].clone().unwrap();
     let peer = |(index, survey): (usize, &Option<Survey>)| Peer {
@@ -174,7 +174,7 @@ proptest! {
         prop_assert!(!Founding::default().fits(Founding::draw(random)));
     }
 
-    /// Hosts have any cluster files, change them, and miss any answers.
+    /// Hosts have arbitrary cluster files, change them, and miss arbitrary responses.
     #[test]
     fn at_most_one_founding_ever_starts(steps in prop::collection::vec((0..3_usize, 0..32_u8, 0..40_u8), 0..200)) {
         let among = |mask: u8| -> Vec<&str> { (0..).zip(HOSTS).filter(|(bit, _)| mask & (1 << bit) != 0).map(|(_, host)| host).collect() };

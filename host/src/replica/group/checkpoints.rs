@@ -1,12 +1,14 @@
-//! What a checkpoint takes out of a group, and gives back.
+//! The group's side of a checkpoint.
 
 use super::super::mutant::Mutant;
 use super::Group;
 use crate::storage::state::{Base, Layer};
 
 impl Group {
-    /// Takes what came since the last checkpoint out, to be folded into the state store as of the returned index; that may be nothing. None if there is no state yet.
-    /// [`folded`](Self::folded) or [`unfreeze`](Self::unfreeze) has to follow before this may be called again.
+    /// Freezes the changes since the last checkpoint, which may be empty, so that they can be
+    /// merged into the state store as of the returned index. Returns `None` if there is no state
+    /// yet. Call [`folded`](Self::folded) or [`unfreeze`](Self::unfreeze) before calling this
+    /// again.
     pub fn freeze(&mut self) -> Option<(u64, Layer)> {
         if self.index == 0 && self.committed.recent().is_empty() {
             return None;
@@ -24,7 +26,7 @@ impl Group {
         Some((self.index, layer))
     }
 
-    /// What [`freeze`](Self::freeze) gave is in the state store.
+    /// Records that the layer from [`freeze`](Self::freeze) is now in the state store.
     pub fn folded(&mut self, base: Base) {
         drop(self.committed.folded(base.clone()));
         if let Some(speculative) = &mut self.speculative {
@@ -32,7 +34,8 @@ impl Group {
         }
     }
 
-    /// What [`freeze`](Self::freeze) gave could not be folded: it counts as recent again.
+    /// Returns the layer from [`freeze`](Self::freeze) to the recent changes after a failed
+    /// checkpoint.
     pub fn unfreeze(&mut self) {
         self.committed.unfreeze();
         self.rebuild();

@@ -1,4 +1,4 @@
-//! From something that waits to an entry: what is run, and what is made of how it ended.
+//! Runs queued jobs and turns their outcomes into log entries.
 
 use super::super::draft::Draft;
 use super::super::entry::{ENTRY_BYTES_MAX, Entry, Kind, Write};
@@ -14,7 +14,7 @@ use super::{Cause, Group, GroupError, PENDING_BYTES_MAX, Pending, Running, Waiti
 use bytes::Bytes;
 
 impl Group {
-    /// Begins what waits, if nothing runs.
+    /// Starts the next queued job if none is running.
     pub(super) fn run(&mut self, now: Now, actions: &mut Vec<Action>) -> Result<(), GroupError> {
         while self.running.is_none() && self.pending_bytes < PENDING_BYTES_MAX {
             if let Some(siblings) = self.siblings.take() {
@@ -74,7 +74,8 @@ impl Group {
                     }
                     Job::Timer { key, payload }
                 }
-                // Cancelled or set anew by something that is not committed yet; whether it goes off is known when that is.
+                // An uncommitted entry cancelled or rescheduled the timer. Whether it fires is
+                // known once that entry commits.
                 None => {
                     self.timers.failed(timer, now.monotonic);
                     return Ok(());
@@ -127,7 +128,7 @@ impl Group {
         Ok(())
     }
 
-    /// Makes an entry of what ran.
+    /// Builds a log entry from a finished job.
     fn make_entry(
         &mut self,
         running: &Running,
@@ -202,7 +203,8 @@ impl Group {
             version,
             writes,
         };
-        // As the log and the consensus engine will have it: one that they do not take would run again and again.
+        // Check the exact size that the log and Raft will see. An entry that they reject would be
+        // rerun forever.
         let logged = entry.to_bytes();
         let bytes = logged.len();
         if bytes > ENTRY_BYTES_MAX {
@@ -217,7 +219,7 @@ impl Group {
         Ok(())
     }
 
-    /// Proposes the next entry, and goes on as if it were committed.
+    /// Proposes the next entry and continues as if it were committed.
     pub(super) fn append(
         &mut self,
         entry: Bytes,
@@ -242,12 +244,13 @@ impl Group {
         });
     }
 
-    /// A handler is tried again later.
+    /// Schedules a handler for a retry.
     fn put_off(&mut self, waiting: &Waiting, now: Now) {
         match waiting {
             Waiting::Command(..) => {}
             Waiting::Timer(timer) => self.timers.failed(timer, now.monotonic),
-            // The answer is asked for again, and is the same: the callee has seen the key.
+            // The message is resent and gets the same response, because the callee has seen the
+            // idempotency key.
             Waiting::Reply(id) => self.messages.failed(id, now.monotonic),
         }
     }
@@ -258,7 +261,8 @@ impl Group {
                 let answer = Answer::Refused(Refusal::TooLarge { bytes });
                 self.answer(*id, answer, actions);
             }
-            // The guest's own bounds are lower than this one, so a handler does not get here; if it did, it is tried again.
+            // The guest's own limits are lower, so a handler should not get here. If one does, it
+            // is retried.
             Waiting::Timer(timer) => self.timers.release(timer),
             Waiting::Reply(id) => self.messages.release(id),
         }

@@ -1,4 +1,4 @@
-//! Beginning and ceasing to lead, and what becomes of entries that are not committed.
+//! Leadership changes and their effect on uncommitted entries.
 
 use super::super::event::{Action, Answer, Doubt, Refusal};
 use super::super::mutant::Mutant;
@@ -7,7 +7,7 @@ use super::super::time::GroupTime;
 use super::{Cause, Group, Waiting};
 
 impl Group {
-    /// From now on commands run here, timers go off, and messages leave.
+    /// Becomes the leader: from now on this replica runs commands, fires timers and sends messages.
     pub(super) fn lead(&mut self) {
         if self.leads() {
             return;
@@ -21,7 +21,7 @@ impl Group {
         self.oldest_session = Oldest::default();
     }
 
-    /// Drops all that is under way.
+    /// Steps down and drops all in-flight work.
     pub(super) fn follow(&mut self, actions: &mut Vec<Action>) {
         if !self.leads() {
             return;
@@ -47,7 +47,7 @@ impl Group {
         self.messages.reset();
     }
 
-    /// For a deliberate bug: those who wait for entries are told that these are committed.
+    /// For a deliberate bug: responds to waiting callers as if their entries were committed.
     pub(in crate::replica) fn take_answers(&mut self) -> Vec<Action> {
         let waiting = self
             .pending
@@ -58,7 +58,7 @@ impl Group {
             .collect()
     }
 
-    /// Tells those who wait for entries that nobody here knows what becomes of them.
+    /// Notifies callers with pending entries that the outcome is unknown.
     pub(super) fn doubt(&mut self, doubt: Doubt, actions: &mut Vec<Action>) {
         let waiting = self
             .pending
@@ -70,7 +70,7 @@ impl Group {
         }
     }
 
-    /// Drops entries that did not get into the log.
+    /// Drops entries that did not reach the log.
     pub(super) fn refuse(&mut self, index: u64, actions: &mut Vec<Action>) {
         if self.has(Mutant::KeepRefused) {
             return;
@@ -85,7 +85,7 @@ impl Group {
                 Cause::Timer(timer) => self.timers.release(timer),
                 Cause::Reply(id) => self.messages.release(id),
             }
-            // Also those that only read: they saw what is not so.
+            // This includes read-only commands, since they read state that is now dropped.
             for (id, _) in pending.answers {
                 let answer = Answer::Refused(Refusal::NotLeading);
                 actions.push(Action::Answer { id, answer });
@@ -99,7 +99,7 @@ impl Group {
         }
     }
 
-    /// Makes the speculative state anew above the committed one.
+    /// Rebuilds the speculative state on top of the committed state.
     pub(super) fn rebuild(&mut self) {
         let Some(speculative) = &mut self.speculative else {
             return;

@@ -1,20 +1,20 @@
-//! What a group's members have to do with its entries.
+//! Membership changes as they affect a group's entries.
 
 use super::{Cause, Group, Pending};
 use bytes::Bytes;
 
 impl Group {
-    /// Whether a change of its members is not committed.
+    /// Whether a membership change is uncommitted.
     #[must_use]
     pub fn is_changing(&self) -> bool {
         let mut pending = self.pending.iter();
         pending.any(|pending| pending.cause == Cause::Members)
     }
 
-    /// Reserves the next index for an entry that is not one of the service's: a change of its members.
+    /// Reserves the next index for a membership change.
     ///
     /// # Panics
-    /// It does not lead.
+    /// If this replica is not the leader.
     pub fn reserve(&mut self) -> u64 {
         assert!(self.leads(), "only a leader makes entries");
         let (index, meta) = (self.last_index() + 1, self.speculative_meta());
@@ -29,7 +29,7 @@ impl Group {
         index
     }
 
-    /// Sets a key of the group's own, as what an entry without writes stands for.
+    /// Sets one of the group's internal keys, as the effect of an entry that has no writes.
     pub fn set(&mut self, key: Bytes, value: &Bytes) {
         let write = (key, Some(value.clone()));
         if let Some(speculative) = &mut self.speculative {
@@ -38,7 +38,7 @@ impl Group {
         self.committed.apply([write]);
     }
 
-    /// Whether this replica has the only vote.
+    /// Sets whether this replica is the only voter.
     pub fn set_alone(&mut self, is_alone: bool) {
         self.is_alone = is_alone;
     }

@@ -1,4 +1,5 @@
-//! A group as a partition: it runs jobs only of the slices that it owns, and makes the entries by which slices move.
+//! A group as a partition: it runs jobs only for the slices that it owns, and proposes the entries
+//! that move slices.
 
 use super::super::draft::Draft;
 use super::super::entry::{Entry, Kind};
@@ -15,7 +16,8 @@ use crate::values::partition::Slice;
 use std::sync::Arc;
 
 impl Group {
-    /// What a job of `slice` is told of the state in `view`; none if the slice is not served here.
+    /// Returns the metadata that a job in `slice` sees in `view`, or `None` if this partition does
+    /// not serve the slice.
     pub(super) fn confined(
         &self,
         view: &View,
@@ -35,7 +37,7 @@ impl Group {
         Ok(record.confine(meta, slice))
     }
 
-    /// The slice of what waits, if this is a partition.
+    /// Returns the slice of a queued job, if this group is a partition.
     pub(super) fn slice_of(&self, waiting: &Waiting) -> Option<Slice> {
         self.partition.and(match waiting {
             Waiting::Command(_, _, slice) => *slice,
@@ -44,14 +46,14 @@ impl Group {
         })
     }
 
-    /// Whether an entry that is not committed yet moves slices.
+    /// Whether the uncommitted entry at `index` moves slices.
     #[must_use]
     pub fn is_move(&self, index: u64) -> bool {
         let mut pending = self.pending.iter();
         pending.any(|pending| pending.index == index && pending.cause == Cause::Move)
     }
 
-    /// One such entry is under way at a time, so commands are never behind more than one.
+    /// Only one move entry is in flight at a time, so commands never wait behind more than one.
     pub(super) fn see(&mut self, siblings: Arc<Siblings>) {
         let mut pending = self.pending.iter();
         if self.refusal().is_none() && !pending.any(|pending| pending.cause == Cause::Move) {
@@ -59,7 +61,7 @@ impl Group {
         }
     }
 
-    /// Takes the next step of moving slices, if there is one. Nothing runs meanwhile.
+    /// Performs the next slice move step, if any. No job runs during the step.
     pub(super) fn move_slices(
         &mut self,
         siblings: &Siblings,
@@ -76,7 +78,7 @@ impl Group {
         }
         let (writes, meta) = draft.finish();
         if meta.time_ms > time_ms {
-            // The time of a slice must not go back because its former leader's clock was ahead.
+            // A slice's time must not go backwards, even if its former leader's clock was ahead.
             self.time = GroupTime::new(meta.time_ms);
         }
         let entry = Entry {

@@ -14,13 +14,13 @@ mod room;
 
 const START_MS: u64 = 1_000_000;
 
-/// A group with a log that is a list, and guests that are closures.
+/// A test harness: a group with a `Vec` as its log and closures as guests.
 struct Host {
     store: Store,
     group: Group,
     log: Vec<(u64, Bytes)>,
     now: Now,
-    /// What is to be run; at most one thing.
+    /// The job to run, if any.
     job: Option<(Job, View, Meta, u64)>,
     told: Vec<String>,
     sent: Vec<Outgoing>,
@@ -117,7 +117,7 @@ impl Host {
         });
     }
 
-    /// Runs what is to be run, and checks what it is.
+    /// Runs the pending job and checks that it is the expected one.
     fn run(&mut self, expected: &str, guest: impl FnOnce(&mut Work)) {
         let (job, view, meta, time_ms) = self.job.take().expect("something to run");
         let described = match job {
@@ -146,7 +146,7 @@ impl Host {
         });
     }
 
-    /// Everything in the log is committed.
+    /// Commits everything in the log.
     fn commit(&mut self) {
         let applied = self.group.committed().2;
         let mut actions = Vec::new();
@@ -171,7 +171,7 @@ impl Host {
         Some(String::from_utf8(value.to_vec()).expect("text"))
     }
 
-    /// The host ends and starts again with what its log and state store have.
+    /// Restarts the host from its log and state store.
     fn restart(&mut self) {
         let applied = self.store.groups()[0].applied;
         let base = View::new(self.store.base(self.id()).expect("readable"));
@@ -291,7 +291,7 @@ fn entries_that_the_log_refuses_are_undone_with_everything_that_saw_them() {
     let refused = host.log.pop().expect("the entry of command 2").0;
     host.step(Event::Refused(refused));
     host.check_told(&["2: NotLeading", "3: NotLeading"]);
-    // It had begun on what is no more: it runs again.
+    // Command 4 started on state that was dropped, so it runs again.
     host.set("command 4", "b", "wrong");
     host.run("command 4", |work| {
         assert_eq!(work.get(b"a").expect("readable"), Some("1".into()));
@@ -345,7 +345,7 @@ fn a_timer_that_is_set_again_or_cancelled_does_not_go_off_at_its_old_time() {
     assert!(host.job.is_none());
     host.pass(1);
     host.run("timer a", |work| {
-        // For the very same moment once more.
+        // Reschedule for exactly the same time.
         work.set_timer("a".into(), 0, vec![]).expect("room");
     });
     host.commit();

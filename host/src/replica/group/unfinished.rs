@@ -1,4 +1,4 @@
-//! Timers and messages of a group: which there are, and when their turn has come.
+//! Tracks a group's pending timers and messages, and starts them when they are due.
 
 use super::super::draft::DraftError;
 use super::super::entry::Write;
@@ -11,7 +11,7 @@ use super::{Group, GroupError, MESSAGES_BUSY_MAX, TIMERS_BUSY_MAX, Waiting};
 use crate::config::GroupName;
 
 impl Group {
-    /// Timers and messages that were not done when the state was left.
+    /// Loads the pending timers and messages from the committed state.
     pub(super) fn find_unfinished(&mut self) -> Result<(), GroupError> {
         let mut writes = Vec::new();
         for prefix in [TIMER_ORDER, MESSAGE] {
@@ -31,7 +31,7 @@ impl Group {
         self.note(&writes)
     }
 
-    /// Keeps the schedules in step with what was committed.
+    /// Updates the schedules from committed writes.
     pub(super) fn note(&mut self, writes: &[Write]) -> Result<(), GroupError> {
         for (key, value) in writes {
             match key.first() {
@@ -70,7 +70,7 @@ impl Group {
         }
     }
 
-    /// Sends messages, the oldest first.
+    /// Sends messages, oldest first.
     pub(super) fn deliver(
         &mut self,
         now: Now,

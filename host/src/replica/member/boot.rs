@@ -1,4 +1,4 @@
-//! How a replica begins: from what its host kept, and again after its engine failed.
+//! Starts a replica from its stored state, and restarts it after a Raft failure.
 
 use super::news::News;
 use super::{Asker, Member, MemberError, Output, Record, Saves, record};
@@ -17,51 +17,52 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::time::Duration;
 
-/// After the engine failed it is started again after this long, then after twice as long, up to the maximum: what made it fail may come again.
+/// The initial delay before restarting Raft after a failure. It doubles up to the maximum, because
+/// the cause may recur.
 const RESTART_MIN: Duration = Duration::from_millis(1);
 pub(super) const RESTART_MAX: Duration = Duration::from_secs(1);
-/// Ticks between two heartbeats. Two, so that neither is late by more than half an interval.
+/// Ticks per heartbeat. With two, a heartbeat is late by at most half an interval.
 const HEARTBEAT_TICKS: u32 = 2;
 
-/// How a group keeps time.
+/// A group's Raft timing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// How often a leader shows that it is there.
+    /// The leader's heartbeat interval.
     pub heartbeat: Duration,
-    /// How long its silence is borne, at least; at most twice as long.
+    /// The minimum election timeout. The actual timeout is at most twice as long.
     pub election: Duration,
 }
 
 impl Timing {
-    /// The length of the engine's tick, in milliseconds.
+    /// Returns the length of a Raft tick in milliseconds.
     fn tick_ms(self) -> u64 {
         (millis(self.heartbeat) / u64::from(HEARTBEAT_TICKS)).max(1)
     }
 
     fn election_ticks(self) -> u32 {
         let ticks = millis(self.election).div_ceil(self.tick_ms());
-        // Raft wants more than a heartbeat.
+        // Raft requires an election timeout longer than the heartbeat interval.
         u32::try_from(ticks)
             .unwrap_or(u32::MAX)
             .max(HEARTBEAT_TICKS + 1)
     }
 }
 
-/// What a replica begins with.
+/// The inputs for starting a replica.
 pub struct Boot {
-    /// The service's.
+    /// The service's group options.
     pub options: group::Options,
-    /// The replica's own record.
+    /// The replica's identity record.
     pub identity: Identity,
     /// The state at the last checkpoint.
     pub view: View,
-    /// As of which entry; 0 if there was none.
+    /// The index of that checkpoint, or 0 if there is none.
     pub applied: u64,
     /// The log's entries.
     pub records: Vec<Record>,
-    /// How it keeps time.
+    /// The Raft timing.
     pub timing: Timing,
-    /// Randomises its timeouts.
+    /// The seed that randomises timeouts.
     pub seed: u64,
 }
 
@@ -69,7 +70,7 @@ pub(super) fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The members of a group as of a state of it that is with the replica of `identity`.
+/// Returns the group's members as of `view`, a state of the replica with `identity`.
 ///
 /// # Errors
 /// See [`MemberError`].
@@ -77,14 +78,14 @@ pub fn members(view: &View, identity: &Identity) -> Result<Roster, MemberError> 
     Ok(roster(view)?.unwrap_or_else(|| identity.first.clone()))
 }
 
-/// The members that a state has.
+/// Reads the roster from a state.
 pub(super) fn roster(view: &View) -> Result<Option<Roster>, MemberError> {
     let found = view.get(ROSTER)?;
     Ok(found.map(Roster::from_bytes).transpose()?)
 }
 
 impl<C: Consensus> Member<C> {
-    /// Begins, with an engine that `start` makes.
+    /// Starts the replica, using `start` to create its Raft instance.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -107,7 +108,7 @@ impl<C: Consensus> Member<C> {
         let roster = match roster(&view)? {
             Some(roster) => roster,
             None => {
-                // Nothing was folded yet, so the state is the one that the group began with.
+                // There is no checkpoint yet, so this is the group's initial state.
                 let first = identity.first.clone();
                 if !first.hosts.is_empty() {
                     view.apply([(Bytes::from_static(ROSTER), Some(first.to_bytes()))]);
@@ -170,7 +171,8 @@ impl<C: Consensus> Member<C> {
         Ok(member)
     }
 
-    /// The engine failed: everything that rests on it is void, and it is started again once all that it ordered is on the disk.
+    /// Handles a Raft failure: drops everything that depends on Raft, and restarts it once all of
+    /// its saves are on disk.
     pub(super) fn fail(
         &mut self,
         now: Now,
@@ -203,7 +205,7 @@ impl<C: Consensus> Member<C> {
         now: Now,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
-        // Its contexts of reads must not be taken for those of the engine before.
+        // The new instance's read contexts must not be confused with those of the previous one.
         self.seed = self.seed.wrapping_add(1);
         let applied = self.group.committed().2;
         let window = self.engine.window();
@@ -215,7 +217,7 @@ impl<C: Consensus> Member<C> {
             Ok(output) => {
                 let failures = self.failures;
                 self.carry_out(now, output, outputs)?;
-                // Only a step that succeeds shows that it works again.
+                // Only a successful step shows that Raft has recovered.
                 self.failures = failures;
                 Ok(())
             }
@@ -224,7 +226,8 @@ impl<C: Consensus> Member<C> {
     }
 }
 
-/// What is known to be committed. The only replica knows that all it has is, up to a change of that.
+/// Returns the known commit index. A sole replica knows that its whole log is committed, up to the
+/// first membership change.
 fn committed(identity: &Identity, roster: &Roster, window: &Window, applied: u64) -> u64 {
     if !roster.is_alone(identity.id) {
         return identity.hard.commit;

@@ -1,4 +1,5 @@
-//! Messages of other replicas, and states that they offer to one that lags too far behind.
+//! Handles messages from other replicas, including snapshots offered to a replica that lags too far
+//! behind.
 
 use super::{Member, MemberError, Output, Save, boot};
 use crate::config::HostName;
@@ -11,14 +12,14 @@ use crate::replica::wit;
 use crate::storage::state::View;
 use bytes::Bytes;
 
-/// What is to be done with a state that was fetched.
+/// The action to take with a fetched snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wanted {
-    /// It takes the place of the one that is here.
+    /// Install it now.
     Now,
-    /// The same, as soon as there is a leader.
+    /// Install it once there is a leader.
     Later,
-    /// It is no newer than the one that is here, or than what is on its way.
+    /// Discard it. It is no newer than the current state or a pending snapshot.
     Never,
 }
 
@@ -29,7 +30,7 @@ impl<C: Consensus> Member<C> {
         message: wit::Message,
         outputs: &mut Vec<Output>,
     ) {
-        // To the replica that this host had before it lost its disk, perhaps.
+        // Possibly addressed to the replica that this host had before it lost its disk.
         if message.to != self.identity.id {
             return;
         }
@@ -40,10 +41,10 @@ impl<C: Consensus> Member<C> {
             .or_else(|| self.met.get(&message.from))
         {
             Some(known) if *known == from || self.has(Mutant::TrustStrangers) => {}
-            // Nobody speaks for another host's replica.
+            // A host may not send on behalf of another host's replica.
             Some(_) => return,
             None if self.met.len() >= MEMBERS_MAX => return,
-            // A member that was added later than this replica knows; its answers need an address.
+            // A member that this replica does not know yet. Responses to it need an address.
             None => {
                 self.met.insert(message.from, from);
             }
@@ -55,11 +56,12 @@ impl<C: Consensus> Member<C> {
         let is_here = offered.index <= self.group.committed().2
             || self.engine.window().term(offered.index) == Some(offered.term);
         if is_here {
-            // It needs no content to see that it has all this, and to say so.
+            // Raft does not need the content to see that it is up to date and to respond.
             self.news.push(wit::Event::Message(message));
             return;
         }
-        // The engine hears of it when the content is here. What was offered again meanwhile is the same or newer; one at a time is enough.
+        // Raft receives the offer once the content has arrived. Any offer in between is the same or
+        // newer, so one fetch at a time is enough.
         if self.offer.is_some() {
             return;
         }
@@ -74,7 +76,7 @@ impl<C: Consensus> Member<C> {
         outputs.push(Output::Fetch { from, at });
     }
 
-    /// What is to be done with a state that was fetched.
+    /// Decides what to do with a fetched snapshot.
     pub fn wants(&mut self, at: Position) -> Wanted {
         let Some(offer) = &mut self.offer else {
             return Wanted::Never;
@@ -86,8 +88,9 @@ impl<C: Consensus> Member<C> {
             return Wanted::Never;
         }
         if self.standing.term > offer.term {
-            // Another one was elected while it came, which for a large state is nothing unusual. It is as good as before: what is offered is committed, so every later leader
-            // has it too (Ongaro 2014, section 3.6.3). But the engine takes it from the leader of its own term only.
+            // A new leader was elected during the transfer, which is common for a large state. The
+            // snapshot is still valid: it is committed, so every later leader has it too (Ongaro
+            // 2014, section 3.6.3). But Raft accepts it only from the leader of the current term.
             if self.standing.leader == 0 {
                 return Wanted::Later;
             }
@@ -96,7 +99,8 @@ impl<C: Consensus> Member<C> {
         Wanted::Now
     }
 
-    /// Before a fetched state is put in place: what has to be on the disk first, so that a crash in between is understood.
+    /// Returns the record to persist before installing a fetched snapshot, so that recovery can
+    /// handle a crash during the installation.
     pub fn installing(&mut self, at: Position) -> Bytes {
         self.identity.installing = Some(at);
         self.identity.to_bytes()
@@ -112,7 +116,8 @@ impl<C: Consensus> Member<C> {
             return Ok(());
         };
         if snapshot.index <= self.group.committed().2 {
-            // It has caught up by itself meanwhile. What is in the state store now is older, and the next checkpoint has all that is missing.
+            // The replica caught up from the log during the fetch. The state store is now older,
+            // and the next checkpoint includes everything that is missing.
             return Ok(());
         }
         self.roster = boot::roster(&view)?.unwrap_or_else(Roster::empty);
@@ -120,7 +125,8 @@ impl<C: Consensus> Member<C> {
         self.group.set_alone(self.roster.is_alone(self.identity.id));
         self.group.replace(view, snapshot.index)?;
         if self.engine.window().term(snapshot.index) == Some(snapshot.term) {
-            // The log leads to that state and goes on behind it: the engine keeps it, and only learns that so much is committed.
+            // The log contains the snapshot's entry and continues past it. Raft keeps the log and
+            // only advances the commit index.
             self.identity.installing = None;
         } else {
             let at = Position {
@@ -141,7 +147,7 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Has the log begin after a state that was taken over, if the engine failed before it could say so.
+    /// Restarts the log after an installed snapshot, if Raft failed before it could request that.
     pub(super) fn restart_log(&mut self, outputs: &mut Vec<Output>) {
         let Some((at, term)) = self.restarting.take() else {
             return;

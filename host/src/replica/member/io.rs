@@ -1,4 +1,4 @@
-//! What a replica is told, and what it wants done.
+//! A replica's inputs and outputs.
 
 use super::{Change, RecordError};
 use crate::config::HostName;
@@ -11,100 +11,101 @@ use crate::replica::wit;
 use crate::storage::state::View;
 use bytes::Bytes;
 
-/// Something happened.
+/// An input to a replica.
 pub enum Input {
-    /// To the service: a command, the end of a run, a message's fate.
+    /// An event for the service: a command, a finished job or a delivery result.
     Group(Event),
-    /// A caller asks from which entry on a state is new enough for it; the number is the caller's.
+    /// A caller, identified by this number, requests a read index.
     Read(u64),
-    /// A replica on this host says something.
+    /// A message from a replica on the given host.
     Message(HostName, wit::Message),
-    /// Everything up to this save is on the disk.
+    /// Everything up to this save token is on disk.
     Persisted(u64),
-    /// The connection to this host broke.
+    /// The connection to the given host was lost.
     PeerLost(HostName),
-    /// There is a connection to this host, again or for the first time.
+    /// A connection to the given host was established or re-established.
     PeerFound(HostName),
-    /// The content that [`Output::Fetch`] asked for is in place: this is the state now.
+    /// The snapshot requested by [`Output::Fetch`] is installed, and this is the new state.
     Installed(Box<View>),
-    /// It could not be had.
+    /// The snapshot could not be fetched.
     NotFetched,
-    /// A snapshot got through to this member, or did not.
+    /// Whether a snapshot reached the given member.
     Sent(u64, bool),
-    /// The log has no room, or has some again.
+    /// Whether the log is full.
     Full(bool),
-    /// Another host's replica is to lead.
+    /// Transfer leadership to the given host's replica.
     Transfer(HostName),
-    /// The members are to change.
+    /// Change the membership.
     Change(Change),
 }
 
-/// Something is to be done. Outputs are carried out in their order.
+/// An output of a replica. The driver executes outputs in order.
 pub enum Output {
-    /// For the service. Never [`Action::Append`].
+    /// An action for the service. Never [`Action::Append`].
     Group(Action),
-    /// Put this on the disk, then say [`Input::Persisted`].
+    /// Persist this, then report [`Input::Persisted`].
     Save(Save),
-    /// Keep this state for those who are about to be offered it, as [`Output::Send`] with a snapshot says next.
+    /// Retain this state for the snapshot offer in the [`Output::Send`] that follows.
     Pin {
-        /// The entry that it is of.
+        /// The index of the state.
         index: u64,
         /// The state.
         view: Box<View>,
     },
-    /// Send a message to another host's replica; it may get lost.
+    /// Send a message to another host's replica. The message may be lost.
     Send {
-        /// Which host.
+        /// The destination host.
         to: HostName,
-        /// What.
+        /// The Raft message.
         message: wit::Message,
     },
-    /// A state that has this entry is new enough for the caller of this number; it is published already.
+    /// The caller's number and its read index. The state at that index is already published.
     ReadReady(u64, u64),
-    /// Nobody can say; the caller may ask again.
+    /// The read index is unavailable. The caller may retry.
     ReadFailed(u64),
-    /// Fetch the state that a leader offers, put it in place, and say [`Input::Installed`] or [`Input::NotFetched`].
+    /// Fetch and install the snapshot that a leader offers, then report [`Input::Installed`] or
+    /// [`Input::NotFetched`].
     Fetch {
-        /// Its host.
+        /// The leader's host.
         from: HostName,
-        /// The entry as of which it is.
+        /// The snapshot's log position.
         at: Position,
     },
-    /// Its part in the group has changed.
+    /// The replica's role has changed.
     Standing(Standing),
-    /// The engine failed, for this reason, and will be started again.
+    /// Raft failed for this reason and will be restarted.
     Failed(String),
 }
 
-/// What is to be on the disk, whole.
+/// Data to persist atomically.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Save {
-    /// Ascending.
+    /// An increasing sequence number.
     pub token: u64,
-    /// The replica's own record; none if it is as it was.
+    /// The replica's identity record, or `None` if it is unchanged.
     pub identity: Option<Bytes>,
-    /// Drop all entries first; the next one follows this.
+    /// If set, drop all entries first. The next entry follows this index.
     pub restart: Option<u64>,
-    /// Entries with their records, in order. The first takes the place of those from its index on.
+    /// Encoded entries, in order. They replace any existing entries from the first index on.
     pub entries: Vec<(u64, Bytes)>,
 }
 
-/// The replica must not go on: its host stops, and says why.
+/// A fatal replica error. The host reports it and stops.
 #[derive(Debug, thiserror::Error)]
 pub enum MemberError {
-    /// Its state.
+    /// An error in the group's state.
     #[error(transparent)]
     Group(#[from] GroupError),
-    /// Its members.
+    /// The roster cannot be decoded.
     #[error("the group's members cannot be understood")]
     Roster(#[from] crate::replica::bytes::Unreadable),
-    /// The members cannot be read.
+    /// The roster cannot be read.
     #[error(transparent)]
     Read(#[from] crate::storage::state::ReadError),
-    /// An entry of its log.
+    /// A log entry cannot be decoded.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The engine cannot be started.
+    /// Raft cannot be started.
     #[error("the consensus engine cannot be started")]
     Engine(#[from] EngineError),
 }

@@ -1,4 +1,4 @@
-//! Changes of who belongs to the group, and of who leads it.
+//! Membership changes and leadership transfer.
 
 use super::{Member, MemberError, Output};
 use crate::config::HostName;
@@ -10,40 +10,43 @@ use crate::replica::time::Now;
 use crate::replica::wit::{self, ChangeKind, MemberChange};
 use bytes::Bytes;
 
-/// A change of the members.
+/// A membership change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// A new replica of this host listens. If the host had one, its disk is gone, and so is that one.
+    /// Adds a learner on the given host. If the host already had a replica, that replica was lost
+    /// with its disk.
     Add(HostName),
-    /// The replica of this host, which has caught up, gets a vote; one that it takes the place of loses its own.
+    /// Promotes the host's learner, which has caught up, to voter. Any replica that it replaces
+    /// loses its vote.
     Promote(HostName),
-    /// The replicas of this host are no members any more.
+    /// Removes the host's replicas.
     Remove(HostName),
-    /// The same, and the host does not join again until it is added.
+    /// Removes the host's replicas and prevents the host from rejoining until it is added
+    /// explicitly.
     KeepOut(HostName),
-    /// Gives a group of an earlier version its identity. The members stay as they are.
+    /// Assigns a founding to a group from an earlier version. The members do not change.
     Identify(Founding),
 }
 
-/// A change is not begun.
+/// The reason a membership change cannot start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
-    /// Another replica leads, or none does.
+    /// Another replica is the leader, or there is no leader.
     #[error("this replica does not lead")]
     NotLeading,
-    /// One change at a time.
+    /// Only one change can run at a time.
     #[error("another change of the members is under way")]
     Busy,
-    /// It has no such replica.
+    /// The group has no such replica.
     #[error("the group has no such replica on that host")]
     Unknown,
-    /// Somebody has to stay.
+    /// At least one voter must remain.
     #[error("the group would be left without a voter")]
     Last,
 }
 
 impl<C: Consensus> Member<C> {
-    /// Whether a change can begin now.
+    /// Checks whether a change can start now.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -51,7 +54,8 @@ impl<C: Consensus> Member<C> {
         self.plan(change).map(|_| ())
     }
 
-    /// Puts a change into the log. One that cannot begin is dropped: [`check_change`](Self::check_change) says why.
+    /// Proposes a change. A change that cannot start is dropped, and
+    /// [`check_change`](Self::check_change) gives the reason.
     pub(super) fn change(&mut self, change: &Change) {
         let Ok((changes, added)) = self.plan(change) else {
             return;
@@ -91,7 +95,8 @@ impl<C: Consensus> Member<C> {
         let to = |kind| move |id: u64| MemberChange { kind, id };
         match change {
             Change::Add(host) => {
-                // A learner that was being added before is given up; a voter stays one until its successor has caught up.
+                // Abandon any learner from an earlier attempt. A voter keeps its vote until its
+                // replacement has caught up.
                 let given_up = of(host)
                     .into_iter()
                     .filter(|id| members.learners.contains(id));
@@ -101,7 +106,8 @@ impl<C: Consensus> Member<C> {
                 Ok((changes, Some((id, host.clone()))))
             }
             Change::Identify(founding) => {
-                // Every version raises the next ID past an ID in the context, and forgets the host of an ID that is no member.
+                // Every host version raises the next ID past an ID in the context, and drops the
+                // host of an ID that is not a member.
                 let host = self.roster.hosts.get(&self.id());
                 let host = host.filter(|_| !self.roster.founding().is_assigned());
                 let last = founding.id(self.roster.next_id - 1);
@@ -133,7 +139,7 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    /// A group whose membership changes in two steps takes the second as soon as it can.
+    /// Leaves a joint configuration as soon as possible.
     pub(super) fn leave_joint(&mut self) {
         if !self.group.leads() || !self.roster.is_joint() || self.group.is_changing() {
             return;
@@ -156,19 +162,19 @@ impl<C: Consensus> Member<C> {
     pub(super) fn peer_found(&mut self, host: &HostName) {
         for id in self.others_on(host) {
             self.news.push(wit::Event::PeerFound(id));
-            // Its process may have been started again, and know nothing of a state that it was about to fetch.
+            // The peer may have restarted and lost track of a snapshot that it was about to fetch.
             self.news.push(wit::Event::SnapshotSent((id, false)));
         }
     }
 
-    /// The other replicas that a host has or had.
+    /// Returns the IDs of a host's current and former replicas, excluding this one.
     fn others_on(&self, host: &HostName) -> Vec<u64> {
         let known = self.roster.hosts.iter();
         let others = known.filter(|(id, known)| *known == host && **id != self.identity.id);
         others.map(|(id, _)| *id).collect()
     }
 
-    /// A change is committed: it counts from here on.
+    /// Applies a committed membership change.
     pub(super) fn changed(
         &mut self,
         changed: wit::Changed,
@@ -187,7 +193,7 @@ impl<C: Consensus> Member<C> {
         Ok(())
     }
 
-    /// Lets nothing new begin, and hands over as soon as nothing is under way.
+    /// Stops starting new work, and transfers leadership once nothing is in flight.
     pub(super) fn transfer(&mut self, now: Now, to: &HostName) {
         let successor = self.roster.id_of(to);
         let successor = successor.filter(|id| self.roster.members.voters.contains(id));
@@ -195,7 +201,7 @@ impl<C: Consensus> Member<C> {
             && self.group.leads()
             && id != self.id()
         {
-            // A successor that does not take over by then will not.
+            // A successor that has not taken over by then is not going to.
             let until = now.monotonic.saturating_add(self.timing.election * 2);
             self.successor = Some((id, until));
             self.group.set_closing(true);
@@ -211,7 +217,8 @@ impl<C: Consensus> Member<C> {
             self.is_handing = false;
             self.group.set_closing(false);
         } else if !self.is_handing && (!self.group.is_busy() || self.group.is_full()) {
-            // What is under way on a full disk may take for ever here, and is in good hands with the others.
+            // On a full disk, in-flight entries may never finish here, and the other replicas can
+            // complete them.
             self.is_handing = true;
             self.news.push(wit::Event::Transfer(id));
         }

@@ -1,40 +1,40 @@
-//! What the engine is to be told: a step of it costs more than most of that.
+//! Batches events for Raft, because a step costs more than handling most events.
 
 use crate::replica::wit::Event;
 
-/// What happened since the engine was told last.
+/// The events since the last Raft step.
 #[derive(Default)]
 pub(super) struct News {
-    /// The last entry that was applied. The engine does without that until something else comes, and wants it first then.
+    /// The last applied index. It does not trigger a step, but is delivered first in the next one.
     applied: Option<u64>,
-    /// Everything else, in its order.
+    /// All other events, in order.
     events: Vec<Event>,
     is_urgent: bool,
 }
 
 impl News {
-    /// Something that the engine is to be told now.
+    /// Adds an event that Raft needs immediately.
     pub(super) fn push(&mut self, event: Event) {
         self.events.push(event);
         self.is_urgent = true;
     }
 
-    /// Everything up to this entry is applied.
+    /// Records that everything up to `index` is applied.
     pub(super) fn applied(&mut self, index: u64) {
         self.applied = Some(index);
     }
 
-    /// What there is must not wait for more.
+    /// Forces delivery of the applied index without waiting for another event.
     pub(super) fn hurry(&mut self) {
         self.is_urgent |= self.applied.is_some();
     }
 
-    /// Whether the engine is to be told now.
+    /// Whether Raft must be stepped now.
     pub(super) fn is_urgent(&self) -> bool {
         self.is_urgent
     }
 
-    /// Takes everything.
+    /// Takes all pending events.
     pub(super) fn take(&mut self) -> Vec<Event> {
         let Self {
             applied,

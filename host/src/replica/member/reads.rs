@@ -1,4 +1,4 @@
-//! From which entry on a state is new enough: one question to the others for all who want to know.
+//! Read index requests. One request to the other replicas serves all waiting readers.
 
 use super::{Member, Output};
 use crate::replica::consensus::Consensus;
@@ -9,24 +9,24 @@ use crate::replica::wit;
 use std::mem;
 use std::time::Duration;
 
-/// Questions of callers that one question to the others stands for, at most. They are cheap, so this only bounds a list.
+/// Maximum readers per request. Readers are cheap, so this only bounds the list.
 const READS_MAX: usize = 10_000;
 
-/// How long those who come wait for the answer to the question before theirs. Asked together they cost one question; but the answer may be lost, and comes
-/// with a heartbeat then.
+/// How long new readers wait for the previous request to complete. Batching them saves requests,
+/// but the previous response may be lost, and then arrives only with a heartbeat.
 const QUESTION_TIME: Duration = Duration::from_millis(10);
 
-/// Who wants to know what is committed.
+/// A reader that is waiting for the commit index.
 #[derive(Clone, Copy)]
 pub(super) enum Asker {
-    /// A caller, by its number.
+    /// A caller, identified by its number.
     Caller(u64),
     /// A command that changed nothing.
     Command(CommandId),
 }
 
 impl Asker {
-    /// Nobody can say; nothing was executed.
+    /// Returns the output for a failed read. Nothing was executed.
     pub(super) fn failed(self) -> Output {
         match self {
             Self::Caller(caller) => Output::ReadFailed(caller),
@@ -50,7 +50,8 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    /// When the callers that came since the last question may be asked for; none if there are none.
+    /// Returns when the next request may be made for the waiting readers, or `None` if no reader is
+    /// waiting.
     pub(super) fn next_question(&self) -> Option<Duration> {
         if self.asking.is_empty() {
             None
@@ -61,7 +62,7 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    /// Asks the engine one question for all callers that came since the last one.
+    /// Makes one read index request for all readers that arrived since the last one.
     pub(super) fn ask(&mut self, now: Now) {
         if self.next_question().is_some_and(|at| at <= now.monotonic) {
             self.asked_at = now.monotonic;
@@ -91,7 +92,8 @@ impl<C: Consensus> Member<C> {
         self.reading = waiting;
     }
 
-    /// What commands saw that changed nothing may be older than what the next leader commits: its word about now says nothing about then.
+    /// Fails commands that changed nothing. They may have read state older than the next leader's
+    /// commits, and that leader's read index cannot validate an earlier read.
     pub(super) fn forget_commands(&mut self, outputs: &mut Vec<Output>) {
         let mut forget = |asker: &Asker| {
             let is_command = matches!(asker, Asker::Command(_));

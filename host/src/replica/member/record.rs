@@ -1,22 +1,22 @@
-//! An entry as the host's log keeps it: term and kind before its data.
+//! The log encoding of a Raft entry: kind and term, followed by the data.
 
 use crate::replica::bytes::{Reader, Unreadable, Writer};
 use crate::replica::window::Entry;
 use crate::replica::wit::{self, EntryKind};
 use bytes::Bytes;
 
-/// An entry of the log is none.
+/// A log record is not a valid entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("entry {index} of the log cannot be understood, although its checksum is right")]
 pub struct RecordError {
-    /// Which.
+    /// The entry's index.
     pub index: u64,
 }
 
-/// An entry with its place in the log.
+/// An encoded entry with its log index.
 pub type Record = (u64, Bytes);
 
-/// As it is kept.
+/// Encodes an entry for the log.
 #[must_use]
 pub fn encode(entry: &wit::Entry) -> Record {
     let mut writer = Writer::with_capacity(entry.data.len() + 12);
@@ -29,7 +29,7 @@ pub fn encode(entry: &wit::Entry) -> Record {
     (entry.index, writer.finish())
 }
 
-/// Reads what [`encode`] wrote. The data is a slice of the record.
+/// Decodes the output of [`encode`]. The data is a slice of the record.
 ///
 /// # Errors
 /// See [`RecordError`].

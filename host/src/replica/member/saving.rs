@@ -1,4 +1,4 @@
-//! What a replica keeps on the disk: what the engine wants to be there, and what is not needed there any more.
+//! A replica's persistence: saves requested by Raft, and log compaction.
 
 use super::{Member, Output, Save, record};
 use crate::replica::consensus::Consensus;
@@ -8,49 +8,51 @@ use crate::replica::wit;
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// How much of its entries a replica keeps for those that lag behind, in bytes.
+/// How many bytes of entries a replica retains for lagging followers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Kept {
-    /// In memory. Who lags further is sent the state.
+    /// Bytes in memory. A follower that lags further receives a snapshot.
     pub in_memory: usize,
-    /// In the log, from which they are in memory again after a start.
+    /// Bytes in the log. They are loaded back into memory after a restart.
     pub in_log: usize,
 }
 
 impl Kept {
-    /// None: there is nobody to lag.
+    /// Retains nothing, for a group without followers.
     pub const NOTHING: Self = Self {
         in_memory: 0,
         in_log: 0,
     };
 }
 
-/// What is on its way to the disk. Saves have numbers of the member's own: the engine's begin anew when it is started again, and some are not of the engine.
+/// Tracks in-flight saves. The member numbers them itself, because Raft's tokens reset when it
+/// restarts and some saves do not come from Raft.
 #[derive(Default)]
 pub(super) struct Saves {
-    /// The last save that was ordered.
+    /// The last save that was issued.
     ordered: u64,
-    /// The last one that is durable.
+    /// The last save that is durable.
     durable: u64,
-    /// The last one that notes a change of the members.
+    /// The last save that records a membership change.
     noted: u64,
-    /// With which save, by our numbers, one of the engine's is durable. No longer than saves on their way, which the log bounds.
+    /// Pairs of a save number and the Raft token that becomes durable with it. No longer than the
+    /// number of in-flight saves, which the log bounds.
     of_engine: VecDeque<(u64, u64)>,
 }
 
 impl Saves {
-    /// Orders the next one.
+    /// Allocates the next save number.
     pub(super) fn order(&mut self) -> u64 {
         self.ordered += 1;
         self.ordered
     }
 
-    /// Whether nothing is on its way.
+    /// Whether no save is in flight.
     pub(super) fn is_idle(&self) -> bool {
         self.durable >= self.ordered
     }
 
-    /// The engine's save is durable with the last one that was ordered.
+    /// Ties a Raft token to the most recently issued save.
     fn tie(&mut self, token: u64) {
         match self.of_engine.back_mut() {
             Some((number, last)) if *number == self.ordered => *last = token,
@@ -58,7 +60,8 @@ impl Saves {
         }
     }
 
-    /// Everything up to this one is durable. The last of the engine's that is too, if it has not been told yet.
+    /// Marks everything up to `number` as durable. Returns the latest Raft token that became
+    /// durable, if any.
     fn persisted(&mut self, number: u64) -> Option<u64> {
         self.durable = self.durable.max(number);
         let mut known = None;
@@ -68,7 +71,7 @@ impl Saves {
         known
     }
 
-    /// The engine that ordered them failed, and another one is not to be told of them.
+    /// Drops the tokens of a failed Raft instance, so that its replacement does not receive them.
     pub(super) fn forget_engine(&mut self) {
         self.of_engine.clear();
     }
@@ -86,7 +89,7 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    /// Keeps what the engine wants to be kept, in memory at once and on the disk later.
+    /// Stores what Raft requests: in memory immediately, and on disk asynchronously.
     pub(super) fn save(&mut self, save: wit::Save, outputs: &mut Vec<Output>) {
         let wit::Save {
             token,
@@ -97,7 +100,7 @@ impl<C: Consensus> Member<C> {
         let mut is_needed = !entries.is_empty() || install.is_some();
         let mut identity = None;
         if let Some(hard) = hard {
-            // What is known to be committed may be behind: the others know.
+            // The stored commit index may lag, since the other replicas know it.
             let own = &self.identity.hard;
             if (hard.term, hard.vote) != (own.term, own.vote) {
                 is_needed = true;
@@ -139,8 +142,10 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    /// Keeps that the members are others as of this entry. They count as soon as it is committed, and whoever has it and does not know that cannot elect anybody
-    /// without those who had a vote before, who may be gone by then. Other entries need no such note: the next leader finds out about them.
+    /// Persists that the membership changed at `index`. A change takes effect as soon as it is
+    /// committed. A replica that has the entry but does not know that it is committed cannot elect
+    /// a leader without the former voters, which may be gone by then. Other entries do not need
+    /// this, because the next leader establishes whether they are committed.
     pub(super) fn note_change(&mut self, index: u64, outputs: &mut Vec<Output>) {
         if self.has(Mutant::ForgetMembers) {
             return;
@@ -156,12 +161,14 @@ impl<C: Consensus> Member<C> {
         }));
     }
 
-    /// Whether it would know its members after a loss of power.
+    /// Whether the current membership would survive a power loss.
     pub fn keeps_members(&self) -> bool {
         self.saves.noted <= self.saves.durable
     }
 
-    /// Everything up to this entry is in the state store: what nobody else needs either is let go. Returns through which entry the log may do so, and the replica's own record that says it.
+    /// Compacts the log after a checkpoint at index `folded`, retaining what followers may need.
+    /// Returns the index through which the log may be truncated, and the identity record that
+    /// reflects it.
     pub fn compact(&mut self, folded: u64, kept: Kept) -> (u64, Bytes) {
         let kept = if self.roster.hosts.len() > 1 {
             kept

@@ -10,7 +10,7 @@ fn members() -> Members {
     }
 }
 
-/// A message with something in every part.
+/// Returns a message with every field populated.
 fn full() -> Message {
     let entry = |index: u64, kind, data: &[u8]| Entry {
         index,
@@ -114,7 +114,7 @@ fn a_message_with_any_byte_changed_is_refused_or_is_another_message() {
                 continue;
             }
             if let Ok(read) = decode(bytes.into()) {
-                // Numbers can be written in more bytes than they need; their values are what counts.
+                // Integers may have non-minimal encodings, so compare the decoded values.
                 assert_eq!(decode(written(&read)), Ok(read), "byte {place} is {byte}");
             }
         }

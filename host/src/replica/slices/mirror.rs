@@ -1,4 +1,5 @@
-//! Makes what one partition has of a slice equal to what another has, a bounded part in each entry. Only what differs is written, so a second pass is quick.
+//! Syncs one partition's copy of a slice to another's, a bounded amount per entry. Only differences
+//! are written, so a second pass is fast.
 
 use super::super::bytes::Unreadable;
 use super::super::draft::{Draft, DraftError};
@@ -9,21 +10,21 @@ use crate::storage::state::View;
 use crate::values::partition::Slice;
 use bytes::Bytes;
 
-/// Kinds of keys by their first bytes, in the order of those.
+/// A sorted set of key prefixes.
 pub(super) type Kinds = &'static [u8];
 pub(super) const ALL: Kinds = &[DATA, MESSAGE, SESSION, TIMER, MIGRATED];
-/// What does nothing by itself, and so may lie in two partitions for long.
+/// Data that triggers no work, and so can stay in two partitions for a long time.
 pub(super) const INERT: Kinds = &[DATA, SESSION];
 /// Sessions are left to expire.
 pub(super) const DELETED: Kinds = &[DATA, MESSAGE, TIMER, MIGRATED];
 pub(super) const NOTHING: Kinds = &[];
 
-/// What a pair costs beside its bytes.
+/// Fixed overhead per pair.
 const PAIR_BYTES: usize = 64;
-/// Comparing a byte is so many times cheaper than replicating it.
+/// Comparing a byte is cheaper than replicating it by this factor.
 const COMPARED_PER_WRITTEN: usize = 32;
 
-/// What one entry may take. Commands wait while it is drafted.
+/// The work limit for one entry. Commands wait while the entry is built.
 pub(super) struct Budget {
     spent_bytes: usize,
     bytes_max: usize,
@@ -37,7 +38,7 @@ impl Budget {
         }
     }
 
-    /// The first pair always fits, as it did into the entry that wrote it.
+    /// The first pair always fits, since it fit in the entry that wrote it.
     fn spend(&mut self, bytes: usize) -> bool {
         let is_first = self.spent_bytes == 0;
         self.spent_bytes += PAIR_BYTES + bytes;
@@ -47,14 +48,14 @@ impl Budget {
 
 pub(super) struct Mirror<'a> {
     pub slice: Slice,
-    /// None: the slice is deleted.
+    /// The state to copy from, or `None` to delete the slice.
     pub source: Option<&'a View>,
-    /// The state below the draft.
+    /// The state underlying the draft.
     pub target: &'a View,
 }
 
 impl Mirror<'_> {
-    /// Goes on at `cursor`. Returns where to go on with the next entry; none at the end.
+    /// Resumes at `cursor`. Returns the cursor for the next entry, or `None` when finished.
     pub(super) fn go_on(
         &self,
         kinds: Kinds,
@@ -96,7 +97,7 @@ impl Mirror<'_> {
                 .map(|next| next.take_if(|(at, _)| *at == key).map(|(_, value)| value));
             let length = |value: &Option<Bytes>| value.as_ref().map_or(0, Bytes::len);
             let differs = new != old;
-            // The key of a timer is in an entry up to three times.
+            // A timer's key appears in an entry up to three times.
             let written = usize::from(differs) * (3 * key.len() + length(&new));
             if !budget.spend(written + length(&old) / COMPARED_PER_WRITTEN) {
                 return Ok(Some(key));
@@ -108,7 +109,7 @@ impl Mirror<'_> {
     }
 }
 
-/// Changes a pair together with what the group counts and lists of its kind.
+/// Changes a pair and updates the group's counters and indexes for its kind.
 fn change(
     draft: &mut Draft<'_>,
     key: Bytes,
@@ -130,7 +131,7 @@ fn change(
             }
         }
         (SESSION, Some(new)) if old.is_none() => sessions::adopt(draft, &key[1..], new)?,
-        // Each partition lets its sessions expire by itself.
+        // Each partition expires its sessions independently.
         (SESSION, _) => {}
         (TIMER, new) => {
             let name = str::from_utf8(&key[1..]).map_err(|_| Unreadable)?;

@@ -1,12 +1,13 @@
-//! How a slice gets from one partition to a later one while the service serves.
+//! Moves a slice to a later partition while the service keeps serving.
 //!
-//! 1. The taker copies it, while the owner serves it, and is `Ready`.
-//! 2. The owner sees that, and has `Given` it: from here on its calls wait.
-//! 3. The taker sees that, copies what differs, and the slice is `Owned`: its calls go on.
-//! 4. The former owner sees that, deletes it, and it is `Gone`.
+//! 1. The receiver copies the slice while the owner serves it, then marks it `Ready`.
+//! 2. The owner sees that and marks it `Given`. The slice's calls now wait.
+//! 3. The receiver sees that, copies the differences, and marks it `Owned`. The calls resume.
+//! 4. The former owner sees that, deletes the slice, and marks it `Gone`.
 //!
-//! All partitions have their replicas on the same hosts, so a leader sees the others in what those on its own host have committed. That may be old, which only
-//! delays: nothing that is waited for is ever taken back.
+//! All partitions have their replicas on the same hosts, so a leader observes the other partitions
+//! through the committed state of their local replicas. That state may be stale, which only causes
+//! delay: no awaited condition is ever reverted.
 
 use super::super::draft::{Draft, DraftError};
 use super::super::mutant::Mutant;
@@ -17,13 +18,14 @@ use crate::storage::state::View;
 use crate::values::partition::Slice;
 use std::sync::Arc;
 
-/// All partitions of a service, as the replicas on one host show them.
+/// All partitions of a service, as published by the replicas on one host.
 pub struct Siblings {
-    /// None where a replica shows nothing yet.
+    /// `None` for a replica that has not published a state yet.
     shown: Vec<Option<Shown>>,
-    /// Among so many partitions the slices are to be divided. Moves that are under way end whatever this says.
+    /// The number of partitions to distribute the slices over. Moves in progress finish regardless
+    /// of this value.
     count: u32,
-    /// What one entry copies, about.
+    /// Approximate bytes copied per entry.
     step_bytes: usize,
 }
 
@@ -32,17 +34,17 @@ struct Shown {
     records: Vec<Record>,
 }
 
-/// What a partition does next about a slice.
+/// A partition's next step for a slice.
 enum Move<'a> {
     Give(u32),
     TakeOver(&'a Shown),
     Copy(&'a Shown),
-    /// And is in this stage then.
+    /// Deletes the slice, which then enters the given stage.
     Delete(Stage),
 }
 
 impl Siblings {
-    /// See the fields.
+    /// Reads the slice records from each partition's snapshot.
     ///
     /// # Errors
     /// A state cannot be read.
@@ -65,7 +67,7 @@ impl Siblings {
         })
     }
 
-    /// Whether the slices are divided among all partitions, and nothing is left of them elsewhere.
+    /// Whether the slices are distributed over all partitions, with no leftover copies.
     #[must_use]
     pub fn are_settled(&self) -> bool {
         let all = self.len();
@@ -77,7 +79,8 @@ impl Siblings {
         })
     }
 
-    /// Drafts the next entry of `partition`, whose newest state is `view`. False if it has nothing to do.
+    /// Drafts the next entry of `partition`, whose newest state is `view`. Returns false if there
+    /// is nothing to do.
     pub(in crate::replica) fn step(
         &self,
         (partition, view): (u32, &View),
@@ -89,7 +92,7 @@ impl Siblings {
             Some((self.next(partition, slice, record.stage)?, slice, record))
         };
         let mut moves: Vec<_> = records.filter_map(next).collect();
-        // Calls wait for these.
+        // Takeovers go first, because calls are waiting for them.
         moves.sort_by_key(|(next, ..)| !matches!(next, Move::TakeOver(_)));
         let (has_moves, mut budget) = (!moves.is_empty(), Budget::new(self.step_bytes));
         for (next, slice, mut record) in moves {
@@ -104,7 +107,8 @@ impl Siblings {
                     record.form = given.form;
                     draft.meta.time_ms = draft.meta.time_ms.max(giver.snapshot.meta.time_ms);
                     let kinds = match (given.stage, mutant) {
-                        // Only after `group recover` lost the takeover: this copy is the best that is left.
+                        // Happens only if `group recover` lost the takeover. This copy is the best
+                        // that remains.
                         (Stage::Gone(_), _) | (_, Some(Mutant::TrustCopy)) => mirror::NOTHING,
                         (_, Some(Mutant::LeaveSessions)) => mirror::DELETED,
                         (_, _) => mirror::ALL,
@@ -113,7 +117,8 @@ impl Siblings {
                 }
                 Move::Delete(then) => (None, mirror::DELETED, then),
             };
-            // Only the giver notes how far it has deleted: the cursor of a copy says how far that got.
+            // Only the former owner tracks its deletion progress. The cursor of a copy tracks the
+            // copying instead.
             let begins_anew = then == Stage::Absent;
             let cursor = if begins_anew { &[] } else { &record.cursor[..] };
             let mirror = Mirror {
@@ -147,7 +152,8 @@ impl Siblings {
         }
     }
 
-    /// Follows a slice from the first partition on, for one that never owned it.
+    /// Traces a slice's moves from the first partition, on behalf of a partition that never owned
+    /// it.
     fn fetch(&self, own: u32, slice: Slice, stage: Stage) -> Option<Move<'_>> {
         let mut partition = 0;
         loop {
@@ -156,7 +162,7 @@ impl Siblings {
             match there.successor() {
                 Some(to) if to == own => return Some(Move::TakeOver(shown)),
                 Some(to) if (partition + 1..own).contains(&to) => partition = to,
-                // The number was raised again, and a later partition was quicker.
+                // The partition count was raised again, and a later partition got the slice first.
                 Some(_) => return (stage != Stage::Absent).then_some(Move::Delete(Stage::Absent)),
                 None => {
                     let wants = slice.home(self.count) == own && stage != Stage::Ready;

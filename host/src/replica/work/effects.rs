@@ -1,34 +1,34 @@
-//! What a call leaves behind when it succeeds.
+//! The effects of a successful call.
 
 use super::super::entry::Write;
 use bytes::Bytes;
 
-/// A timer to be set.
+/// A timer to set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alarm {
-    /// When it goes off, in the group's time.
+    /// The group time at which the timer fires.
     pub due_ms: u64,
-    /// For its handler.
+    /// Passed to the timer handler.
     pub payload: Bytes,
 }
 
-/// A message to be sent.
+/// An outbox message to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
-    /// The service that is called.
+    /// The service to call.
     pub service: String,
-    /// Its interface, by compatible version.
+    /// The interface, identified by compatible version.
     pub interface: String,
     /// The function.
     pub function: String,
     /// A JSON array of the arguments.
     pub arguments: String,
-    /// For the handler of the answer.
+    /// Passed to the reply handler.
     pub tag: String,
 }
 
 impl Message {
-    /// Bytes it takes, about; in an entry no more than this.
+    /// Returns the approximate size, which is an upper bound on the size in an entry.
     #[must_use]
     pub fn bytes(&self) -> usize {
         32 + self.service.len()
@@ -39,18 +39,18 @@ impl Message {
     }
 }
 
-/// What a call changes.
+/// A call's changes.
 #[derive(Debug, Default)]
 pub struct Effects {
-    /// Writes of the service's own keys, each once.
+    /// Writes to the service's own keys, with each key at most once.
     pub writes: Vec<Write>,
-    /// What the service's own keys take then.
+    /// The size of the service's own data after the writes.
     pub data_bytes: u64,
-    /// Timers set, and cancelled where there is none.
+    /// Timers to set. `None` cancels the timer.
     pub timers: Vec<(String, Option<Alarm>)>,
-    /// Messages to be sent, in their order.
+    /// Messages to send, in order.
     pub messages: Vec<Message>,
-    /// The form that the state gets, if the call has migrated it.
+    /// The new form of the state, if the call migrated it.
     pub form: Option<u64>,
 }
 

@@ -14,7 +14,7 @@ fn work(pairs: &[(&str, &str)], data_bytes_max: u64, access: Access) -> Work {
         )
     };
     view.apply(pairs.iter().map(pair));
-    // What is not the service's own is beside it, and must never be seen.
+    // Keys outside the service's own prefix must never be visible.
     view.apply([
         (Bytes::from_static(b"m"), Some(Bytes::new())),
         (Bytes::from_static(b"a"), Some(Bytes::new())),
@@ -101,7 +101,7 @@ fn what_does_not_fit_into_an_entry_is_refused_at_once() {
     let mut work = work(&[], u64::MAX, Access::Write);
     let half = vec![0; ENTRY_BYTES_MAX / 2];
     work.set(b"a", half.clone()).expect("half fits");
-    // Written again, it still counts once.
+    // An overwritten key still counts once.
     work.set(b"a", half.clone())
         .expect("it takes its own place");
     assert!(matches!(

@@ -1,4 +1,5 @@
-//! Where commands go, and a router on a host whose replica does what the test says; the other hosts cannot be reached.
+//! Tests of command routing, using a router whose local replica is scripted by the test. The other
+//! hosts are unreachable.
 
 use super::*;
 use crate::call::dispatch::{Dispatch, ServiceId};
@@ -64,7 +65,7 @@ fn where_there_is_no_replica_any_host_that_has_one_may_know() {
     assert_eq!(choose(None, &[GAMMA, BETA]), Target::Nobody);
 }
 
-/// A service whose function takes a number; the group of its replica here is the test's.
+/// A service whose function takes an integer. The test plays the part of its local replica.
 struct Scene {
     router: Arc<Router>,
     standing: watch::Sender<Standing>,
@@ -120,7 +121,7 @@ fn standing(term: u64, role: Role, leader: Option<&str>) -> Standing {
 }
 
 impl Scene {
-    /// `name` is that of the test.
+    /// `name` is the test's name.
     fn new(name: &str, file: &str) -> Self {
         let os = Os::real();
         let config = Config::parse(Path::new("test.toml"), file).expect("a good file");
@@ -202,7 +203,7 @@ impl Scene {
         })
     }
 
-    /// The next command that reaches the replica here.
+    /// Waits for the next command that reaches the local replica.
     async fn command(&mut self) -> Command {
         match self.requests.recv().await {
             Some(Request::Command(command)) => command,
@@ -284,7 +285,7 @@ fn without_a_leader_a_command_ends_at_its_deadline_and_was_not_executed() {
         assert!(!was_maybe_executed(
             scene.call(SOON, Reach::Cluster, None).await
         ));
-        // One that is known, and cannot be reached.
+        // The leader is known but unreachable.
         scene
             .standing
             .send_replace(standing(4, Role::Follower, Some("beta")));
@@ -307,7 +308,7 @@ fn a_command_whose_slice_moves_does_not_blame_the_leader() {
             .send_replace(standing(1, Role::Leader, Some("alpha")));
         let calling = task::spawn(scene.call(SOON, Reach::Cluster, None));
         let command = scene.command().await;
-        // No second attempt is made, so the deadline ends while the call waits.
+        // No second attempt is made, so the deadline expires while the call waits.
         scene.standing.send_modify(|it| it.serves = false);
         let moved = CallError::Redirected { to: "alpha".into() };
         command.reply.send(Err(moved)).expect("somebody waits");
@@ -330,7 +331,7 @@ fn a_command_goes_on_as_soon_as_there_is_a_leader_again() {
             .standing
             .send_replace(standing(1, Role::Leader, Some("alpha")));
         let command = scene.command().await;
-        // Nothing was executed, and somebody else leads who is not there.
+        // Nothing was executed, and the new leader is unreachable.
         scene
             .standing
             .send_replace(standing(2, Role::Follower, Some("beta")));
@@ -373,7 +374,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         command.reply.send(Ok(Vec::new())).expect("somebody waits");
         assert!(calling.await.expect("no panic").is_ok());
 
-        // A refusal of the second attempt says nothing about the first.
+        // A refusal of the second attempt implies nothing about the first.
         let calling = task::spawn(scene.call(LONG, Reach::Cluster, Some("key")));
         for maybe_executed in [true, false] {
             let refusal = Err(unavailable(maybe_executed));
@@ -382,7 +383,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         }
         assert!(was_maybe_executed(calling.await.expect("no panic")));
 
-        // The last word is that it may have been, even if nobody was there afterwards.
+        // The final error is "maybe executed", even if there was no leader afterwards.
         let calling = task::spawn(scene.call(SOON, Reach::Cluster, Some("key")));
         let command = scene.command().await;
         scene

@@ -1,4 +1,4 @@
-//! Reads the body of a request: never more than the callee takes, and never more at once than the host has room for.
+//! Reads request bodies within the callee's size limit and the host's total memory budget.
 
 use super::error::ApiError;
 use crate::call::call_error::CallError;
@@ -8,13 +8,13 @@ use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// Bytes of all bodies being read on this host. Twice the largest that one service can be configured to take, so that one such
-/// call never has to wait for room; clients that send much and slowly cannot take more memory than this.
+/// Total bytes of all bodies being read on this host. This is twice the largest configurable body,
+/// so one such call always fits. It also caps the memory that large, slow uploads can hold.
 const ROOM_BYTES: usize = 512 << 20;
-/// When a request that found no room may come again: by then others have been read.
+/// The retry delay when the budget is exhausted. Other bodies should have been read by then.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// Room for the bodies that are being read.
+/// The memory budget for bodies being read.
 pub struct Room {
     free: AtomicUsize,
 }
@@ -27,7 +27,7 @@ impl Default for Room {
     }
 }
 
-/// A whole body, and the room it takes until it is dropped.
+/// A complete body, which holds its share of the budget until dropped.
 pub struct Read<'a> {
     bytes: Vec<u8>,
     first: Bytes,
@@ -72,11 +72,12 @@ impl Deref for Read<'_> {
     }
 }
 
-/// Reads `body`, which may have `limit` bytes by the limits of `service`.
+/// Reads `body`, which `service` limits to `limit` bytes.
 ///
 /// # Errors
-/// [`ApiError::TooLarge`], before anything is read if the request says its length. [`CallError::Overloaded`]: no room.
-/// [`ApiError::Malformed`]: the client broke off.
+/// - [`ApiError::TooLarge`], before anything is read if the request declares its length.
+/// - [`CallError::Overloaded`] if the budget is exhausted.
+/// - [`ApiError::Malformed`] if the client aborted the request.
 pub async fn read<'a, B>(
     mut body: B,
     limit: usize,
@@ -103,7 +104,7 @@ where
     while let Some(frame) = body.frame().await {
         let frame = frame
             .map_err(|error| ApiError::Malformed(format!("the body cannot be read: {error}")))?;
-        // Trailers say nothing that is of interest here.
+        // Trailers are ignored.
         let Ok(chunk) = frame.into_data() else {
             continue;
         };
@@ -117,7 +118,8 @@ where
             }
             .into());
         }
-        // Most bodies are one chunk, which is used as it came. Of several each is copied: a small one may keep a large buffer.
+        // Most bodies are a single chunk, which is used without copying. Multiple chunks are
+        // copied, because a small chunk may pin a large buffer.
         if read.first.is_empty() && read.bytes.is_empty() {
             read.first = chunk;
         } else {
@@ -140,7 +142,7 @@ mod tests {
     use std::pin::Pin;
     use std::task::{Context, Poll};
 
-    /// A body in these chunks, of a length that it does not say. Nothing may be read after `None`.
+    /// A chunked body of undeclared length. It must not be polled after `None`.
     struct Chunks(VecDeque<Option<&'static str>>);
 
     impl Chunks {
@@ -165,7 +167,7 @@ mod tests {
         }
     }
 
-    /// A body that says how long it is and must not be read.
+    /// A body that declares its length and must not be read.
     struct Announced(u64);
 
     impl Body for Announced {

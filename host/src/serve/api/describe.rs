@@ -1,4 +1,4 @@
-//! What the endpoint says of itself and of what can be called.
+//! Describes the endpoint and the callable functions.
 
 use super::find::Found;
 use crate::config::{API, Config, HostName};
@@ -6,7 +6,7 @@ use crate::services::{FunctionType, Services, Slot};
 use crate::values::codec::MessageType;
 use serde_json::{Value, json};
 
-/// What this is, for somebody who opens the address.
+/// Describes the endpoint, for a user who opens its address.
 pub fn about(config: &Config, host: &HostName) -> Value {
     json!({
         "program": "bookshop-host",
@@ -21,7 +21,7 @@ pub fn about(config: &Config, host: &HostName) -> Value {
     })
 }
 
-/// Every function that programs outside may call, by service in the order of the configuration.
+/// Lists every function that external clients may call, by service in configuration order.
 pub fn functions(services: &Services) -> Value {
     let mut functions = Vec::new();
     let callable = |slot: &&Slot| {
@@ -42,7 +42,7 @@ pub fn functions(services: &Services) -> Value {
     json!({ "functions": functions })
 }
 
-/// One function and its types.
+/// Describes one function and its types.
 pub fn types(found: &Found<'_>) -> Value {
     let function = &found.function;
     json!({
@@ -55,12 +55,13 @@ pub fn types(found: &Found<'_>) -> Value {
     })
 }
 
-/// What a writer or reader of binary values has to know.
+/// Returns the type information needed to encode or decode binary values.
 fn message(ty: &MessageType) -> Value {
     json!({ "hash": ty.hash().to_string(), "parts": ty.parts() })
 }
 
-/// The function as WIT would declare it, with the structure of its types in place of their names, which compiled code no longer has.
+/// Formats the function as a WIT declaration. Types are shown structurally, because compiled code
+/// no longer has their names.
 pub fn signature(function: &FunctionType) -> String {
     let parameters: Vec<String> = function
         .types

@@ -1,4 +1,4 @@
-//! Why a request to the endpoint has no result, and the answer that says so.
+//! API errors and their HTTP responses.
 
 use crate::call::call_error::{CallError, wire};
 use crate::serve::origin::OriginError;
@@ -7,16 +7,17 @@ use http::{HeaderValue, Response, StatusCode, header};
 use http_body_util::Full;
 use serde_json::{Value, json};
 
-/// A request that has no result. All but [`ApiError::Call`] are about the request itself: nothing was called.
+/// A failed request. Every variant except [`ApiError::Call`] concerns the request itself, and means
+/// that nothing was called.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ApiError {
-    /// It cannot be read: 400.
+    /// The request cannot be parsed: 400.
     #[error("{0}")]
     Malformed(String),
-    /// What it names is not one thing: 400.
+    /// The name matches more than one function: 400.
     #[error("{0}")]
     Ambiguous(String),
-    /// It comes from a page in a browser: 403.
+    /// The request comes from a web page: 403.
     #[error(transparent)]
     Origin(#[from] OriginError),
     /// There is no such path: 404.
@@ -24,30 +25,30 @@ pub enum ApiError {
         "there is no {path}; there are POST /call/{{interface or service}}/{{function}}, GET /types/{{interface or service}}/{{function}}, GET /functions and GET /"
     )]
     NoSuchPath {
-        /// What was asked for.
+        /// The requested path.
         path: String,
     },
-    /// The path is served by another method: 405.
+    /// The path requires another method: 405.
     #[error("this path takes {allowed} only")]
     WrongMethod {
-        /// The method that it takes.
+        /// The allowed method.
         allowed: &'static str,
     },
-    /// Its body is larger than the service takes: 413.
+    /// The body exceeds the service's limit: 413.
     #[error("the body may have {limit} bytes, by limits.arguments of {service}")]
     TooLarge {
         /// The callee.
         service: String,
-        /// The most that is read.
+        /// The maximum body size.
         limit: usize,
     },
-    /// The call failed: the status is that of the failure.
+    /// The call failed. The status depends on the failure.
     #[error(transparent)]
     Call(#[from] CallError),
 }
 
 impl ApiError {
-    /// The status of the answer.
+    /// Returns the response status.
     #[must_use]
     pub fn status(&self) -> StatusCode {
         match self {
@@ -60,7 +61,7 @@ impl ApiError {
         }
     }
 
-    /// `{"code": …, "message": …}` with what else the case has.
+    /// Returns `{"code": …, "message": …}`, plus any fields specific to the error.
     #[must_use]
     pub fn to_json(&self) -> Value {
         let code = match self {
@@ -75,7 +76,7 @@ impl ApiError {
         json!({ "code": code, "message": self.to_string() })
     }
 
-    /// The answer, the same for all forms of arguments.
+    /// Builds the response, which is the same for all argument encodings.
     #[must_use]
     pub fn response(&self) -> Response<Full<Bytes>> {
         let body = json!({ "error": self.to_json() }).to_string();

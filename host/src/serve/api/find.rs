@@ -1,4 +1,4 @@
-//! Which function of which service a path means.
+//! Resolves a path to a service and a function.
 
 use super::error::ApiError;
 use crate::call::call_error::CallError;
@@ -6,16 +6,16 @@ use crate::services::{FunctionType, Services, Slot, not_running};
 use crate::values::interface;
 use std::sync::Arc;
 
-/// A function that can be called.
+/// A callable function.
 pub struct Found<'a> {
-    /// Its service.
+    /// The function's service.
     pub slot: &'a Slot,
-    /// Its name and type.
+    /// The function's name and type.
     pub function: Arc<FunctionType>,
 }
 
 impl Found<'_> {
-    /// The failure of a caller that uses the function wrongly.
+    /// Builds the error for an incorrect use of the function.
     pub fn incompatible(&self, message: String) -> ApiError {
         CallError::Incompatible {
             service: self.slot.service.name.to_string(),
@@ -25,11 +25,12 @@ impl Found<'_> {
     }
 }
 
-/// The function of the service `target`, or of the interface `target`, whose version may be left out. The service need not run here.
+/// Finds `function` in the service or interface named `target`. An interface's version may be
+/// omitted. The service need not run on this host.
 ///
 /// # Errors
-/// [`CallError::NotFound`] with what there is instead, [`CallError::Unavailable`] if the service could not be loaded,
-/// [`ApiError::Ambiguous`] with what to write.
+/// [`CallError::NotFound`] with the available alternatives, [`CallError::Unavailable`] if the
+/// service could not be loaded, or [`ApiError::Ambiguous`] with the names to choose from.
 pub fn find<'a>(
     services: &'a Services,
     target: &str,
@@ -86,7 +87,7 @@ fn of_interface<'a>(
             .map(|known| known.name.interface.as_str())
             .filter(|name| fits(name))
             .collect();
-        // Functions come in the order of their names, those of one interface together.
+        // Functions are sorted by name, so those of one interface are adjacent.
         interfaces.dedup();
         candidates.extend(
             interfaces
@@ -140,7 +141,8 @@ fn no_such_target(services: &Services, target: &str) -> ApiError {
     .into()
 }
 
-/// One interface of several services is told apart by their names, several versions in one service by the version.
+/// Builds an ambiguity error. It suggests service names if several services export the interface,
+/// or versions if one service exports several.
 fn several(candidates: &[(&Slot, String)], target: &str, function: &str) -> ApiError {
     let is_one_service = candidates
         .windows(2)

@@ -1,4 +1,4 @@
-//! The forms in which arguments come and results go, by the `Content-Type` of the request.
+//! The encodings of arguments and results, selected by the request's `Content-Type`.
 //!
 //! | `Content-Type` | arguments | results |
 //! |---|---|---|
@@ -6,7 +6,7 @@
 //! | [`WAVE`] | `{"arguments": ["WAVE text", …]}` | `{"results": [{"wave": …, "json": …}]}` |
 //! | [`VALUES`] | the component model's binary value format, with the header [`TYPE_HEADER`](crate::client::TYPE_HEADER) | the same |
 //!
-//! Errors are JSON in all of them.
+//! Errors are always JSON.
 
 use super::error::ApiError;
 use super::find::Found;
@@ -24,27 +24,31 @@ mod text;
 mod values;
 mod wave;
 
-/// A text may be this many times as large as `limits.arguments`, which counts values: `255, ` and `\u001f` are the longest ways to
-/// write one byte, and most take more than one character. The values themselves are counted again when they are called with.
+/// A JSON or WAVE body may be this many times larger than `limits.arguments`, which measures
+/// values. `255, ` and `\u001f` are the longest encodings of one byte, and most bytes take more
+/// than one character. The decoded values are measured again at the call.
 const TEXT_BYTES_PER_BYTE: usize = 8;
-/// The same for values: a number may take half as many bytes again as it counts, and a case of a variant with many a byte more.
+/// The same factor for binary values. An integer may encode to 1.5 times its measured size, and a
+/// case of a large variant may need an extra byte.
 const VALUE_BYTES_PER_BYTE: usize = 2;
-/// What some editors and systems begin a text with; a reader of JSON may pass over it (RFC 8259, section 8.1).
+/// Some editors and systems put this at the start of text. A JSON parser may ignore it (RFC 8259,
+/// section 8.1).
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
-/// How arguments are written.
+/// The encoding of arguments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// JSON of the values.
+    /// Values as JSON.
     Json,
-    /// WAVE texts in JSON.
+    /// WAVE strings in JSON.
     Wave,
     /// Binary values.
     Values,
 }
 
 impl Form {
-    /// The form of a request. What does not say one of ours is JSON: `curl -d` calls everything a web form.
+    /// Returns the encoding of a request. Unknown types are treated as JSON, because `curl -d`
+    /// labels everything as a web form.
     pub fn of(headers: &HeaderMap) -> Self {
         let media = headers
             .get(header::CONTENT_TYPE)
@@ -61,7 +65,7 @@ impl Form {
         }
     }
 
-    /// The most bytes that arguments of `arguments_bytes_max` can take in this form.
+    /// Returns the maximum encoded size of arguments that measure `arguments_bytes_max`.
     pub fn body_bytes_max(self, arguments_bytes_max: u64) -> usize {
         let bytes = usize::try_from(arguments_bytes_max).unwrap_or(usize::MAX);
         match self {
@@ -70,10 +74,11 @@ impl Form {
         }
     }
 
-    /// The arguments in `body`.
+    /// Decodes the arguments in `body`.
     ///
     /// # Errors
-    /// [`ApiError::Malformed`], with the place; [`CallError::Incompatible`](crate::call::call_error::CallError::Incompatible) with the
+    /// [`ApiError::Malformed`] with the position, or
+    /// [`CallError::Incompatible`](crate::call::call_error::CallError::Incompatible) with the
     /// parameter and its type.
     pub fn arguments(
         self,
@@ -89,10 +94,10 @@ impl Form {
         }
     }
 
-    /// The answer with these results.
+    /// Builds the response for `results`.
     ///
     /// # Errors
-    /// The results cannot be written in this form.
+    /// The results cannot be represented in this encoding.
     pub fn response(
         self,
         found: &Found<'_>,
@@ -106,7 +111,7 @@ impl Form {
     }
 }
 
-/// An answer of 200 with a JSON value.
+/// Builds a 200 response with a JSON body.
 pub fn json_response(value: &impl Serialize) -> Response<Full<Bytes>> {
     let text =
         serde_json::to_vec(value).expect("names in JSON are texts, and nothing else can fail");
@@ -118,7 +123,7 @@ pub fn json_response(value: &impl Serialize) -> Response<Full<Bytes>> {
     response
 }
 
-/// The number of arguments is wrong.
+/// Builds the error for a wrong number of arguments.
 fn wrong_count(found: &Found<'_>, given: usize) -> ApiError {
     let parameters: Vec<String> = found
         .function
@@ -139,7 +144,7 @@ fn short(ty: &Type) -> String {
     shortened(shape.map_or_else(|error| error.to_string(), |shape| shape.to_string()))
 }
 
-/// The beginning of a type: a large record in full would hide what is wrong.
+/// Truncates a type, because a large record shown in full would obscure the error.
 fn shortened(text: String) -> String {
     const CHARACTERS_MAX: usize = 120;
     match text.char_indices().nth(CHARACTERS_MAX) {

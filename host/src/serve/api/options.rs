@@ -1,4 +1,4 @@
-//! What the headers of a call say about it.
+//! Call options in request headers.
 
 use super::error::ApiError;
 use crate::call::envelope::{CONSISTENCY_HEADER, IDEMPOTENCY_KEY_BYTES_MAX, STALE};
@@ -7,23 +7,24 @@ use http::HeaderMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The headers of a call, read.
+/// The parsed options of a call.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// How long the answer may take. The service's own limit bounds it.
+    /// The call's timeout, capped by the service's own limit.
     pub timeout: Option<Duration>,
     /// Calls with equal keys have one effect.
     pub idempotency_key: Option<Arc<str>>,
-    /// Whether a query may be answered from a state that is a little older than the call.
+    /// Whether a query may read slightly stale state.
     pub is_stale_ok: bool,
 }
 
 impl Options {
-    /// Reads the headers.
+    /// Parses the headers.
     ///
     /// # Errors
-    /// [`ApiError::Malformed`]: a timeout that is no number, or a key that is too long to be kept. To ignore either would
-    /// promise something that is then not done. The same goes for a consistency that there is not.
+    /// [`ApiError::Malformed`] for a non-numeric timeout, a key that is too long to store, or an
+    /// unknown consistency level. Ignoring any of them would silently drop a guarantee that the
+    /// caller expects.
     pub fn read(headers: &HeaderMap) -> Result<Self, ApiError> {
         let mut options = Self::default();
         if let Some(value) = headers.get(TIMEOUT_HEADER) {

@@ -1,8 +1,8 @@
-//! What a path of the endpoint asks for.
+//! Parses API paths.
 
 use super::error::ApiError;
 
-/// Longest path that is repeated in an answer.
+/// Maximum length of a path echoed in a response.
 const SHOWN_CHARACTERS_MAX: usize = 100;
 
 /// A path, with its names decoded.
@@ -16,23 +16,24 @@ pub enum Path {
     Types {
         /// An interface or a service.
         target: String,
-        /// A function of it.
+        /// The function's name.
         function: String,
     },
     /// `/call/{target}/{function}`
     Call {
         /// An interface or a service.
         target: String,
-        /// A function of it.
+        /// The function's name.
         function: String,
     },
 }
 
 impl Path {
-    /// Reads a path. The target may contain slashes, as names of interfaces do; the function is what follows the last one.
+    /// Parses a path. The target may contain slashes, as interface names do. The function follows
+    /// the last slash.
     ///
     /// # Errors
-    /// [`ApiError::NoSuchPath`], and [`ApiError::Malformed`] for a bad percent-encoding.
+    /// [`ApiError::NoSuchPath`], or [`ApiError::Malformed`] for invalid percent-encoding.
     pub fn parse(path: &str) -> Result<Self, ApiError> {
         let unknown = || ApiError::NoSuchPath {
             path: path.chars().take(SHOWN_CHARACTERS_MAX).collect(),

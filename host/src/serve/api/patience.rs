@@ -1,4 +1,5 @@
-//! Ends connections that are of no use: whose other end is silent while nothing is under way, or does not read what it asked for.
+//! Idle and write timeouts. A connection is closed if its client is silent with no request in
+//! flight, or does not read its responses.
 
 use crate::os::Clock;
 use crate::os::clock::Sleep;
@@ -10,20 +11,21 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// A client may be silent this long between requests, and before the first. One that speaks HTTP/2 is pinged and answers.
+/// The idle timeout before and between requests. An HTTP/2 client stays active by responding to
+/// pings.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-/// What was written has to be taken within this time.
+/// The client must accept written data within this time.
 const STALL_MAX: Duration = Duration::from_secs(30);
 
-/// Requests under way on a connection.
+/// Counts the in-flight requests on a connection.
 #[derive(Clone, Default)]
 pub struct UnderWay(Arc<AtomicUsize>);
 
-/// One request under way, until it is dropped.
+/// Marks one request as in flight until dropped.
 pub struct Request(Arc<AtomicUsize>);
 
 impl UnderWay {
-    /// Counts one more.
+    /// Registers a new request.
     pub fn begin(&self) -> Request {
         self.0.fetch_add(1, Ordering::Relaxed);
         Request(Arc::clone(&self.0))
@@ -40,19 +42,20 @@ impl Drop for Request {
     }
 }
 
-/// A stream that fails with `TimedOut` once its other end has tried our patience.
+/// A stream that fails with `TimedOut` when its client is idle or stalled for too long.
 pub struct Patient<S> {
     stream: S,
     clock: Arc<dyn Clock>,
     under_way: UnderWay,
-    /// When something was last read. The timer is not set anew for each read; it looks at this when it goes off.
+    /// The time of the last read. The timer is not reset on each read, but checks this when it
+    /// fires.
     heard: Duration,
     silence: Sleep,
     stall: Option<Sleep>,
 }
 
 impl<S> Patient<S> {
-    /// Watches `stream`.
+    /// Wraps `stream`.
     pub fn new(stream: S, clock: Arc<dyn Clock>, under_way: UnderWay) -> Self {
         let heard = clock.monotonic();
         let silence = clock.sleep_until(heard.saturating_add(SILENCE_MAX));
@@ -81,7 +84,7 @@ impl<S> Patient<S> {
         }
     }
 
-    /// Passes on what became of a write, or its failure if it has been pending for too long.
+    /// Returns the result of a write, or a timeout error if it has been pending for too long.
     fn watch<T>(
         &mut self,
         context: &mut Context<'_>,
@@ -155,7 +158,8 @@ mod tests {
     use std::sync::Mutex;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
-    /// A clock that jumps to the end of every sleep at once, as tokio's paused one does when nothing else is to be done.
+    /// A clock that jumps to the end of every sleep, like tokio's paused clock when the runtime is
+    /// idle.
     #[derive(Default)]
     struct Jumping(Arc<Mutex<Duration>>);
 
@@ -171,7 +175,7 @@ mod tests {
         fn sleep_until(&self, moment: Duration) -> Sleep {
             let now = Arc::clone(&self.0);
             Box::pin(async move {
-                // Whatever is ready has its turn before time passes.
+                // Let ready tasks run before time advances.
                 crate::os::task::yield_now().await;
                 let mut now = now.lock().unwrap();
                 *now = moment.max(*now);

@@ -1,7 +1,7 @@
-//! The HTTP side of the endpoint: HTTP/1.1 and HTTP/2 on the same port, told apart by their first bytes.
+//! The API's HTTP server: HTTP/1.1 and HTTP/2 on one port, distinguished by the first bytes.
 //!
-//! Each serving thread has an [`Api`] of its own, and runs [`connection`] or [`secured`] for the connections it is given; a request never
-//! leaves that thread.
+//! Each serving thread has a dedicated [`Api`], and runs [`connection`] or [`secured`] for its
+//! connections. A request never leaves that thread.
 
 use super::patience::{Patient, UnderWay};
 use super::{Api, ApiError, Caller};
@@ -30,25 +30,26 @@ use tokio_rustls::TlsAcceptor;
 #[cfg(test)]
 mod tests;
 
-/// Requests under way on one connection; a client's further ones wait in the client.
+/// Maximum in-flight requests per connection. Further requests wait in the client.
 const STREAMS_MAX: u32 = 1024;
-/// A client has this long for its request line and headers, and may be silent this long between requests of HTTP/1.1.
+/// Timeout for the request line and headers, and the idle timeout between HTTP/1.1 requests.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
-/// A client has this long to say who it is.
+/// Timeout for the TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Bytes of request line and headers together.
+/// Maximum combined size of the request line and headers.
 const HEADER_BYTES_MAX: u32 = 64 << 10;
-/// How often a client that speaks HTTP/2 is asked whether it is still there, and how long it may take to say so.
+/// The interval and timeout of HTTP/2 keepalive pings.
 const PING_EVERY: Duration = Duration::from_secs(20);
 const PING_TIMEOUT: Duration = Duration::from_secs(20);
-/// Who refuses what is not the doing of a service.
+/// The name reported in refusals that no service caused.
 const HOST: &str = "host";
 
-/// Serves one connection over TLS: as [`connection`], of the caller that `name` reads in its certificates. `config` decides which
-/// certificates are accepted; one that `name` finds nobody in is refused like those.
+/// Serves one TLS connection like [`connection`], as the caller that `name` extracts from its
+/// certificates. `config` decides which certificates are accepted. A certificate for which `name`
+/// returns `None` is also refused.
 ///
 /// # Errors
-/// The handshake failed, in the words of the TLS library; nothing was served.
+/// The handshake failed, with the TLS library's message. Nothing was served.
 pub async fn secured<S>(
     api: Arc<Api>,
     stream: S,
@@ -74,7 +75,8 @@ where
     Ok(())
 }
 
-/// Serves one connection of `caller` until it ends, or until `stop` becomes true and its requests are answered.
+/// Serves one connection from `caller` until it closes, or until `stop` becomes true and its
+/// requests have completed.
 pub async fn connection<S>(
     api: Arc<Api>,
     stream: S,
@@ -83,7 +85,7 @@ pub async fn connection<S>(
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    // Ends what is left of the requests together with their connection.
+    // Aborts any remaining requests when the connection ends.
     let tasks = Tasks::default();
     let under_way = UnderWay::default();
     let stream = Patient::new(stream, Arc::clone(&api.os.clock), under_way.clone());
@@ -116,14 +118,15 @@ pub async fn connection<S>(
     tokio::pin!(connection);
     tokio::select! {
         biased;
-        // Errors here are clients that went away or spoke something else; there is nobody left to tell.
+        // An error here means that the client disconnected or used another protocol, so it cannot
+        // be reported to the client.
         _ = &mut connection => return,
         () = arrival.may_end(&mut stop, clock.as_ref()) => connection.as_mut().graceful_shutdown(),
     }
     let _ = connection.await;
 }
 
-/// Answers a request, unless too much of what its client asked for before was not read.
+/// Handles a request, unless the client has too many unread responses.
 async fn answer(
     api: &Api,
     request: Request<Incoming>,
@@ -145,7 +148,7 @@ async fn refusal(error: CallError, unread: &Unread) -> Response<Answer> {
     Response::from_parts(head, unread.refusal(whole(body).await))
 }
 
-/// The bytes of a body that is there.
+/// Returns the bytes of an in-memory body.
 async fn whole(body: Full<Bytes>) -> Bytes {
     body.collect()
         .await

@@ -1,6 +1,7 @@
-//! The body of an answer on its way to a customer, whose end frees the connection for the next request.
+//! The body of an outgoing response. Its end frees the connection for the next request.
 //!
-//! Server-sent events end when the host stops: they may go on for hours, and whoever reads them comes again by itself, to a host that stays.
+//! Server-sent event streams end when the host stops. They may run for hours, and their clients
+//! reconnect automatically to a host that is still up.
 
 use super::Visitor;
 use crate::os::Clock;
@@ -13,10 +14,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use tokio::sync::watch;
 
-/// What a body ends with before its own end.
+/// A future that ends a body early.
 type Stopped = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Whether the answer is one of server-sent events.
+/// Whether the response is a server-sent event stream.
 pub(super) fn is_event_stream(headers: &HeaderMap) -> bool {
     let value = headers
         .get(header::CONTENT_TYPE)
@@ -27,7 +28,8 @@ pub(super) fn is_event_stream(headers: &HeaderMap) -> bool {
     essence.trim().eq_ignore_ascii_case("text/event-stream")
 }
 
-/// Tells nginx to pass server-sent events on at once, unless the handler said otherwise. By default it holds them until a buffer is full.
+/// Makes nginx forward server-sent events immediately, unless the handler set the header itself. By
+/// default nginx holds them until a buffer is full.
 pub(super) fn disable_proxy_buffering(headers: &mut HeaderMap) {
     if is_event_stream(headers) {
         let entry = headers.entry("x-accel-buffering");
@@ -35,7 +37,7 @@ pub(super) fn disable_proxy_buffering(headers: &mut HeaderMap) {
     }
 }
 
-/// See the module.
+/// A response body that marks its connection idle when dropped.
 pub(super) struct Answer {
     body: Body,
     visitor: Arc<Visitor>,
@@ -44,7 +46,7 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    /// With `stopped` the body ends when that becomes true.
+    /// If `stopped` is given, the body ends when it becomes true.
     pub(super) fn new(
         body: Body,
         visitor: Arc<Visitor>,
@@ -53,7 +55,7 @@ impl Answer {
     ) -> Self {
         let stopped = stopped.map(|mut stopped| -> Stopped {
             Box::pin(async move {
-                // The end of the sender means the same as its word.
+                // A dropped sender also means stop.
                 let _ = stopped.wait_for(|stopped| *stopped).await;
             })
         });

@@ -1,4 +1,5 @@
-//! The idempotency key of an HTTP request's call, from which the keys of the handler's own calls derive.
+//! The idempotency key of an HTTP request's call, from which the keys of the handler's own calls
+//! derive.
 
 use crate::call::envelope::IDEMPOTENCY_KEY_BYTES_MAX;
 use crate::os::Entropy;
@@ -7,15 +8,17 @@ use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
 const HEADER: &str = "idempotency-key";
-/// Headers that identify the client. Two clients that choose the same key must not share answers.
+/// Headers that identify the client. Two clients that choose the same key must not share responses.
 const CREDENTIAL_HEADERS: [&str; 3] = ["authorization", "cookie", "x-api-key"];
 
-/// A service with `http.deduplicate` cannot use the client's key. Ignoring it would silently repeat the request's effects.
+/// A service with `http.deduplicate` cannot use the client's key. Ignoring it would silently repeat
+/// the request's effects.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("send one Idempotency-Key header with 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes, or none")]
 pub struct BadKey;
 
-/// A new key for each request that carries one. The handler decides what the client's key means; this key only lets hosts retry the handler's calls.
+/// Generates a new key for each request that carries one. The handler decides what the client's key
+/// means. This key only lets hosts retry the handler's calls.
 pub fn random(headers: &HeaderMap, entropy: &dyn Entropy) -> Option<Arc<str>> {
     let key = headers.get(HEADER)?;
     (key.len() <= IDEMPOTENCY_KEY_BYTES_MAX).then(|| {
@@ -25,7 +28,8 @@ pub fn random(headers: &HeaderMap, entropy: &dyn Entropy) -> Option<Arc<str>> {
     })
 }
 
-/// The same key on every host for requests with the same key, method, target and credentials.
+/// Derives a key that is the same on every host for requests with the same key, method, target and
+/// credentials.
 pub fn derived<B>(request: &Request<B>) -> Result<Option<Arc<str>>, BadKey> {
     let mut keys = request.headers().get_all(HEADER).iter();
     let Some(key) = keys.next() else {
@@ -35,7 +39,7 @@ pub fn derived<B>(request: &Request<B>) -> Result<Option<Arc<str>>, BadKey> {
         return Err(BadKey);
     }
     let mut hash = Sha256::new();
-    // Each field has its length first, so that no two requests hash the same bytes.
+    // Each field is length-prefixed, so that different requests never hash the same bytes.
     let mut add = |field: &[u8]| {
         hash.update((field.len() as u64).to_le_bytes());
         hash.update(field);

@@ -1,4 +1,5 @@
-//! The body of a customer's request: what is small is read before anybody is called, what is large goes on while its handler reads.
+//! Client request bodies. A small body is read completely before the handler is called. A large
+//! body is streamed to the handler.
 
 use super::stream::Course;
 use super::uploads::Upload;
@@ -14,36 +15,37 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-/// What is read first. A connection's buffers take about as much, and so does every form and every order.
+/// Bytes read before calling the handler. This is about the size of a connection's buffers, and
+/// covers typical forms and orders.
 const FIRST_BYTES: usize = 64 << 10;
 
-/// Why there is no request.
+/// The reason a request could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReadError {
-    /// The rest did not come in time.
+    /// The rest did not arrive in time.
     Late,
-    /// The client broke off.
+    /// The client aborted the request.
     Broken,
 }
 
-/// A body whose beginning is here.
+/// A body whose first bytes have been read.
 pub enum Begun {
-    /// All of it is.
+    /// The complete body.
     Whole(Body),
-    /// More is to come.
+    /// A body with more data to come.
     Large(Coming),
 }
 
-/// A body of which more is to come.
+/// A body that is still arriving.
 pub struct Coming {
     first: Option<Bytes>,
     rest: Incoming,
     course: Course,
-    /// The client's share of places that it takes.
+    /// This upload's share of the client's slots.
     upload: Option<Upload>,
 }
 
-/// Reads the beginning of `body` within `time`.
+/// Reads the start of `body` within `time`.
 ///
 /// # Errors
 /// See [`ReadError`].
@@ -58,7 +60,7 @@ pub async fn begin(
         let nothing = Empty::new().map_err(|never| match never {});
         return Ok(Begun::Whole(nothing.boxed_unsync()));
     }
-    // Who asks whether to send at all is answered by the handler: it may refuse by what the headers say.
+    // Leave `Expect` to the handler, which may refuse the request based on its headers.
     let asks = headers.contains_key(header::EXPECT);
     let is_large = body.size_hint().lower() > FIRST_BYTES as u64;
     let mut first = None;
@@ -82,7 +84,7 @@ pub async fn begin(
 /// The first bytes of a body.
 struct Beginning {
     bytes: Bytes,
-    /// What came after the last byte.
+    /// Trailers that followed the body.
     trailers: Option<HeaderMap>,
     is_whole: bool,
 }
@@ -101,7 +103,8 @@ impl Beginning {
 }
 
 async fn read(body: &mut Incoming) -> Result<Beginning, ReadError> {
-    // Most bodies are one piece, which is used as it came. Of several each is copied: a small one may keep a large buffer.
+    // Most bodies are a single chunk, which is used without copying. Multiple chunks are copied,
+    // because a small chunk may pin a large buffer.
     let (mut first, mut all, mut trailers) = (Bytes::new(), BytesMut::new(), None);
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|_broken| ReadError::Broken)?;
@@ -141,7 +144,7 @@ fn joined(first: Bytes, all: BytesMut) -> Bytes {
 }
 
 impl Coming {
-    /// Has `upload` count until no more comes.
+    /// Holds `upload` until the body ends.
     #[must_use]
     pub fn counted(mut self, upload: Upload) -> Self {
         self.upload = Some(upload);

@@ -1,11 +1,14 @@
-//! The bytes of one customer's connection, below HTTP: ends what takes too long, and closes so that a last answer arrives.
+//! The byte stream of one client connection, below HTTP. It enforces timeouts, and closes in a way
+//! that lets the last response arrive.
 //!
-//! - Between requests a customer may be silent for `cluster.idle-timeout`; one that has begun a head has [`HEAD_WITHIN`] for the rest of it.
-//! - What is written has to be taken within `limits.stall` of the service that answers.
-//! - A customer may close its sending side and wait for its answer. One that has left looks the same until it is sent something, so an answer
-//!   has to begin within [`ANSWER_AFTER_END`] then.
-//! - An answer may come before the end of its request. A connection that is closed with input unread is reset, and the customer loses the answer; so what
-//!   still comes is read and dropped for a while (RFC 9112, section 9.6).
+//! - A client may be idle between requests for `cluster.idle-timeout`. Once it starts a request
+//!   head, it has [`HEAD_WITHIN`] to finish it.
+//! - The client must accept written data within the responding service's `limits.stall`.
+//! - A client may half-close the connection and wait for its response. A disconnected client looks
+//!   the same until it is sent data, so the response must then start within [`ANSWER_AFTER_END`].
+//! - A response may precede the end of its request. Closing a connection with unread input resets
+//!   it, and the client loses the response. The remaining input is therefore read and discarded for
+//!   a while (RFC 9112, section 9.6).
 
 use crate::os::Clock;
 use crate::os::clock::Sleep;
@@ -19,41 +22,42 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Time from the first byte of a request to the end of its head.
 pub(super) const HEAD_WITHIN: Duration = Duration::from_secs(30);
-/// How long a customer that has closed its sending side is taken to be there without being sent anything.
+/// How long a half-closed client is assumed to be connected while nothing is sent to it.
 const ANSWER_AFTER_END: Duration = Duration::from_secs(5);
-/// How long a connection that is closed is read on, in all and without a byte; both are what other servers take.
+/// The total and idle time limits of a lingering close. Both match other servers.
 const LINGER_MAX: Duration = Duration::from_secs(30);
 const LINGER_SILENCE_MAX: Duration = Duration::from_secs(5);
-/// What is dropped at once.
+/// Bytes discarded per read.
 const DROPPED_BYTES: usize = 16 << 10;
 
-/// What HTTP knows of a connection and its bytes do not tell.
+/// The HTTP-level state of a connection, which its bytes alone do not reveal.
 #[derive(Clone)]
 pub struct Course(Arc<Mutex<State>>);
 
 struct State {
-    /// Requests that have begun.
+    /// Number of requests started.
     requests: u64,
     request: Request,
-    /// Whether nobody reads the rest of the last one. The connection ends with its answer then.
+    /// Whether the rest of the last request is left unread. The connection then closes after the
+    /// response.
     is_cut: bool,
-    /// Since when nothing is under way.
+    /// When the connection became idle.
     idle_since: Duration,
     stall: Duration,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Request {
-    /// Nothing is under way.
+    /// No request is in flight.
     None,
-    /// The rest of one is being read.
+    /// The request body is being read.
     Coming,
-    /// No more of one is read, and its answer is under way.
+    /// Reading has finished, and the response is in progress.
     Read,
 }
 
 impl Course {
-    /// A new connection. What is written on it has to be taken within `stall`.
+    /// Creates the state of a new connection, with `stall` as the write timeout.
     #[must_use]
     pub fn new(now: Duration, stall: Duration) -> Self {
         Self(Arc::new(Mutex::new(State {
@@ -69,7 +73,7 @@ impl Course {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A request began.
+    /// Records the start of a request.
     pub fn begins(&self, has_body: bool) {
         let mut state = self.lock();
         state.requests += 1;
@@ -80,12 +84,13 @@ impl Course {
         };
     }
 
-    /// What is written for it has to be taken within `stall`.
+    /// Sets the write timeout for the current request.
     pub fn set_stall(&self, stall: Duration) {
         self.lock().stall = stall;
     }
 
-    /// No more of the request is read: it is whole, or nobody wants the rest.
+    /// Records that reading has finished, because the request is complete or the rest is not
+    /// needed.
     pub fn is_read(&self, is_whole: bool) {
         let mut state = self.lock();
         if state.request == Request::Coming {
@@ -101,7 +106,7 @@ impl Course {
         state.request == Request::Read && !state.is_cut
     }
 
-    /// Its answer has left.
+    /// Records that the response has been sent.
     pub fn ends(&self, now: Duration) {
         let mut state = self.lock();
         state.is_cut |= state.request == Request::Coming;
@@ -110,24 +115,24 @@ impl Course {
     }
 }
 
-/// See the module.
+/// A client stream with timeouts and lingering close.
 pub struct Stream<S> {
     stream: S,
     clock: Arc<dyn Clock>,
     course: Course,
     idle_max: Duration,
-    /// When an incomplete head began, and how many requests had begun before it.
+    /// When an incomplete head started, and how many requests had started before it.
     head: Option<(Duration, u64)>,
-    /// Since when the customer has closed its sending side and was sent nothing.
+    /// The time of the client's half-close, or of the last write after it.
     ended: Option<Duration>,
-    /// Since when the connection is being closed, and when something came last.
+    /// When the lingering close started, and when data last arrived.
     closing: Option<(Duration, Duration)>,
     alarm: Option<(Duration, Sleep)>,
     stall: Option<Sleep>,
 }
 
 impl<S> Stream<S> {
-    /// Watches `stream`, whose customer may be silent for `idle_max` between requests.
+    /// Wraps `stream`, whose client may be idle for `idle_max` between requests.
     pub fn new(stream: S, clock: Arc<dyn Clock>, course: Course, idle_max: Duration) -> Self {
         Self {
             stream,
@@ -142,7 +147,7 @@ impl<S> Stream<S> {
         }
     }
 
-    /// When the customer has been silent for too long; `None` if it is not its turn.
+    /// Returns the read deadline, or `None` if the host is not waiting for the client.
     fn silence_ends(&self) -> Option<Duration> {
         if let Some((since, heard)) = self.closing {
             let silent = heard.saturating_add(LINGER_SILENCE_MAX);
@@ -161,7 +166,7 @@ impl<S> Stream<S> {
         }
     }
 
-    /// Resolves when the customer has been silent for too long.
+    /// Resolves when the read deadline has passed.
     fn poll_silence(&mut self, context: &mut Context<'_>) -> Poll<()> {
         loop {
             let Some(until) = self.silence_ends() else {
@@ -170,7 +175,7 @@ impl<S> Stream<S> {
             if until <= self.clock.monotonic() {
                 return Poll::Ready(());
             }
-            // One that goes off too early only has us look again.
+            // A timer that fires too early only causes another check.
             let alarm = match &mut self.alarm {
                 Some((at, alarm)) if *at <= until => alarm,
                 _ => {
@@ -183,7 +188,7 @@ impl<S> Stream<S> {
         }
     }
 
-    /// Passes on what became of a write, or its failure if it has been pending for too long.
+    /// Returns the result of a write, or a timeout error if it has been pending for too long.
     fn watch<T>(
         &mut self,
         context: &mut Context<'_>,
@@ -202,7 +207,7 @@ impl<S> Stream<S> {
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 
-    /// Whether bytes may still come that nobody will read.
+    /// Whether more input may arrive that will not be read.
     fn has_unread(&self) -> bool {
         let state = self.course.lock();
         let is_head_unfinished = self
@@ -213,7 +218,7 @@ impl<S> Stream<S> {
 }
 
 impl<S: AsyncRead + Unpin> Stream<S> {
-    /// Reads and drops what is there. Resolves at the end of the input.
+    /// Reads and discards available input. Resolves at EOF.
     fn poll_drop_input(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let mut bytes = [MaybeUninit::uninit(); DROPPED_BYTES];
         loop {
@@ -268,8 +273,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for Stream<S> {
         }
         ready!(this.poll_silence(context));
         Poll::Ready(match request {
-            // The end came before that of the request: HTTP knows what that means. Before this time the request may have been whole, and nobody had
-            // looked at its last piece yet.
+            // EOF came before the end of the request, and the HTTP layer handles that. Until this
+            // timeout, the request may have been complete with its last chunk not yet processed.
             Request::Coming => Ok(()),
             Request::Read | Request::None => Err(io::ErrorKind::TimedOut.into()),
         })
@@ -283,7 +288,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Stream<S> {
         written: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if written.is_pending() && self.ended.is_none() && self.course.lock().is_cut {
-            // The customer may want to send everything before it reads anything.
+            // The client may send its whole request before it reads anything.
             let _ = self.poll_drop_input(context);
         }
         self.watch(context, written)

@@ -1,28 +1,30 @@
-//! Whom a request is sent to, how long its head is, and which of its headers are for this host alone (RFC 9112, section 3.2; RFC 9110, section 7.6.1).
+//! Validates a request's target host and head size, and removes hop-by-hop headers (RFC 9112,
+//! section 3.2; RFC 9110, section 7.6.1).
 //!
-//! Whatever is wrong with that is the client's mistake, and is said before anything is called.
+//! Any problem here is a client error, and is reported before a service is called.
 
 use http::uri::Authority;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Version, header};
 
-/// Why a request is not served.
+/// The reason a request is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
-    /// HTTP/1.1 wants one.
+    /// HTTP/1.1 requires a `Host` header.
     #[error("the request has no Host header")]
     Missing,
-    /// Nobody can know which one is meant.
+    /// Multiple `Host` headers are ambiguous.
     #[error("the request has more than one Host header")]
     Doubled,
-    /// It is no name or address with an optional port.
+    /// The value is not a name or address with an optional port.
     #[error("the Host header is not a host with an optional port")]
     Invalid,
 }
 
-/// Clients of HTTP/1.0 need not say whom they mean, and the component's interface has no way to leave it out.
+/// The default host. HTTP/1.0 clients may omit it, but the component's interface requires one.
 const UNNAMED: HeaderValue = HeaderValue::from_static("localhost");
 
-/// Checks whom `request` is for, says so in its `Host` whatever the form of its target, and removes the headers that end here.
+/// Validates the target host of `request`, writes it to `Host` regardless of the target's form, and
+/// removes hop-by-hop headers.
 ///
 /// # Errors
 /// See [`TargetError`].
@@ -33,12 +35,12 @@ pub fn settle<B>(request: &mut Request<B>) -> Result<(), TargetError> {
         (None, _) if is_old => UNNAMED,
         (None, _) => return Err(TargetError::Missing),
         (Some(_), Some(_)) => return Err(TargetError::Doubled),
-        // What a client sends whose address has no name (RFC 9112, section 3.2).
+        // A client sends an empty value if its target URI has no authority (RFC 9112, section 3.2).
         (Some(host), None) if host.is_empty() => UNNAMED,
         (Some(host), None) if is_valid(host) => host.clone(),
         (Some(_), None) => return Err(TargetError::Invalid),
     };
-    // A target that names a host itself counts, and not the header.
+    // A host in the request target overrides the header.
     let named = request.uri().authority().map(Authority::as_str);
     let host = match named.map(HeaderValue::from_str) {
         Some(Ok(named)) if is_valid(&named) => named,
@@ -51,7 +53,7 @@ pub fn settle<B>(request: &mut Request<B>) -> Result<(), TargetError> {
     Ok(())
 }
 
-/// Bytes of request line and headers, as they came but for the spaces between them.
+/// Returns the size of the request line and headers as received, ignoring optional whitespace.
 #[must_use]
 pub fn head_bytes<B>(request: &Request<B>) -> usize {
     let target = request.uri().path_and_query();
@@ -73,7 +75,7 @@ fn is_valid(host: &HeaderValue) -> bool {
     !text.contains('@') && !authority.host().is_empty() && port.is_none_or(is_port)
 }
 
-/// Removes what `Connection` names: it is for whoever the connection goes to, which is this host.
+/// Removes the headers listed in `Connection`, which are meant only for this host.
 fn remove_own(headers: &mut HeaderMap) {
     let named: Vec<HeaderName> = headers
         .get_all(header::CONNECTION)
@@ -83,7 +85,7 @@ fn remove_own(headers: &mut HeaderMap) {
         .filter_map(|name| name.trim().parse().ok())
         .collect();
     for name in named {
-        // These belong to the message, whatever a client says; without them it would be another one.
+        // These are essential to the message, so a client cannot declare them hop-by-hop.
         if ![header::HOST, header::CONTENT_LENGTH].contains(&name) {
             headers.remove(name);
         }

@@ -1,23 +1,23 @@
-//! How many of a service's places one address may take with requests that are still coming.
+//! Limits how many of a service's slots one address may hold with uploads in progress.
 //!
-//! Small requests are read before they take a place, so this is about large ones. A load balancer has one address for many customers: it gets as much as
-//! anybody, which is half.
+//! Small requests are read before they take a slot, so this applies only to large ones. A load
+//! balancer has one address for many clients, and gets the same share as any other address: half.
 
 use crate::call::dispatch::ServiceId;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// One address takes at most one in so many places of a service, and always one.
+/// One address may hold a service's slots divided by this, but at least one.
 const SHARE: u32 = 2;
 
-/// The uploads of one host; clones count together.
+/// The uploads on one host. Clones share the counts.
 #[derive(Clone, Default)]
 pub struct Uploads(Arc<Mutex<BTreeMap<Key, u32>>>);
 
 type Key = (ServiceId, IpAddr);
 
-/// One upload, until it is whole or given up.
+/// One upload, counted until it completes or is abandoned.
 pub struct Upload {
     uploads: Uploads,
     key: Key,
@@ -28,7 +28,8 @@ impl Uploads {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins an upload to `service`, which has `places`; `None` if `address` has its share.
+    /// Starts an upload to `service`, which has `places` slots. Returns `None` if `address` has
+    /// used its share.
     #[must_use]
     pub fn begin(&self, service: ServiceId, address: IpAddr, places: u32) -> Option<Upload> {
         let key = (service, client(address));
@@ -57,7 +58,7 @@ impl Drop for Upload {
     }
 }
 
-/// What stands for one client: of version 6 everybody gets a network of 64 bits.
+/// Returns the key that identifies a client. An IPv6 client typically has a whole /64.
 fn client(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V4(address) => address.into(),

@@ -1,23 +1,24 @@
-//! How long a daemon that failed stays down.
+//! Restart backoff for failed daemons.
 
 use std::time::Duration;
 
-/// After a first failure: short enough that nobody notices what happens once.
+/// The delay after the first failure: short enough that a one-off failure goes unnoticed.
 const DELAY_MIN: Duration = Duration::from_millis(100);
-/// The most, however often it failed: an operator who puts right what was wrong does not want to wait longer.
+/// The maximum delay. An operator who has fixed the cause should not have to wait longer.
 const DELAY_MAX: Duration = Duration::from_secs(60);
-/// A daemon that ran so long was well.
+/// A daemon that ran this long counts as healthy.
 const WELL_AFTER: Duration = Duration::from_secs(60);
 
-/// The delays of one daemon.
+/// The backoff state of one daemon.
 #[derive(Debug, Default)]
 pub struct Backoff {
-    /// Failures since it was well.
+    /// Failures since the daemon was last healthy.
     failures: u32,
 }
 
 impl Backoff {
-    /// How long to wait after a run that lasted `lived`: twice as long as last time, unless it was well.
+    /// Returns the delay after a run that lasted `lived`: double the previous delay, unless the run
+    /// was healthy.
     #[must_use]
     pub fn after(&mut self, lived: Duration) -> Duration {
         if lived >= WELL_AFTER {
@@ -33,7 +34,7 @@ impl Backoff {
 mod tests {
     use super::*;
 
-    /// `lived` in seconds, `expected` in milliseconds.
+    /// `lived` is in seconds, and `expected` in milliseconds.
     #[track_caller]
     fn check(lived: &[u64], expected: &[u128]) {
         let mut backoff = Backoff::default();

@@ -1,44 +1,44 @@
-//! What should run as a service's daemon, and how it is.
+//! The desired and actual state of a service's daemon.
 
 use crate::services::version::Version;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// What a daemon is doing. Moments are of the host's monotonic clock.
+/// A daemon's lifecycle phase. Times are on the host's monotonic clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Phase {
-    /// There is none.
+    /// The service has no daemon.
     #[default]
     Absent,
-    /// It is about to run.
+    /// The daemon is about to run.
     Starting,
-    /// It runs.
+    /// The daemon is running.
     Running {
-        /// From when on.
+        /// When the phase began.
         since: Duration,
     },
-    /// It failed and runs again in a while.
+    /// The daemon failed and is waiting to be restarted.
     Waiting {
-        /// From when on.
+        /// When the phase began.
         since: Duration,
     },
-    /// It has returned without an error; it runs again when the service is started.
+    /// The daemon returned without an error. It runs again when the service is started.
     Finished {
-        /// From when on.
+        /// When the phase began.
         since: Duration,
     },
-    /// It was told to finish and has not yet.
+    /// The daemon was signalled to stop and is still running.
     Stopping {
-        /// From when on.
+        /// When the phase began.
         since: Duration,
     },
-    /// It has ended as it was told to.
+    /// The daemon stopped as requested.
     Stopped,
 }
 
 impl Phase {
-    /// One word for `status`.
+    /// Returns the name shown by `status`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -52,7 +52,7 @@ impl Phase {
         }
     }
 
-    /// Whether it runs, or would again.
+    /// Whether the daemon is running or may run again.
     fn is_at_work(self) -> bool {
         match self {
             Self::Absent | Self::Stopped => false,
@@ -65,26 +65,26 @@ impl Phase {
     }
 }
 
-/// How a daemon is.
+/// A daemon's status.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Condition {
-    /// What it is doing.
+    /// The current phase.
     pub phase: Phase,
-    /// How often it was started again since the service was.
+    /// Restarts since the service was started.
     pub restarts: u64,
-    /// Why it last ended, if that was a failure.
+    /// The error from the last failed run.
     pub last_error: Option<String>,
 }
 
-/// What is to run until its service is stopped.
+/// The version to run until its service is stopped.
 #[derive(Clone)]
 pub(super) struct Run {
     pub(super) version: Arc<Version>,
-    /// Tells the daemon to finish.
+    /// Signals the daemon to stop.
     pub(super) stop: watch::Sender<bool>,
 }
 
-/// The daemon of one service on one host. One end is the supervisor's, the other that of its keeper.
+/// The daemon of one service on one host, shared between the supervisor and the daemon's keeper.
 #[derive(Default)]
 pub struct Daemon {
     wanted: watch::Sender<Option<Run>>,
@@ -92,7 +92,7 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    /// Has a version run.
+    /// Requests that `version` runs.
     pub fn run(&self, version: Arc<Version>) {
         self.condition.send_replace(Condition {
             phase: Phase::Starting,
@@ -102,7 +102,7 @@ impl Daemon {
         self.want(Some(Run { version, stop }));
     }
 
-    /// Has a version run again, if it is this service's daemon and has finished.
+    /// Reruns `version` if it is this service's daemon and has finished.
     pub fn run_again(&self, version: &Arc<Version>) {
         let is_finished = matches!(self.condition.borrow().phase, Phase::Finished { .. });
         if is_finished && version.run.is_some() {
@@ -110,7 +110,7 @@ impl Daemon {
         }
     }
 
-    /// Tells it to finish. It knows when this returns.
+    /// Signals the daemon to stop. The signal is visible to the daemon when this returns.
     pub fn stop(&self) {
         self.want(None);
     }
@@ -121,34 +121,34 @@ impl Daemon {
         }
     }
 
-    /// Waits until it has ended after [`stop`](Self::stop).
+    /// Waits for the daemon to end after [`stop`](Self::stop).
     pub async fn ended(&self) {
         let mut condition = self.condition.subscribe();
-        // The sender is borrowed, so it is there.
+        // The sender is borrowed from `self`, so this cannot fail.
         let _ = condition
             .wait_for(|condition| !condition.phase.is_at_work())
             .await;
     }
 
-    /// Whether a shutdown has to wait for it.
+    /// Whether a shutdown must wait for the daemon.
     #[must_use]
     pub fn is_at_work(&self) -> bool {
         self.condition.borrow().phase.is_at_work()
     }
 
-    /// How it is; none if there is no daemon.
+    /// Returns the status, or `None` if the service has no daemon.
     #[must_use]
     pub fn condition(&self) -> Option<Condition> {
         let condition = self.condition.borrow();
         (condition.phase != Phase::Absent).then(|| condition.clone())
     }
 
-    /// What should run, for its keeper.
+    /// Subscribes the keeper to the desired state.
     pub(super) fn wanted(&self) -> watch::Receiver<Option<Run>> {
         self.wanted.subscribe()
     }
 
-    /// Notes how it is. Only its keeper does.
+    /// Updates the status. Only the keeper calls this.
     pub(super) fn note(&self, change: impl FnOnce(&mut Condition)) {
         self.condition.send_modify(change);
     }

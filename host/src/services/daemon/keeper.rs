@@ -1,4 +1,5 @@
-//! Keeps the daemon of one service running: starts it, starts it again when it fails, and asks it to finish when it should.
+//! Keeps one service's daemon running: starts it, restarts it after failures, and signals it to
+//! stop.
 
 use super::backoff::Backoff;
 use super::handle::{Daemon, Phase, Run};
@@ -14,30 +15,30 @@ use tokio::sync::watch;
 
 /// The keeper of one service's daemon.
 pub struct Keeper {
-    /// What should run.
+    /// The daemon's desired and actual state.
     pub daemon: Arc<Daemon>,
     /// The service.
     pub service: Arc<str>,
-    /// Carries out its calls.
+    /// Executes the daemon's calls.
     pub dispatch: Arc<dyn Dispatch>,
-    /// Calls below one of its own.
+    /// Maximum call depth below the daemon's calls.
     pub hops_max: u8,
-    /// How long it has to finish.
+    /// How long the daemon has to stop.
     pub drain_timeout: Duration,
-    /// Where to report.
+    /// The host's log.
     pub log: Log,
-    /// The outside.
+    /// The operating system interface.
     pub os: Os,
 }
 
-/// What is wanted of a keeper has changed.
+/// Signals that the desired state has changed.
 struct Changed;
 
-/// How a run ended: `Ok` if it is not to be repeated.
+/// The outcome of a run: `Ok` if no restart is needed.
 type Ended = Result<(), String>;
 
 impl Keeper {
-    /// Keeps it until the host is done with all daemons.
+    /// Supervises the daemon until the host shuts down all daemons.
     pub async fn keep(self) {
         let mut wanted = self.daemon.wanted();
         loop {
@@ -53,7 +54,7 @@ impl Keeper {
                 }
                 continue;
             };
-            // Whatever changed is looked at anew.
+            // The next iteration rereads the desired state.
             let Changed = self.keep_run(&run, &mut wanted).await;
         }
     }
@@ -73,7 +74,7 @@ impl Keeper {
                     let since = clock.monotonic();
                     self.daemon
                         .note(|condition| condition.phase = Phase::Finished { since });
-                    // The sender ends with the daemon's owner, and then this task does too.
+                    // The sender is dropped with the daemon's owner, which also ends this task.
                     let _ = wanted.changed().await;
                     return Changed;
                 }
@@ -99,7 +100,8 @@ impl Keeper {
         }
     }
 
-    /// One run, unless something else is wanted before it ends: then it has been told so, and is dropped if it does not finish in time.
+    /// Performs one run. If the desired state changes first, the daemon has been signalled to stop,
+    /// and is dropped if it does not finish in time.
     async fn live(
         &self,
         run: &Run,

@@ -1,4 +1,4 @@
-//! One run of a daemon, in a store of its own, from `run` to its return.
+//! One run of a daemon in a dedicated store, from the call of `run` to its return.
 
 use crate::call::dispatch::Dispatch;
 use crate::call::envelope::Envelope;
@@ -11,13 +11,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Who calls `run`, as the daemon sees it.
+/// The caller name that the daemon sees for `run`.
 const CALLER: &str = "host";
 
-/// Runs a daemon until it ends. Dropping this ends it at once.
+/// Runs a daemon until it ends. Dropping the future terminates it immediately.
 ///
 /// # Errors
-/// Why it should run again, for people to read: it trapped, returned an error, or could not be begun.
+/// The human-readable reason for a restart: the daemon trapped, returned an error, or could not be
+/// started.
 pub async fn live(
     version: &Version,
     dispatch: Arc<dyn Dispatch>,
@@ -25,7 +26,7 @@ pub async fn live(
     stopping: watch::Receiver<bool>,
 ) -> Result<(), String> {
     let os = &version.service.os;
-    // Its calls get deadlines of their own; it has none.
+    // The daemon has no deadline. Each of its calls gets a separate one.
     let envelope = Envelope::enter(os.entropy.as_ref(), &CALLER.into(), Duration::MAX, hops_max);
     let mut store = instance::store(version, envelope, dispatch, None);
     store.data_mut().state_mut().lifecycle = Some(stopping);

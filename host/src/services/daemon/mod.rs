@@ -1,8 +1,10 @@
 //! Daemons: components that export `wasi:cli/run` and run for as long as their host does.
 //!
-//! The supervisor says by [`Daemon`] which should run; [`Daemons`] is the thread that all of a host share, so that a busy one does not
-//! slow requests; [`keeper`] starts one again when it fails and asks it to finish when it should; [`life`] is one run of one.
-//! A daemon keeps its store for as long as it runs, and serves nobody by it: functions that it also exports run in stores of their own.
+//! The supervisor sets the desired state through [`Daemon`]. [`Daemons`] is the thread that all
+//! daemons on a host share, so that a busy daemon does not slow down requests. [`keeper`] restarts
+//! a daemon after failures and signals it to stop, and [`life`] performs one run. A daemon keeps
+//! its store for the whole run and serves no calls from it. Any other functions that it exports run
+//! in separate stores.
 
 mod backoff;
 mod handle;

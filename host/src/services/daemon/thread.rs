@@ -1,4 +1,4 @@
-//! The thread of all daemons of a host.
+//! The thread that runs all of a host's daemons.
 
 use super::keeper::Keeper;
 use crate::call::dispatch::Dispatch;
@@ -12,19 +12,19 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// What daemons are run with.
+/// Settings for running daemons.
 pub struct Options {
     /// The services of the host.
     pub services: Arc<Services>,
-    /// Carries out their calls, on their thread.
+    /// Executes the daemons' calls on their thread.
     pub dispatch: Arc<dyn Dispatch>,
-    /// Calls below one of theirs.
+    /// Maximum call depth below a daemon's calls.
     pub hops_max: u8,
-    /// How long one that is told to finish may take.
+    /// How long a daemon has to stop.
     pub drain_timeout: Duration,
-    /// Where to report.
+    /// The host's log.
     pub log: Log,
-    /// The outside.
+    /// The operating system interface.
     pub os: Os,
 }
 
@@ -34,17 +34,17 @@ pub struct Daemons {
     thread: JoinHandle<()>,
 }
 
-/// Starts the thread. Daemons run from then on, as the supervisor wants them.
+/// Starts the thread. Daemons then run as the supervisor requests.
 ///
 /// # Errors
-/// The machine has no threads left.
+/// The thread cannot be created.
 pub fn start(options: Options) -> io::Result<Daemons> {
     let runtime = task::runtime()?;
     let (end, mut ended) = watch::channel(false);
     let thread = task::thread("daemons", move || {
         runtime.block_on(async move {
             let _keepers = keepers(&options);
-            // The sender is gone only if the host is.
+            // The sender is dropped only together with the host.
             let _ = ended.wait_for(|ended| *ended).await;
         });
     })?;
@@ -67,10 +67,10 @@ fn keepers(options: &Options) -> Vec<Task<()>> {
 }
 
 impl Daemons {
-    /// Ends all that are left at once, and waits for the thread.
+    /// Terminates all remaining daemons immediately and joins the thread.
     pub fn end(self) {
         self.end.send_replace(true);
-        // A thread that panicked has printed why.
+        // A panic has already been printed.
         let _ = self.thread.join();
     }
 }

@@ -1,8 +1,9 @@
-//! The reason for which a host has to stop at once, shared by whoever may find one.
+//! A shared fatal error that requires the host to stop immediately.
 
 use tokio::sync::watch;
 
-/// The host must not go on: what it has in memory and what is on its disk may differ. Clones share one reason, the first.
+/// Signals that the host must stop, because its memory and its disk may have diverged. Clones share
+/// the first reported reason.
 #[derive(Clone)]
 pub struct Fatal(watch::Sender<Option<String>>);
 
@@ -13,7 +14,7 @@ impl Default for Fatal {
 }
 
 impl Fatal {
-    /// Says why.
+    /// Reports a fatal error.
     pub fn report(&self, reason: &str) {
         self.0.send_if_modified(|known| {
             let is_first = known.is_none();
@@ -22,18 +23,18 @@ impl Fatal {
         });
     }
 
-    /// Why, if so.
+    /// Returns the reason, if one was reported.
     #[must_use]
     pub fn reason(&self) -> Option<String> {
         self.0.borrow().clone()
     }
 
-    /// Waits until it is so.
+    /// Waits for a fatal error and returns its reason.
     pub async fn wait(&self) -> String {
         let mut reasons = self.0.subscribe();
         match reasons.wait_for(Option::is_some).await {
             Ok(reason) => reason.clone().unwrap_or_default(),
-            // The sender is in this very value.
+            // Unreachable, since `self` holds the sender.
             Err(_closed) => std::future::pending().await,
         }
     }

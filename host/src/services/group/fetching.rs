@@ -1,23 +1,23 @@
-//! How far a replica is that lacks so much that it gets the whole state from another one, as operators see it.
+//! The progress, as shown to operators, of a replica that lags so far that it fetches a snapshot.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A state on its way to a replica.
+/// A snapshot transfer in progress.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fetching {
-    /// The host that has it.
+    /// The source host.
     pub from: String,
-    /// What arrived of it, in bytes.
+    /// Bytes received so far.
     pub bytes: u64,
-    /// About how many there are, as soon as that is known.
+    /// The approximate total, once known.
     pub total_bytes: Option<u64>,
-    /// Why it does not go on, or why the last try ended, after which another one begins.
+    /// The reason the transfer is stalled, or why the last attempt failed before a retry.
     pub problem: Option<String>,
 }
 
 impl Fetching {
-    /// How much of it has arrived, in percent. What is counted is not exact, so never all of it.
+    /// Returns the progress in percent. The counts are approximate, so it is capped at 99.
     #[must_use]
     pub fn percent(&self) -> Option<u64> {
         let total = self.total_bytes.filter(|total| *total > 0)?;
@@ -26,7 +26,7 @@ impl Fetching {
     }
 }
 
-/// As the rest of a word about the replica: `fetching, 43 %`.
+/// Formats the suffix of a replica's status, such as `fetching, 43 %`.
 impl fmt::Display for Fetching {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("fetching")?;

@@ -1,4 +1,4 @@
-//! How the rest of the host reaches a group.
+//! The interface through which the rest of the host reaches a group.
 
 use crate::call::call_error::CallError;
 use crate::call::envelope::Envelope;
@@ -27,126 +27,131 @@ use fatal::Fatal;
 use fetching::Fetching;
 use read_barrier::{Door, Readers, readers};
 
-/// Requests on their way to a group's task. Admission bounds those that wait; this only smooths handing them over.
+/// Capacity of a group task's inbox. Admission bounds the waiting requests, so this only smooths
+/// the handoff.
 const INBOX_MAX: usize = 1024;
 
-/// A command of a caller.
+/// A caller's command.
 pub struct Command {
-    /// What is called.
+    /// The function to call.
     pub function: Arc<FunctionName>,
-    /// The function as the caller knows it; none: as this host knows the service.
+    /// The caller's signature of the function, or `None` to use this host's.
     pub types: Option<Arc<Signature>>,
-    /// Its arguments.
+    /// The arguments.
     pub arguments: Vec<Val>,
-    /// Its slice, if the service is divided.
+    /// The slice, if the service is partitioned.
     pub slice: Option<Slice>,
-    /// Its identity and bounds.
+    /// The call's identity and limits.
     pub envelope: Envelope,
-    /// The right to be executed; nothing once it was, as far as there is room for what it answers.
+    /// The admission permit. It is released after execution, provided there is capacity to hold the
+    /// result.
     pub permit: Option<admission::Shared>,
-    /// Where its answer goes. A command whose caller has gone before its turn is not executed.
+    /// Receives the result. A command whose caller has gone before its turn is not executed.
     pub reply: oneshot::Sender<Result<Vec<Val>, CallError>>,
 }
 
-/// What a group's task is told.
+/// A request to a group's task.
 pub enum Request {
     /// Execute a command.
     Command(Command),
-    /// How far the other partitions are with moving slices.
+    /// The progress of the other partitions in moving slices.
     Siblings(Arc<Siblings>),
-    /// A message has an answer; none: it is to be sent again later.
+    /// The response to an outbox message, or `None` to retry it later.
     Delivered(MessageId, Option<Result<String, CallError>>),
-    /// Take out what came since the last checkpoint, which may be nothing; none if there is no state.
+    /// Freeze the changes since the last checkpoint, which may be empty. Replies `None` if there is
+    /// no state.
     Freeze(oneshot::Sender<Option<(u64, Layer)>>),
-    /// What was taken out is in the state store.
+    /// The frozen changes are now in the state store.
     Folded(Base),
-    /// What was taken out could not be put there.
+    /// The frozen changes could not be written to the state store.
     Unfreeze,
-    /// Hand the lead over to the replica on a host. The answer comes when that one leads, or says why it will not.
+    /// Transfer leadership to a host's replica. Replies once that replica is the leader, or with
+    /// the reason for failure.
     Transfer(HostName, oneshot::Sender<Result<(), String>>),
-    /// Hand the lead over to whichever replica is best prepared. The answer is as that of a transfer.
+    /// Transfer leadership to the most suitable replica. Replies as for `Transfer`.
     HandOver(oneshot::Sender<Result<(), String>>),
-    /// Change the members. The answer comes when that is done, or says why it is not.
+    /// Change the membership. Replies on completion, or with the reason for failure.
     Change(Change, oneshot::Sender<Result<(), String>>),
-    /// Say who the members are; none if this replica takes no part.
+    /// Report the members, or `None` if this replica is not participating.
     Members(oneshot::Sender<Option<Membership>>),
-    /// Say which entries are where.
+    /// Report the log positions.
     Positions(oneshot::Sender<Option<Positions>>),
-    /// What another host says of its replica.
+    /// Another host's report on its replica.
     Heard(HostName, ReplicaReport),
-    /// Give a host a new replica. The answer is its number, once it is a member.
+    /// Add a new replica for a host. Replies with its ID once it is a member.
     Join(HostName, oneshot::Sender<Result<u64, String>>),
 }
 
-/// Who belongs to a group, as one of its replicas knows it.
+/// A group's membership, as known to one of its replicas.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
-    /// Whether the replica that says so leads, so that nobody knows it better.
+    /// Whether the reporting replica is the leader, which makes the report authoritative.
     pub leads: bool,
-    /// The members, by number.
+    /// The members, by ID.
     pub members: Vec<MemberPart>,
-    /// Hosts that were removed, and stay away until they are added.
+    /// Hosts that were removed and do not rejoin until they are added.
     pub kept_out: Vec<String>,
 }
 
 /// A member of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberPart {
-    /// Its number.
+    /// The replica's number.
     pub id: u64,
-    /// Its host.
+    /// The replica's host.
     pub host: String,
     /// `voter`, `learner`, or `leaving`.
     pub kind: String,
-    /// The last entry that it has, as far as the leader knows.
+    /// The replica's last log index, as known to the leader.
     pub matched: Option<u64>,
-    /// Entries of the leader that it has not.
+    /// How many entries the replica is behind the leader.
     pub lag: Option<u64>,
-    /// Whether the leader has heard of it lately.
+    /// Whether the leader has recently received a message from the replica.
     pub active: Option<bool>,
-    /// Whether it is being sent the whole state.
+    /// Whether the replica is receiving a snapshot.
     pub is_fetching: Option<bool>,
 }
 
-/// Which entries of a group are where on one host.
+/// A group's log positions on one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Positions {
-    /// The last entry that was applied.
+    /// The last applied index.
     pub applied: u64,
-    /// The last one that is in the state store.
+    /// The last index in the state store.
     pub checkpoint: u64,
-    /// The first one that the log still has; one more than the last if it has none.
+    /// The first index in the log, or `log_last + 1` if the log is empty.
     pub log_first: u64,
-    /// The last one that it has.
+    /// The last index in the log.
     pub log_last: u64,
 }
 
 /// A group as `status` shows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupStatus {
-    /// Entries that were ever applied.
+    /// The total number of applied entries.
     pub position: u64,
-    /// What the service stores, in bytes.
+    /// The size of the service's data in bytes.
     pub data_bytes: u64,
-    /// What the answers to idempotency keys take.
+    /// The size of the results stored for idempotency keys.
     pub session_bytes: u64,
-    /// Timers that are set.
+    /// Number of pending timers.
     pub timers: u64,
-    /// Messages on their way.
+    /// Number of pending messages.
     pub messages: u64,
-    /// The last position of which this replica knows the hash of all that it keeps, and that hash in hexadecimal: replicas that agree have the same.
+    /// The latest position at which this replica hashed its whole state, and that hash in hex.
+    /// Consistent replicas have the same hash.
     #[serde(default)]
     pub state_hash: Option<(u64, String)>,
-    /// Whether its state was found to differ from that of other replicas, and how.
+    /// How the state differs from that of other replicas, if a divergence was detected.
     #[serde(default)]
     pub diverged: Option<String>,
-    /// Whether the disk has no room for what it is to keep.
+    /// Whether the disk is full.
     #[serde(default)]
     pub is_disk_full: bool,
-    /// How far it is with getting the whole state from another replica, if it has to.
+    /// The progress of a snapshot fetch from another replica, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fetching: Option<Fetching>,
-    /// Which of the host's threads runs its commands, from 0.
+    /// The zero-based index of the thread that runs the group's commands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<usize>,
     /// How many slices a partition serves.
@@ -154,18 +159,18 @@ pub struct GroupStatus {
     pub slices: Option<usize>,
 }
 
-/// What is known of the state of a replica besides what it is.
+/// Health information about a replica's state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Compared {
-    /// The newest hash, and of which entry.
+    /// The newest state hash and its log index.
     pub hash: Option<(u64, String)>,
-    /// How it differs.
+    /// How the state has diverged, if it has.
     pub diverged: Option<String>,
-    /// Whether the disk has no room for more of it.
+    /// Whether the disk is full.
     pub is_disk_full: bool,
 }
 
-/// Whoever wants a checkpoint of all groups now, and hears whether it was made.
+/// A request for an immediate checkpoint of all groups, which receives the result.
 pub type CheckpointAsked = oneshot::Sender<Result<(), String>>;
 
 /// A handle to the replica of one service on this host.
@@ -184,23 +189,24 @@ pub struct GroupHandle {
     fatal: Fatal,
 }
 
-/// What the owner of a group works with, the other end of its handles.
+/// The group task's ends of the channels behind its handles.
 pub struct Ends {
-    /// What it is told.
+    /// Incoming requests.
     pub requests: mpsc::Receiver<Request>,
-    /// Who wants to know when what is published is certainly not older than their coming. Without a leader they wait until there is one.
+    /// Readers waiting until the published state is at least as new as their arrival. Without a
+    /// leader, they wait until there is one.
     pub readers: Readers,
-    /// Where it says what part its replica has.
+    /// Publishes the replica's role.
     pub standing: watch::Sender<Standing>,
-    /// Where it shows what is known of its state.
+    /// Publishes the state's health.
     pub compared: watch::Sender<Compared>,
-    /// Where it shows how far it is with getting one.
+    /// Publishes the progress of a snapshot fetch.
     pub fetching: watch::Sender<Option<Fetching>>,
 }
 
 impl GroupHandle {
-    /// A handle to a replica, of which there are so many, that is to be made on one of the threads of groups, and shows its state in `published`. Who
-    /// wants a checkpoint says so through `checkpoints`.
+    /// Creates a handle to one of a group's `replicas`, which will run on state thread `thread` and
+    /// publish its state in `published`. Checkpoints are requested through `checkpoints`.
     #[must_use]
     pub fn new(
         service: &str,
@@ -238,64 +244,67 @@ impl GroupHandle {
         (handle, ends)
     }
 
-    /// Hands a command over; its answer comes through [`Command::reply`], which is dropped if the host must stop.
+    /// Submits a command. The result arrives through [`Command::reply`], which is dropped if the
+    /// host must stop.
     ///
-    /// The only replica of a service leads soon after its host has started: until then there is nobody else to ask.
+    /// A sole replica becomes leader soon after its host starts. Until then the command waits,
+    /// since there is no other replica to try.
     pub async fn execute(&self, command: Command) {
         if !self.has_others() && !self.serves() {
-            // An error means that the host stops, of which the caller learns below.
+            // An error means that the host is stopping, which the caller finds out below.
             let _ = self.standing().wait_for(|standing| standing.serves).await;
         }
-        // A failed send drops the reply, which is how the caller learns of it.
+        // A failed send drops the reply, which notifies the caller.
         let _ = self.requests.send(Request::Command(command)).await;
     }
 
-    /// Has a partition that leads take its next step of moving slices.
+    /// Prompts a partition's leader to take its next step in moving slices.
     pub async fn show(&self, siblings: Arc<Siblings>) {
         // Fails only when the host stops.
         let _ = self.requests.send(Request::Siblings(siblings)).await;
     }
 
-    /// Whether it knows which replica leads.
+    /// Whether this replica knows the leader.
     #[must_use]
     pub fn knows_leader(&self) -> bool {
         self.standing.borrow().leader.is_some()
     }
 
-    /// A way to its task that does not keep it alive.
+    /// Returns a sender to the group's task that does not keep the task alive.
     #[must_use]
     pub fn weak_requests(&self) -> mpsc::WeakSender<Request> {
         self.requests.downgrade()
     }
 
-    /// Its part in the group, and waiting for it to change.
+    /// Subscribes to the replica's role.
     #[must_use]
     pub fn standing(&self) -> watch::Receiver<Standing> {
         self.standing.clone()
     }
 
-    /// Whether it takes commands now.
+    /// Whether the replica currently accepts commands.
     #[must_use]
     pub fn serves(&self) -> bool {
         self.standing.borrow().serves
     }
 
-    /// Whether there are other replicas, which could lead in its place.
+    /// Whether there are other replicas that could take over as leader.
     #[must_use]
     pub fn has_others(&self) -> bool {
         self.replicas > 1 || self.standing.borrow().has_others
     }
 
-    /// Whether it takes part no more, so that others have to be asked.
+    /// Whether the replica was removed, so that calls must go to other hosts.
     #[must_use]
     pub fn is_removed(&self) -> bool {
         self.standing.borrow().role == Role::Removed
     }
 
-    /// A state that is certainly not older than this call. Waits until there is a leader, however long that takes.
+    /// Returns a state that is at least as new as the start of this call. Waits indefinitely for a
+    /// leader.
     ///
     /// # Errors
-    /// [`CallError::Unavailable`]: the host must stop.
+    /// [`CallError::Unavailable`] if the host must stop.
     pub async fn read(&self) -> Result<Arc<Snapshot>, CallError> {
         if (self.has_others() || !self.serves()) && self.readers.enter().await.is_err() {
             return Err(self.unavailable());
@@ -303,10 +312,10 @@ impl GroupHandle {
         self.published.asked().ok_or_else(|| self.unavailable())
     }
 
-    /// Hands the lead over to the replica on `to`.
+    /// Transfers leadership to the replica on `to`.
     ///
     /// # Errors
-    /// Why it will not.
+    /// The reason the transfer failed.
     pub async fn transfer(&self, to: HostName) -> Result<(), String> {
         let (reply, transferred) = oneshot::channel();
         let _ = self.requests.send(Request::Transfer(to, reply)).await;
@@ -315,10 +324,10 @@ impl GroupHandle {
             .unwrap_or_else(|_dropped| Err(self.unavailable().to_string()))
     }
 
-    /// Hands the lead over to whichever replica is best prepared.
+    /// Transfers leadership to the most suitable replica.
     ///
     /// # Errors
-    /// Why none takes it.
+    /// The reason no replica took over.
     pub async fn hand_over(&self) -> Result<(), String> {
         let (reply, handed) = oneshot::channel();
         let _ = self.requests.send(Request::HandOver(reply)).await;
@@ -327,10 +336,10 @@ impl GroupHandle {
             .unwrap_or_else(|_dropped| Err(self.unavailable().to_string()))
     }
 
-    /// Changes the members, if this replica leads.
+    /// Changes the membership, if this replica is the leader.
     ///
     /// # Errors
-    /// Why it will not.
+    /// The reason the change failed.
     pub async fn change(&self, change: Change) -> Result<(), String> {
         let (reply, changed) = oneshot::channel();
         let _ = self.requests.send(Request::Change(change, reply)).await;
@@ -339,17 +348,18 @@ impl GroupHandle {
             .unwrap_or_else(|_dropped| Err(self.unavailable().to_string()))
     }
 
-    /// Who the members are, as far as this replica knows; none if it takes no part.
+    /// Returns the members as known to this replica, or `None` if it is not participating.
     pub async fn members(&self) -> Option<Membership> {
         let (reply, members) = oneshot::channel();
         let _ = self.requests.send(Request::Members(reply)).await;
         members.await.ok().flatten()
     }
 
-    /// Folds what was applied into the state store, now, and says which entries are where then.
+    /// Checkpoints the applied entries into the state store now, and returns the resulting log
+    /// positions.
     ///
     /// # Errors
-    /// Why it could not be done.
+    /// The reason the checkpoint failed.
     pub async fn checkpoint(&self) -> Result<Positions, String> {
         let gone = || self.unavailable().to_string();
         let (reply, made) = oneshot::channel();
@@ -360,14 +370,14 @@ impl GroupHandle {
         positions.ok_or_else(|| "it takes no part in its group".into())
     }
 
-    /// Which entries are where; none if this replica takes no part.
+    /// Returns the log positions, or `None` if this replica is not participating.
     pub async fn positions(&self) -> Option<Positions> {
         let (reply, positions) = oneshot::channel();
         let _ = self.requests.send(Request::Positions(reply)).await;
         positions.await.ok().flatten()
     }
 
-    /// Nothing was executed, since the group does not work here any more.
+    /// Builds the error for a group that no longer runs here. Nothing was executed.
     fn unavailable(&self) -> CallError {
         CallError::Unavailable {
             service: self.service.to_string(),
@@ -378,24 +388,24 @@ impl GroupHandle {
         }
     }
 
-    /// Its committed state.
+    /// Returns the published committed state.
     #[must_use]
     pub fn published(&self) -> &Published {
         &self.published
     }
 
-    /// Why the host has to stop, if it has to.
+    /// Returns the fatal error that stops the host, if any.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.fatal.reason()
     }
 
-    /// How it is; none before it is recovered.
+    /// Returns the group's status, or `None` before it is recovered.
     #[must_use]
     pub fn status(&self) -> Option<GroupStatus> {
         let compared = self.compared.borrow().clone();
         let Some(snapshot) = self.published.newest() else {
-            // One that was removed says so, also after a start.
+            // A removed replica still reports a status, even after a restart.
             return self.is_removed().then(|| GroupStatus {
                 diverged: compared.diverged,
                 is_disk_full: compared.is_disk_full,

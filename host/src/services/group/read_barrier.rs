@@ -1,6 +1,8 @@
-//! Those who wait until the state of a group is new enough, from all threads of a host.
+//! A read barrier: readers on all of a host's threads wait here until a group's state is recent
+//! enough.
 //!
-//! The task of the replica takes all of them at once and asks the others once for all, so that one more costs it next to nothing.
+//! The replica's task takes all waiting readers as one batch and makes a single read index request,
+//! so an extra reader costs almost nothing.
 
 use crate::os::task;
 use std::mem;
@@ -9,16 +11,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::oneshot::error::RecvError;
 use tokio::sync::{Notify, oneshot};
 
-/// Those who wait to be taken at once. Each thread has fewer calls that wait for a leader's word, so this only bounds what a bug there could do.
+/// Maximum readers per batch. Each thread has a lower limit on calls that wait for a read index, so
+/// this only guards against a bug there.
 const READERS_MAX: usize = 100_000;
 
-/// Whoever waits.
+/// A waiting reader.
 pub type Reader = oneshot::Sender<()>;
 
 struct Shared {
-    /// None once nobody takes them any more.
+    /// `None` once the replica's task has ended.
     waiting: Mutex<Option<Vec<Reader>>>,
-    /// Whether those who wait are to be taken.
+    /// Whether the waiting readers are ready to be taken.
     is_announced: AtomicBool,
     came: Notify,
 }
@@ -29,14 +32,14 @@ impl Shared {
     }
 }
 
-/// Where readers come.
+/// The readers' end of the barrier.
 #[derive(Clone)]
 pub struct Door(Arc<Shared>);
 
-/// Where they are taken. When it is dropped they are sent away, and so are those who come later.
+/// The replica's end of the barrier. Dropping it fails all current and future readers.
 pub struct Readers(Arc<Shared>);
 
-/// The two ends.
+/// Creates both ends of a barrier.
 #[must_use]
 pub fn readers() -> (Door, Readers) {
     let shared = Arc::new(Shared {
@@ -48,7 +51,7 @@ pub fn readers() -> (Door, Readers) {
 }
 
 impl Door {
-    /// Resolves when the state is new enough, and fails when nobody can say that any more.
+    /// Resolves when the state is recent enough, or fails when that can no longer be confirmed.
     pub async fn enter(&self) -> Result<(), RecvError> {
         let (reader, read) = oneshot::channel();
         let is_first = self.0.change(|waiting| match waiting {
@@ -58,9 +61,11 @@ impl Door {
             }
             Some(_) | None => false,
         });
-        // Whoever is first has the others taken as well: they are all in the list by the time it is looked at, or are first in the next one.
+        // The first reader announces the whole batch. Any other reader is either in the list by the
+        // time it is taken, or is first in the next batch.
         if is_first {
-            // Requests that the thread has read already join it first: a question costs more than a query.
+            // Yield so that requests the thread has already read can join the batch. A read index
+            // request costs more than a query.
             let _announcement = Announcement(&self.0);
             task::yield_now().await;
         }
@@ -68,7 +73,7 @@ impl Door {
     }
 }
 
-/// Announces the readers when it is dropped, so also if the first of them is cancelled.
+/// Announces the batch on drop, so that this happens even if the first reader is cancelled.
 struct Announcement<'a>(&'a Shared);
 
 impl Drop for Announcement<'_> {
@@ -79,7 +84,7 @@ impl Drop for Announcement<'_> {
 }
 
 impl Readers {
-    /// Takes all who came, once they are announced.
+    /// Takes all waiting readers, once they are announced.
     pub fn take(&self) -> Vec<Reader> {
         if !self.0.is_announced.swap(false, Ordering::Acquire) {
             return Vec::new();
@@ -90,7 +95,7 @@ impl Readers {
         })
     }
 
-    /// Resolves when somebody has come who was not taken; once more than that at times.
+    /// Resolves when new readers are waiting. May also resolve once spuriously.
     pub async fn wait(&self) {
         self.0.came.notified().await;
     }
@@ -98,7 +103,7 @@ impl Readers {
 
 impl Drop for Readers {
     fn drop(&mut self) {
-        // Dropped outside the lock: each wakes somebody.
+        // Drop outside the lock, since each drop wakes a reader.
         let sent_away = self.0.change(Option::take);
         drop(sent_away);
     }
@@ -116,7 +121,7 @@ mod tests {
         pin!(future).poll(&mut Context::from_waker(Waker::noop()))
     }
 
-    /// A reader that waits; it ends with whether it was let through.
+    /// Returns a waiting reader, which resolves to whether it passed the barrier.
     fn enter(door: &Door) -> Entered<'_> {
         let mut entered = Box::pin(async { door.enter().await.is_ok() });
         assert!(poll(&mut entered).is_pending());

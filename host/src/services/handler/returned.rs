@@ -1,4 +1,4 @@
-//! The body of an answer that a handler returned, while the handler's tasks still write it.
+//! The body of a returned response, which the handler's tasks are still writing.
 
 use crate::values::payload::Body;
 use bytes::Bytes;
@@ -8,26 +8,28 @@ use std::task::{Context, Poll, ready};
 use tokio::sync::oneshot;
 use wasmtime_wasi_http::Error;
 
-/// Ends once what the handler did until then took effect, so that whoever has all of the answer can rely on it.
+/// Ends only after the handler's changes so far are committed, so a client that has the complete
+/// response can rely on them.
 pub(super) struct Returned {
     body: Body,
-    /// The answer to HEAD says how long its body would be, and has none.
+    /// A HEAD response declares a length but has no body.
     is_head: bool,
     stage: Stage,
-    /// Tells the handler that its answer has left.
+    /// Notifies the handler that its response was sent.
     sent: Option<oneshot::Sender<()>>,
 }
 
 enum Stage {
-    /// More may come. At the end the handler's store is asked for what it says.
+    /// More data may follow. At the end, the sender requests a commit from the handler's store.
     Open(oneshot::Sender<oneshot::Sender<()>>),
-    /// Waits for that, with what is to be said last.
+    /// Waiting for the commit, holding the final frame.
     Ending(oneshot::Receiver<()>, Option<Frame<Bytes>>),
     Over,
 }
 
 impl Returned {
-    /// `ends` gets the question whether `body` may end, `sent` that it has.
+    /// `ends` receives the request to commit at the end of `body`, and `sent` is notified once the
+    /// body has ended.
     pub(super) fn new(
         body: Body,
         is_head: bool,
@@ -46,7 +48,7 @@ impl Returned {
         let (took_effect, answer) = oneshot::channel();
         let before = std::mem::replace(&mut self.stage, Stage::Ending(answer, last));
         if let Stage::Open(ends) = before {
-            // A handler that is gone drops the question, and with it the answer.
+            // If the handler is gone, the request is dropped, and its reply channel with it.
             let _ = ends.send(took_effect);
         }
     }
@@ -80,7 +82,7 @@ impl http_body::Body for Returned {
         let last = last.take().filter(|_| has_effect);
         this.stage = Stage::Over;
         if let Some(sent) = this.sent.take().filter(|_| has_effect) {
-            // Few handlers ask for it.
+            // Few handlers wait for this.
             let _ = sent.send(());
         }
         Poll::Ready(last.map(Ok))

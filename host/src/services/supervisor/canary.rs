@@ -1,4 +1,4 @@
-//! A second component of a service beside the active one.
+//! Runs a second component of a service alongside the active one.
 
 use super::{Command, Supervisor, SupervisorError, SupervisorTask};
 use crate::config::Pinned;
@@ -6,11 +6,13 @@ use crate::services::canary::{Canary, Sides};
 use std::sync::Arc;
 
 impl Supervisor {
-    /// Gives a component a share of a service's calls, in percent, or another share than it has; with none, the active one gets all calls again.
-    /// Where the service does not run, nothing changes.
+    /// Gives a component a percentage of a service's calls, or changes its percentage. With `None`,
+    /// the active component gets all calls again. Does nothing on a host that does not run the
+    /// service.
     ///
     /// # Errors
-    /// As for [`Supervisor::swap`]; and a service whose state is replicated and a daemon have no share to give.
+    /// See [`Supervisor::swap`]. Also fails for a replicated service or a daemon, whose calls
+    /// cannot be split.
     pub async fn canary(
         &self,
         service: &str,
@@ -55,7 +57,7 @@ impl SupervisorTask {
         }
         let id = slot.service.id;
         let loaded = self.fitting(service, &component).await?;
-        // Callers are linked to what is active.
+        // Callers stay linked against the active version.
         let (_, linked) = self.as_if_loaded(id, loaded, |owner| owner.link(id));
         let Some(version) = linked.map_err(|reason| refused(&reason))? else {
             return Ok(());

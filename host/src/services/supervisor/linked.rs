@@ -1,4 +1,4 @@
-//! Services with their imports, as of what is loaded.
+//! Links services against the loaded components.
 
 use super::{SupervisorTask, chain};
 use crate::call::dispatch::ServiceId;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use wasmtime::component::InstancePre;
 
 impl SupervisorTask {
-    /// The code of a service with its imports, as of what is loaded now.
+    /// Links a service's code against the currently loaded components.
     pub(super) fn linked(
         &self,
         id: ServiceId,
@@ -18,7 +18,7 @@ impl SupervisorTask {
         self.linked_to(id, &self.exporters())
     }
 
-    /// The same, where what all services export is known.
+    /// Like `linked`, with the exporters already computed.
     pub(super) fn linked_to(
         &self,
         id: ServiceId,
@@ -32,13 +32,13 @@ impl SupervisorTask {
         Ok((loaded, pre))
     }
 
-    /// What a service runs from now on; nothing if it is not placed here.
+    /// Links a new version of a service. Returns `None` if the service is not placed here.
     pub(super) fn link(&mut self, id: ServiceId) -> Result<Option<Version>, String> {
         let exporters = self.exporters();
         self.link_to(id, &exporters)
     }
 
-    /// The same, where what all services export is known.
+    /// Like `link`, with the exporters already computed.
     pub(super) fn link_to(
         &mut self,
         id: ServiceId,
@@ -57,7 +57,7 @@ impl SupervisorTask {
         Ok(Some(version))
     }
 
-    /// What all that is loaded exports.
+    /// Returns the exports of all loaded components.
     pub(super) fn exporters(&self) -> Exporters {
         let exporter = |(id, loaded): (&ServiceId, &Loaded)| {
             (
@@ -72,7 +72,7 @@ impl SupervisorTask {
         self.loaded.iter().map(exporter).collect()
     }
 
-    /// A missing exporter is often one that could not be loaded itself.
+    /// Lists the unloaded services, since a missing exporter is often one that failed to load.
     fn explain(&self, reason: &str) -> String {
         let missing: Vec<&str> = self
             .options

@@ -1,4 +1,4 @@
-//! A component that makes the state of another one its own, tried on a copy of that state.
+//! Dry-runs a component's state migration on a copy of the state.
 
 use super::{SupervisorError, SupervisorTask};
 use crate::call::call_error::CallError;
@@ -13,10 +13,10 @@ use crate::services::pool;
 use crate::services::version::{MIGRATION_INTERFACE, Version};
 use std::sync::Arc;
 
-/// Who calls, as the component sees it.
+/// The caller name that the component sees.
 const CALLER: &str = "host";
 
-/// Nobody: a command waits for nothing but its own state.
+/// A dispatcher that fails every call. A command waits for nothing but its own state.
 struct Nobody;
 
 impl Dispatch for Nobody {
@@ -30,7 +30,7 @@ impl Dispatch for Nobody {
 }
 
 impl SupervisorTask {
-    /// Whether a component could take the place of what `service` runs, its migration included.
+    /// Checks that `component` could replace the current one of `service`, including its migration.
     pub(super) async fn fits(
         &mut self,
         service: &str,
@@ -47,7 +47,7 @@ impl SupervisorTask {
             let (loaded, pre) = owner.linked(id)?;
             let functions = loaded.exports(&owner.options.engine);
             let digest = loaded.digest.clone();
-            // It is no version that ever ran.
+            // Ordinal 0, because this version never serves.
             Ok(Version::new(service, digest, 0, pre, &functions))
         });
         let tried = match version {
@@ -60,7 +60,8 @@ impl SupervisorTask {
         })
     }
 
-    /// Whether a version can read the state that this host has of its service: has it migrate a copy, which is thrown away, if it can do that.
+    /// Checks that a version can read this host's state of its service. If the version has a
+    /// migration, runs it on a throwaway copy.
     async fn try_migrations(&self, slot: &Slot, version: Version) -> Result<(), String> {
         let version = Arc::new(version);
         let limits = &slot.service.config.limits;

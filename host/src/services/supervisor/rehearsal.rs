@@ -1,4 +1,4 @@
-//! What could not run, found without running it.
+//! Finds services that cannot run, without running them.
 
 use super::{Command, Options, Supervisor, SupervisorError, SupervisorTask};
 use crate::call::dispatch::ServiceId;
@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// Loads and links every service, also those of other hosts, and runs none; returns those that cannot be, with the reasons.
+/// Loads and links every service, including those of other hosts, without running any. Returns the
+/// failed services with their reasons.
 ///
 /// # Errors
-/// As for [`start`].
+/// See [`start`].
 pub async fn rehearse(options: Options) -> wasmtime::Result<Vec<(Arc<str>, String)>> {
     let mut owner = SupervisorTask::new(options)?;
     let mut failed: BTreeMap<ServiceId, String> = BTreeMap::new();
@@ -25,16 +26,17 @@ pub async fn rehearse(options: Options) -> wasmtime::Result<Vec<(Arc<str>, Strin
 }
 
 impl Supervisor {
-    /// Whether [`Supervisor::swap`] would do it. Nothing changes.
+    /// Checks whether [`Supervisor::swap`] would succeed, without changing anything.
     ///
     /// # Errors
-    /// As for that.
+    /// See [`Supervisor::swap`].
     pub async fn fits(&self, service: &str, component: Pinned) -> Result<(), SupervisorError> {
         self.send(|reply| Command::Fits(service.to_owned(), component, reply))
             .await
     }
 
-    /// Services of this host or others that cannot be linked to what is loaded here now.
+    /// Returns the local and remote services that cannot be linked against what is currently loaded
+    /// here.
     ///
     /// # Errors
     /// [`SupervisorError::Stopping`].

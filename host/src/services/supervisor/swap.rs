@@ -1,7 +1,8 @@
-//! Another component in the place of one that serves.
+//! Hot-swaps a serving component.
 //!
-//! Everything that can fail is done before anything changes: the new component is loaded, and it and every service that calls it are linked
-//! as if it were in place. Then calls that come find the new version, and calls under way finish on the old one, whose code goes with the last.
+//! Everything that can fail happens before anything changes: the new component is loaded, and it
+//! and all of its callers are linked as if it were in place. New calls then go to the new version.
+//! In-flight calls finish on the old one, whose code is freed after the last of them.
 
 use super::{SupervisorError, SupervisorTask, prepared};
 use crate::call::dispatch::ServiceId;
@@ -14,7 +15,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl SupervisorTask {
-    /// Puts `component` in the place of what `service` runs, or would run, which keeps `former_percent` of the calls.
+    /// Replaces the component of `service`, running or not, with `component`. The old one keeps
+    /// `former_percent` of the calls.
     pub(super) async fn swap(
         &mut self,
         service: &str,
@@ -32,12 +34,13 @@ impl SupervisorTask {
         self.loaded.insert(id, loaded);
         let old = slot.running();
         let is_stopped = matches!(&*slot.state(), State::Stopped | State::Stopping);
-        // One that an operator has stopped begins with the new component when it is started.
+        // A service that an operator stopped uses the new component when it is next started.
         if !is_stopped {
             let linked = prepared(self.link(id)).await;
             let migrates = |version: &Version| version.migration.is_some();
             let is_migrated = matches!(&linked, Ok(Some(version)) if migrates(version));
-            // Queries see states in the old form until the new version leads and has migrated them.
+            // Queries see state in the old form until the new version runs on the leader and has
+            // migrated it.
             slot.set_former(
                 old.clone()
                     .filter(|_| is_migrated && !slot.groups.is_empty()),
@@ -57,7 +60,8 @@ impl SupervisorTask {
         Ok(())
     }
 
-    /// A component that could take the place of what `service` runs: everything that can be linked now could be linked with it. Nothing has changed.
+    /// Loads `component` and checks that everything that links now would still link with it as
+    /// `service`. Changes nothing.
     pub(super) async fn fitting(
         &mut self,
         service: &str,
@@ -72,8 +76,9 @@ impl SupervisorTask {
         let id = slot.service.id;
         let loaded = self.load_pinned(component).await.map_err(refused)?;
         let (loaded, after) = self.as_if_loaded(id, loaded, |owner| owner.misfits());
-        // What could not be linked before is no reason, but for the service itself: whoever replaces what does not run wants it to run.
-        // Nearly always there is nothing to ask that for.
+        // Existing link failures do not block the swap, except for the service itself: replacing a
+        // broken service is meant to fix it. There are almost never any failures, so the second
+        // check is usually skipped.
         let before = match after.is_empty() {
             true => BTreeMap::new(),
             false => self.misfits(),
@@ -87,7 +92,8 @@ impl SupervisorTask {
         }
     }
 
-    /// What comes of something if a service had this code; it is given back.
+    /// Runs `act` as if the service had this code, then restores the previous code and returns
+    /// `loaded`.
     pub(super) fn as_if_loaded<T>(
         &mut self,
         id: ServiceId,
@@ -114,7 +120,8 @@ impl SupervisorTask {
         }
     }
 
-    /// Services that cannot be linked to what is loaded now, placed here or not, and why: a host must not change what others could not call.
+    /// Returns the services, placed here or not, that cannot be linked against what is loaded now,
+    /// with the reasons. A host must not make a change that breaks callers on other hosts.
     pub(super) fn misfits(&self) -> BTreeMap<ServiceId, String> {
         let ids = self.options.services.iter().map(|slot| slot.service.id);
         let exporters = self.exporters();

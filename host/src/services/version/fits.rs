@@ -1,24 +1,26 @@
-//! How a function is called by those who know it with other types.
+//! Caches conversions for callers that use different types for a function.
 
 use crate::component::compat::{self, Fit, Mismatch};
 use crate::values::codec::{FunctionTypes, TypeHash};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Callers' types that are remembered for one function: a few versions of each of its callers. The oldest is forgotten for another.
+/// Maximum cached signatures per function: a few versions of each caller. The oldest is evicted
+/// first.
 const FITS_MAX: usize = 64;
 
-/// What was found out about one set of types.
+/// The cached result for one caller signature.
 type Known = ((TypeHash, TypeHash), Result<Arc<Fit>, Mismatch>);
 
-/// What callers' types come to, for one function of one version.
+/// The conversion cache of one function in one version.
 #[derive(Default)]
 pub struct Fits(Mutex<Vec<Known>>);
 
 impl Fits {
-    /// How the function with these types is called by a caller that knows it with those; none if they are the same.
+    /// Returns the conversion between the `caller` types and the function's `own`, or `None` if
+    /// they are identical.
     ///
     /// # Errors
-    /// The first place where they do not fit.
+    /// The first mismatch between the types.
     pub fn find(
         &self,
         own: &FunctionTypes,

@@ -5,16 +5,16 @@ use std::ops::Range;
 use super::faults::{Faults, Injected};
 use crate::simulation::random::Random;
 
-/// What a disk writes whole or not at all.
+/// The unit that a disk writes atomically.
 pub const SECTOR_BYTES: usize = 512;
 
-/// What a file system hands out room in.
+/// The file system's allocation unit.
 pub(super) const BLOCK_BYTES: usize = 4096;
 
-/// A write, or a change of length, that is not synced yet.
+/// An unsynced write or length change.
 struct Change {
     range: Range<usize>,
-    /// Where its bytes begin in `written`; zeros if nowhere.
+    /// The offset of its bytes in `written`, or `None` for zeros.
     written: Option<usize>,
     length_after: usize,
 }
@@ -25,9 +25,10 @@ pub(super) struct Content {
     visible: Vec<u8>,
     durable: Vec<u8>,
     changes: Vec<Change>,
-    /// The bytes of all changes, in order. A crash may leave a sector as it was between two of them.
+    /// The bytes of all changes, in order. A crash may leave a sector as it was between two of
+    /// them.
     written: Vec<u8>,
-    /// Which blocks have room on the disk.
+    /// Which blocks are allocated.
     blocks: Vec<bool>,
     blocks_taken: u64,
 }
@@ -49,7 +50,8 @@ impl Content {
         self.written.len()
     }
 
-    /// Takes room for a range, as far as `available` bytes allow. The end of what there is room for.
+    /// Allocates blocks for a range, as far as `available` bytes allow. Returns the end of the
+    /// allocated part.
     pub(super) fn take_room(&mut self, range: Range<usize>, available: &mut u64) -> usize {
         if range.is_empty() {
             return range.end;
@@ -107,11 +109,11 @@ impl Content {
         });
     }
 
-    /// Makes what was written durable, apart from writes that a fault takes.
+    /// Makes the writes durable, except those hit by a fault.
     pub(super) fn sync(&mut self, faults: &Faults, random: &mut Random, injected: &mut Injected) {
         self.durable.resize(self.visible.len(), 0);
         for change in &self.changes {
-            // The disk gets whole sectors, as they are in memory by now.
+            // The disk receives whole sectors, with their current in-memory content.
             let sectors = change.range.start / SECTOR_BYTES * SECTOR_BYTES
                 ..change
                     .range
@@ -140,8 +142,9 @@ impl Content {
         self.written.clear();
     }
 
-    /// Makes some of what was written durable: each change as a whole, not at all, or some of its sectors. What a reader sees stays as it is:
-    /// after a failed sync the system takes its copy in memory for clean.
+    /// Makes a random part of the writes durable: each change entirely, not at all, or some of its
+    /// sectors. The visible content is unchanged, because after a failed sync the kernel treats its
+    /// cached pages as clean.
     pub(super) fn sync_partly(&mut self, random: &mut Random, injected: &mut Injected) {
         if self.changes.is_empty() {
             return;
@@ -158,7 +161,8 @@ impl Content {
             };
         }
         self.durable.resize(longest, 0);
-        // A sector is as it was after the last change of it that survives; the earlier ones are in it.
+        // A sector has its content as of its last surviving change, which includes the earlier
+        // changes.
         let mut survivors = vec![0; longest.div_ceil(SECTOR_BYTES)];
         for (position, change) in self.changes.iter().enumerate() {
             let sectors =
@@ -199,7 +203,7 @@ impl Content {
         self.written.clear();
     }
 
-    /// What is in memory is gone.
+    /// Discards the in-memory content.
     pub(super) fn crash(&mut self, random: &mut Random, injected: &mut Injected) {
         self.sync_partly(random, injected);
         self.visible.clone_from(&self.durable);
@@ -208,7 +212,7 @@ impl Content {
         self.blocks_taken = self.blocks.iter().filter(|taken| **taken).count() as u64;
     }
 
-    /// Changes bits at rest; a reader sees it unless the byte was written since the last sync.
+    /// Flips stored bits. A reader sees the change unless the byte was written since the last sync.
     pub(super) fn flip(&mut self, offset: usize, mask: u8) {
         if let Some(durable) = self.durable.get_mut(offset) {
             let before = *durable;

@@ -1,28 +1,28 @@
-//! What can go wrong on a simulated disk, how often, and how often it did.
+//! Fault rates and fault counters of a simulated disk.
 
-/// How often each fault happens, in cases out of a thousand. None by default.
+/// The probability of each fault, per thousand. All zero by default.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Faults {
-    /// At each sync and each crash: one bit of one file changes.
+    /// Per sync and per crash: one bit of one file flips.
     pub bit_flip: u32,
-    /// For each write that is synced: it never lands, although the sync succeeds.
+    /// Per synced write: the write is lost, although the sync succeeds.
     pub lost_write: u32,
-    /// For each write that is synced: it lands elsewhere in its file.
+    /// Per synced write: the write lands at the wrong offset in its file.
     pub misdirected_write: u32,
-    /// For each sync: it fails, and what it should have made durable may be so, or not, or in part.
+    /// Per sync: the sync fails, and all, some or none of its data becomes durable.
     pub failed_sync: u32,
-    /// For each read: it fails.
+    /// Per read: the read fails.
     pub failed_read: u32,
 }
 
-/// How many faults happened, by kind.
+/// The number of injected faults, by kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Injected {
-    /// Bits changed at rest.
+    /// Stored bits that flipped.
     pub bit_flips: u64,
-    /// Writes that never landed.
+    /// Writes that were lost.
     pub lost_writes: u64,
-    /// Writes that landed elsewhere.
+    /// Writes that landed at the wrong offset.
     pub misdirected_writes: u64,
     /// Syncs that failed.
     pub failed_syncs: u64,
@@ -32,6 +32,6 @@ pub struct Injected {
     pub full: u64,
     /// Crashes.
     pub crashes: u64,
-    /// Writes of which a crash or a failed sync left some sectors and not others.
+    /// Writes of which only some sectors survived a crash or a failed sync.
     pub torn_writes: u64,
 }

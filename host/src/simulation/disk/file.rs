@@ -9,7 +9,7 @@ use super::names::FileId;
 use super::{Operation, SimDisk, State, cost, dead, failed, full, to_index};
 use crate::os::BlockFile;
 
-/// A file of a [`SimDisk`], as opened in one life of its host.
+/// A file of a [`SimDisk`], opened in one incarnation of its host.
 pub(super) struct SimFile {
     pub(super) disk: SimDisk,
     pub(super) id: FileId,
@@ -17,7 +17,7 @@ pub(super) struct SimFile {
 }
 
 impl SimFile {
-    /// The disk, with a file that is known to be there.
+    /// Locks the disk and checks that this handle is still valid.
     fn state(&self) -> io::Result<MutexGuard<'_, State>> {
         let state = self.disk.state();
         if state.life != self.life {
@@ -36,7 +36,8 @@ impl State {
         content.expect("the handle was checked when the disk was locked")
     }
 
-    /// Takes room for a range. The end of what there is room for, which is below its end if the disk is full.
+    /// Allocates blocks for a range. Returns the end of the allocated part, which falls short if
+    /// the disk is full.
     fn take_room(&mut self, id: FileId, range: Range<usize>) -> usize {
         let mut available = self.available();
         let end = range.end;
@@ -130,7 +131,7 @@ impl BlockFile for SimFile {
         if state.random.chance(state.faults.failed_sync) {
             state.injected.failed_syncs += 1;
             content.sync_partly(&mut state.random, &mut state.injected);
-            // Network file systems and thin volumes may find out only now that they have no room.
+            // Network file systems and thin volumes may not detect a lack of space until the sync.
             return Err(match state.injected.failed_syncs % 2 {
                 0 => full(),
                 _ => failed("sync"),

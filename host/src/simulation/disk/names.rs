@@ -1,14 +1,14 @@
-//! The names of a simulated disk: which are there, and which a crash would leave.
+//! The file names on a simulated disk: those that exist, and those that would survive a crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use crate::simulation::random::Random;
 
-/// A file, whatever its name.
+/// Identifies a file independently of its name.
 pub(super) type FileId = u64;
 
-/// A change of names that no sync of its folder has made durable yet.
+/// A name change that a directory sync has not yet made durable.
 enum Change {
     Create {
         path: PathBuf,
@@ -48,7 +48,7 @@ impl Change {
     }
 }
 
-/// All names.
+/// All file and directory names.
 #[derive(Default)]
 pub(super) struct Names {
     visible: BTreeMap<PathBuf, FileId>,
@@ -62,7 +62,7 @@ impl Names {
         self.visible.get(path).copied()
     }
 
-    /// All that are there.
+    /// Iterates over all visible files.
     pub(super) fn all(&self) -> impl Iterator<Item = (&Path, FileId)> {
         self.visible.iter().map(|(path, id)| (path.as_path(), *id))
     }
@@ -71,7 +71,8 @@ impl Names {
         folder.as_os_str().is_empty() || self.folders.contains(folder)
     }
 
-    /// Folders are durable at once, as [`BlockDisk::create_folder`](crate::os::BlockDisk::create_folder) promises.
+    /// Directories are durable immediately, as
+    /// [`BlockDisk::create_folder`](crate::os::BlockDisk::create_folder) guarantees.
     pub(super) fn create_folder(&mut self, folder: &Path) {
         for folder in folder.ancestors() {
             self.folders.insert(folder.to_path_buf());
@@ -93,7 +94,7 @@ impl Names {
         });
     }
 
-    /// The file that had the name `to` before.
+    /// Renames a file, and returns the file that previously had the name `to`.
     pub(super) fn rename(&mut self, from: &Path, to: &Path, id: FileId) -> Option<FileId> {
         let replaced = self.find(to).filter(|replaced| *replaced != id);
         self.change(Change::Rename {
@@ -126,7 +127,7 @@ impl Names {
         });
     }
 
-    /// Each change survives or not, but none without the earlier ones that concern the same names.
+    /// Each change may survive, but only if all earlier changes to the same names do.
     pub(super) fn crash(&mut self, random: &mut Random) {
         let mut lost = BTreeSet::new();
         for change in self.changes.drain(..) {
@@ -144,13 +145,13 @@ impl Names {
         self.visible.clone_from(&self.durable);
     }
 
-    /// Whether a file has a name, or may get one back by a crash.
+    /// Whether a file has a name, or could regain one after a crash.
     pub(super) fn is_named(&self, id: FileId) -> bool {
         self.visible.values().any(|named| *named == id)
             || self.durable.values().any(|named| *named == id)
     }
 
-    /// The files that have names, in the order of these.
+    /// Iterates over the named files in name order.
     pub(super) fn files(&self) -> impl Iterator<Item = (&PathBuf, FileId)> {
         self.visible.iter().map(|(path, id)| (path, *id))
     }

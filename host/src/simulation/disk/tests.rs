@@ -1,4 +1,4 @@
-//! The simulated disk forgets and lies as it should.
+//! Tests that the simulated disk loses and corrupts data as specified.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -14,7 +14,7 @@ fn disk(seed: u64) -> SimDisk {
     disk
 }
 
-/// A file of three sectors of `a`, synced, over which `b` is written.
+/// Creates a file with three synced sectors of `a`, then overwrites them with `b` without syncing.
 fn overwritten(seed: u64) -> (SimDisk, Arc<dyn BlockFile>) {
     let disk = disk(seed);
     let file = disk.create(Path::new(FILE)).unwrap();
@@ -25,7 +25,7 @@ fn overwritten(seed: u64) -> (SimDisk, Arc<dyn BlockFile>) {
     (disk, file)
 }
 
-/// The first byte of each sector, all of whose bytes are the same.
+/// Returns the first byte of each sector, checking that each sector is uniform.
 fn sectors(disk: &SimDisk) -> String {
     let content = disk.content(Path::new(FILE)).unwrap();
     let sectors = content.chunks(SECTOR_BYTES).map(|sector| {

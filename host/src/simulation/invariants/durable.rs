@@ -1,28 +1,29 @@
-//! What a replica's log was said to have on the disk is still there after whatever end of its host; nothing counts as committed that is not on the
-//! disks of a majority, and nothing is applied by a replica whose own disk does not have it.
+//! Durability invariants. Log entries reported as durable survive any crash of their host. No entry
+//! counts as committed unless it is on a majority of disks, and no replica applies an entry that
+//! its own disk lacks.
 
 use crate::replica::wit::Members;
 use crate::storage::state::GroupId;
 use std::collections::BTreeMap;
 
-/// Indexes and terms of a log.
+/// The term at each index of a log.
 pub type Terms = BTreeMap<u64, u64>;
 
-/// A change of a log.
+/// A change to a log.
 #[derive(Debug, Clone)]
 pub struct Change {
     /// The group.
     pub group: GroupId,
-    /// The number of its replica.
+    /// The replica's ID.
     pub replica: u64,
-    /// Everything is dropped, and this is as if it were there.
+    /// If set, all entries are dropped, and the log counts as having everything through this index.
     pub restart: Option<u64>,
-    /// Entries with their terms. The first takes the place of those from its index on.
+    /// Indexes and terms. They replace any existing entries from the first index on.
     pub entries: Vec<(u64, u64)>,
 }
 
 impl Change {
-    /// Makes the change.
+    /// Applies the change.
     pub fn apply(&self, terms: &mut Terms) {
         if self.restart.is_some() {
             terms.clear();
@@ -48,11 +49,11 @@ struct Disk {
     terms: Terms,
     /// Everything up to here is in the state store.
     start: u64,
-    /// From here on the disk may have what was not synced yet.
+    /// From this index on, the disk may hold unsynced changes.
     uncertain: Option<u64>,
 }
 
-/// The logs of all replicas, as far as they were synced.
+/// The synced contents of all replicas' logs.
 #[derive(Default)]
 pub struct Durable(BTreeMap<(GroupId, u64), Disk>);
 
@@ -61,19 +62,19 @@ impl Durable {
         self.0.entry((group, replica)).or_default()
     }
 
-    /// A change is on its way to the disk.
+    /// Records a change that is written but not yet synced.
     pub fn orders(&mut self, change: &Change) {
         let disk = self.disk(change.group, change.replica);
         let first = change.first();
         disk.uncertain = [disk.uncertain, first].into_iter().flatten().min();
     }
 
-    /// A state is put in the place of what a log leads to: a start may drop all of that.
+    /// Records that a snapshot is being installed, so a restart may drop the whole log.
     pub fn may_restart(&mut self, group: GroupId, replica: u64) {
         self.disk(group, replica).uncertain = Some(0);
     }
 
-    /// Changes were synced, all that were ordered.
+    /// Records that all pending changes were synced.
     pub fn synced(&mut self, changes: &[Change]) {
         for change in changes {
             let disk = self.disk(change.group, change.replica);
@@ -83,7 +84,7 @@ impl Durable {
         }
     }
 
-    /// The first entry that a host has lost, if it has, of what its disk had to have.
+    /// Returns the first durable entry that a host has lost, if any.
     #[must_use]
     pub fn lost(&self, group: GroupId, replica: u64, start: u64, found: &Terms) -> Option<u64> {
         let disk = self.0.get(&(group, replica))?;
@@ -93,7 +94,7 @@ impl Durable {
         lost.map(|(index, _)| *index)
     }
 
-    /// A host starts with this.
+    /// Records the log that a host found at startup.
     pub fn found(&mut self, group: GroupId, replica: u64, start: u64, found: &Terms) {
         let disk = self.disk(group, replica);
         disk.terms.clone_from(found);
@@ -106,10 +107,10 @@ impl Durable {
         disk.is_some_and(|disk| disk.start >= index || disk.terms.get(&index) == Some(&term))
     }
 
-    /// A replica applies an entry.
+    /// Checks that a replica may apply an entry.
     ///
     /// # Errors
-    /// Its disk does not have it.
+    /// The entry is not on the replica's disk.
     pub fn applies(
         &self,
         group: GroupId,
@@ -126,10 +127,10 @@ impl Durable {
         ))
     }
 
-    /// An entry counts as committed, for the first time.
+    /// Checks an entry when it first counts as committed.
     ///
     /// # Errors
-    /// It is not on the disks of a majority; of both, while the members change.
+    /// The entry is not on a majority of disks, or on both majorities during a membership change.
     pub fn commits(
         &self,
         group: GroupId,

@@ -1,4 +1,5 @@
-//! An index and a term stand for one entry, wherever it is, and for one that comes before it (log matching).
+//! Log matching: an index and a term identify the same entry on every replica, with the same
+//! predecessor.
 
 use super::at;
 use crate::config::HostName;
@@ -7,37 +8,37 @@ use crate::storage::state::GroupId;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
-/// An entry of some replica's log.
+/// An entry in some replica's log.
 #[derive(Debug, Clone)]
 pub struct Known {
-    /// What it is for.
+    /// The entry's kind.
     pub kind: EntryKind,
-    /// What it says.
+    /// The payload.
     pub data: Bytes,
-    /// The term of the entry before it, if anybody had that.
+    /// The term of the preceding entry, if any replica had it.
     before: Option<u64>,
 }
 
-/// All entries that ever were in a log.
+/// All entries that have ever been in a log.
 #[derive(Default)]
 pub struct Entries(BTreeMap<(GroupId, u64, u64), Known>);
 
-/// An entry's place: its index and its term.
+/// An entry's position in a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Place {
-    /// Its index.
+    /// The log index.
     pub index: u64,
-    /// Its term.
+    /// The Raft term.
     pub term: u64,
-    /// The term of the entry before it, if the replica has that.
+    /// The term of the preceding entry, if the replica has it.
     pub before: Option<u64>,
 }
 
 impl Entries {
-    /// A replica has an entry in its log.
+    /// Records that a replica has an entry in its log.
     ///
     /// # Errors
-    /// Another one has another there.
+    /// Another replica has a different entry at that position.
     pub fn has(
         &mut self,
         group: GroupId,
@@ -73,7 +74,7 @@ impl Entries {
         Ok(())
     }
 
-    /// The entry of an index and a term.
+    /// Returns the entry with this index and term.
     #[must_use]
     pub fn get(&self, group: GroupId, index: u64, term: u64) -> Option<&Known> {
         self.0.get(&(group, index, term))

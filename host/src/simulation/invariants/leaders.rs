@@ -5,15 +5,15 @@ use crate::config::HostName;
 use crate::storage::state::GroupId;
 use std::collections::BTreeMap;
 
-/// Who leads in which term.
+/// The leader of each term.
 #[derive(Default)]
 pub struct Leaders(BTreeMap<(GroupId, u64), HostName>);
 
 impl Leaders {
-    /// A replica says that it leads. Whether that is new.
+    /// Records that a replica claims leadership. Returns whether the claim is new.
     ///
     /// # Errors
-    /// Another one does in that term.
+    /// Another replica is the leader of that term.
     pub fn leads(&mut self, group: GroupId, term: u64, host: &HostName) -> Result<bool, String> {
         let mut is_new = false;
         let known = self.0.entry((group, term)).or_insert_with(|| {

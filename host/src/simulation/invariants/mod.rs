@@ -1,4 +1,5 @@
-//! What must be true of every group at every moment, whatever its service does: one file each. They are told what replicas do, and know nothing else.
+//! Service-independent invariants that hold for every group at all times, one per file. They see
+//! only the replica actions that are reported to them.
 
 pub mod durable;
 pub mod entries;
@@ -10,20 +11,20 @@ pub mod slices;
 use crate::config::HostName;
 use crate::storage::state::GroupId;
 
-/// All of them that rest on nothing but what replicas say and keep.
+/// The invariants that depend only on what replicas send and store.
 #[derive(Default)]
 pub struct Invariants {
-    /// See there.
+    /// Durability.
     pub durable: durable::Durable,
-    /// See there.
+    /// Log matching.
     pub entries: entries::Entries,
-    /// See there.
+    /// At most one leader per term.
     pub leaders: leaders::Leaders,
-    /// See there.
+    /// At most one vote per replica and term.
     pub promises: promises::Promises,
 }
 
-/// A group's replica, as violations name it.
+/// Names a group's replica in violation messages.
 fn at(group: GroupId, host: &HostName) -> String {
     format!("group {} on {host}", group.0)
 }

@@ -1,4 +1,4 @@
-//! A replica gives its vote to one candidate in a term.
+//! A replica votes for at most one candidate per term.
 
 use super::at;
 use crate::config::HostName;
@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 pub struct Promises(BTreeMap<(GroupId, u64, u64), u64>);
 
 impl Promises {
-    /// A replica sends a message.
+    /// Checks a message that a replica sends.
     ///
     /// # Errors
-    /// It votes a second time.
+    /// The replica votes for a second candidate.
     pub fn sends(
         &mut self,
         group: GroupId,

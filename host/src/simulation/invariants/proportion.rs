@@ -1,21 +1,23 @@
-//! What a host has on its disk is in proportion to what it keeps, not to what was ever written.
+//! A host's disk usage is proportional to its live data, not to everything ever written.
 
 use crate::simulation::host::SimHost;
 
-/// What the log may take besides what is kept: segments of 64 KiB, of which one is written, one may be, two are ready, and one is given up; and what replicas keep for
-/// others.
+/// The log's allowance beyond the live data. It covers the entries retained for followers, and 64
+/// KiB segments: one being written, one that may be, two preallocated and one being retired.
 const LOG_BYTES: u64 = 2 << 20;
 
-/// What the state store may take besides twice what is kept: the pages of two checkpoints, in a file that grows by doubling.
+/// The state store's allowance beyond twice the live data: the pages of two checkpoints, in a file
+/// that grows by doubling.
 const STORE_BYTES: u64 = 4 << 20;
 
-/// Compares what the files of a host take with the pairs of all states that it keeps.
+/// Compares the size of a host's files with the size of all pairs in its states.
 ///
 /// # Errors
-/// They take too much.
+/// The files are too large.
 pub fn check(host: &SimHost, kept_bytes: u64) -> Result<(), String> {
     check_folder(host, "log", kept_bytes + LOG_BYTES)?;
-    // States come in parts that are tiny here, and each part has a commit with pages of its own, in a file that does not shrink.
+    // Snapshot chunks are tiny here, and each is committed with dedicated pages, in a file that
+    // never shrinks.
     if host.has_fetched {
         return Ok(());
     }

@@ -1,4 +1,5 @@
-//! When slices have moved, a partition has nothing of those that it does not own, and counts what it has.
+//! After slices have moved, a partition holds nothing from slices that it does not own, and its
+//! counters match its contents.
 
 use crate::replica::keyspace::{
     DATA, EXPIRED_ORDER, MESSAGE, MIGRATED, SESSION, SESSION_ORDER, TIMER, TIMER_ORDER,
@@ -8,8 +9,10 @@ use crate::replica::slices::Stage;
 use crate::replica::work::pair_bytes;
 use crate::values::partition::Slice;
 
+/// Checks a partition's state.
+///
 /// # Errors
-/// What must not be so.
+/// The violated invariant.
 pub fn check(partition: &Snapshot) -> Result<(), String> {
     let (mut keys, mut data_bytes) = ([0_u64; 256], 0);
     for pair in partition.view.scan(&[], None, false) {

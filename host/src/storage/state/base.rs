@@ -10,12 +10,14 @@ use redb::ReadOnlyTable;
 use std::ops::Bound;
 use std::sync::Arc;
 
-/// A group's table: keys, and values with their checksum before them.
+/// A group's table. Each value is prefixed with its checksum.
 pub(super) type Table = ReadOnlyTable<&'static [u8], &'static [u8]>;
 
-/// What a group had in the store when this was taken, whatever is folded in later. A clone costs one reference count, and any number of threads may read.
+/// A group's stored state at the time this was taken, unaffected by later checkpoints. A clone
+/// costs one reference count, and any number of threads may read.
 ///
-/// As long as one lives, the pages it sees are not used again, so the file grows by what later folds change: keep none longer than needed.
+/// Its pages cannot be reused while it lives, so the file grows by whatever later checkpoints
+/// change. Do not hold one longer than needed.
 #[derive(Clone)]
 pub struct Base(Option<Arc<Snapshot>>);
 
@@ -28,7 +30,7 @@ struct Snapshot {
 }
 
 impl Base {
-    /// A state without keys, as of index 0.
+    /// Returns an empty state at index 0.
     #[must_use]
     pub fn empty() -> Self {
         Self(None)
@@ -43,17 +45,17 @@ impl Base {
         })))
     }
 
-    /// The index of the last entry that is in it.
+    /// Returns the index of the last entry included.
     #[must_use]
     pub fn applied(&self) -> u64 {
         self.0.as_ref().map_or(0, |snapshot| snapshot.applied)
     }
 
-    /// The value of `key`.
+    /// Returns the value of `key`.
     ///
     /// # Errors
-    /// - [`ReadError::Damaged`]: the file does not hold what was written.
-    /// - [`ReadError::Failed`]: the disk failed, now or before.
+    /// - [`ReadError::Damaged`]: the file is corrupt.
+    /// - [`ReadError::Failed`]: the disk failed, now or earlier.
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ReadError> {
         let Some(snapshot) = &self.0 else {
             return Ok(None);
@@ -71,10 +73,10 @@ impl Base {
         found.map_err(|fault| fault.reading(&snapshot.store.path))
     }
 
-    /// Everything with keys from `low` to below `high`, or to the end.
+    /// Iterates from `low` (inclusive) to `high` (exclusive), or to the end.
     ///
     /// # Errors
-    /// Each item as [`get`](Self::get); after an error nothing follows.
+    /// Each item fails as [`get`](Self::get) does. Iteration ends after an error.
     pub fn range(&self, low: &[u8], high: Option<&[u8]>) -> BaseRange<'_> {
         let Some(snapshot) = &self.0 else {
             return BaseRange::ended(None);
@@ -103,10 +105,11 @@ impl Base {
         }
     }
 
-    /// SHA-256 of the applied index and all pairs: replicas that agree have the same.
+    /// Returns the SHA-256 of the applied index and all pairs, which is equal on consistent
+    /// replicas.
     ///
     /// # Errors
-    /// As [`get`](Self::get).
+    /// See [`get`](Self::get).
     pub fn hash(&self) -> Result<[u8; 32], ReadError> {
         let mut hash = PairHash::new(self.applied());
         let mut range = self.range(&[], None);
@@ -118,14 +121,14 @@ impl Base {
     }
 }
 
-/// Pairs of a [`Base`] in order, from either end.
+/// An ordered, double-ended iterator over the pairs of a [`Base`].
 pub struct BaseRange<'a> {
     snapshot: Option<&'a Arc<Snapshot>>,
     range: Option<redb::Range<'static, &'static [u8], &'static [u8]>>,
     fault: Option<Fault>,
 }
 
-/// A pair where it lies; nothing is copied or compared until it is asked for.
+/// A pair borrowed in place. Nothing is copied or verified until it is accessed.
 pub struct Pair<'a> {
     snapshot: &'a Arc<Snapshot>,
     key: redb::AccessGuard<'static, &'static [u8]>,
@@ -141,7 +144,7 @@ impl<'a> BaseRange<'a> {
         }
     }
 
-    /// The next pair from the front, or from the back.
+    /// Returns the next pair from the front or the back.
     pub fn next(&mut self, from_back: bool) -> Option<Result<Pair<'a>, ReadError>> {
         let snapshot = self.snapshot?;
         let pair = match self.fault.take() {
@@ -178,16 +181,16 @@ impl<'a> BaseRange<'a> {
 }
 
 impl Pair<'_> {
-    /// Its key.
+    /// Returns the key.
     #[must_use]
     pub fn key(&self) -> &[u8] {
         self.key.value()
     }
 
-    /// Its value, compared with its checksum.
+    /// Returns the value after verifying its checksum.
     ///
     /// # Errors
-    /// As [`Base::get`].
+    /// See [`Base::get`].
     pub fn value(&self) -> Result<&[u8], ReadError> {
         value::unseal(self.snapshot.group, self.key.value(), self.stored.value())
             .map_err(|fault| fault.reading(&self.snapshot.store.path))

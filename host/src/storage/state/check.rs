@@ -1,4 +1,4 @@
-//! Looking at a store without changing it, for `bookshop-host storage`. Only for a host that is not running.
+//! Read-only inspection of a store, for `bookshop-host storage`. The host must not be running.
 
 use super::error::{Fault, OpenError, ReadError};
 use super::open::{Access, FILE, open_file};
@@ -6,35 +6,35 @@ use super::store::{Group, Store};
 use crate::os::BlockDisk;
 use std::path::Path;
 
-/// What is wrong with single values is listed up to this many: one damaged page can spoil many.
+/// Maximum problems listed for individual values. One corrupt page can affect many.
 const PROBLEMS_MAX: usize = 100;
 
-/// What a store contains.
+/// A summary of a store's contents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    /// Its groups, by number.
+    /// The groups, by number.
     pub groups: Vec<GroupReport>,
-    /// The length of the file in bytes; free pages and room to grow included.
+    /// The file size in bytes, including free pages and preallocated space.
     pub file_bytes: u64,
-    /// Values that are not what was written, in words; the first hundred.
+    /// Descriptions of the first hundred corrupt values.
     pub problems: Vec<String>,
 }
 
-/// What a group has in the store.
+/// A summary of one group's stored data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupReport {
-    /// Which one.
+    /// The group.
     pub group: Group,
-    /// Its keys.
+    /// The number of keys.
     pub keys: u64,
-    /// Its keys and values in bytes.
+    /// The total size of keys and values in bytes.
     pub bytes: u64,
 }
 
-/// Reads all of the store in `folder` and compares every checksum. Changes nothing.
+/// Reads the whole store in `folder` and verifies every checksum. Changes nothing.
 ///
 /// # Errors
-/// As [`Store::open`], and [`OpenError::Io`] if there is none.
+/// See [`Store::open`]. [`OpenError::Io`] if there is no store.
 pub fn check(disk: &dyn BlockDisk, folder: &Path) -> Result<Report, OpenError> {
     let path = folder.join(FILE);
     let file_bytes = disk
@@ -85,13 +85,14 @@ fn count(store: &Store, group: Group, problems: &mut Vec<String>) -> GroupReport
     GroupReport { group, keys, bytes }
 }
 
-/// Takes a group, a key and its value.
+/// A callback that receives a group, a key and its value.
 pub type Show<'a> = dyn FnMut(&Group, &[u8], &[u8]) + 'a;
 
-/// Shows all pairs of the groups that `wants` to the caller, group by group and in order. Changes nothing.
+/// Passes all pairs of the groups selected by `wants` to `show`, group by group and in order.
+/// Changes nothing.
 ///
 /// # Errors
-/// As [`check`]; [`OpenError::Damaged`] also where a value is not what was written.
+/// See [`check`]. Also [`OpenError::Damaged`] for a corrupt value.
 pub fn dump(
     disk: &dyn BlockDisk,
     folder: &Path,

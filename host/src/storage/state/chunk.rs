@@ -1,19 +1,20 @@
-//! A state in pieces, to be sent to another host.
+//! Splits a state into chunks for transfer to another host.
 
 use super::{ReadError, View};
 use bytes::Bytes;
 
-/// Pairs that follow one another.
+/// A run of consecutive pairs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chunk {
-    /// In the order of their keys; none only if there are no more.
+    /// The pairs in key order. Empty only at the end of the state.
     pub pairs: Vec<(Bytes, Bytes)>,
-    /// Whether nothing follows.
+    /// Whether this is the last chunk.
     pub is_last: bool,
 }
 
 impl Chunk {
-    /// The pairs of `view` after a key: as many as fit into `bytes_max`, of which each takes what `size_of` says, and one at least.
+    /// Reads the pairs of `view` after a key: as many as fit in `bytes_max`, measured by `size_of`,
+    /// but at least one.
     pub(super) fn read(
         view: &View,
         after: Option<&Bytes>,

@@ -1,4 +1,4 @@
-//! What can go wrong with the state store.
+//! State store errors.
 
 use crate::os::BlockFile;
 use crate::os::block::is_passing;
@@ -7,77 +7,78 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
-/// Why a store cannot be opened.
+/// The reason a store cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// What is on the disk is not what was written. Opening it again will not help: the host's groups must be restored from their peers.
+    /// The file is corrupt. Reopening will not help, and the host's groups must be restored from
+    /// their peers.
     #[error("state store {} is damaged: {what}; restore it from a peer or a copy", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What was found.
+        /// A description of the corruption.
         what: String,
     },
-    /// A newer version of this program wrote it; nothing was changed.
+    /// A newer version of the binary wrote the store. Nothing was changed.
     #[error("state store {} has format {found}, this program knows up to {known}; use the newer program", .path.display())]
     NewerFormat {
         /// The file.
         path: PathBuf,
-        /// Its format.
+        /// The store's format.
         found: u32,
-        /// The newest one known here.
+        /// The newest supported format.
         known: u32,
     },
-    /// There is no room to make the store. One that exists can be opened on a full disk.
+    /// There is no disk space to create the store. An existing store can be opened on a full disk.
     #[error("no room on the disk for state store {}; make room and start again", .path.display())]
     Full {
         /// The file.
         path: PathBuf,
     },
-    /// The disk does not do what it should.
+    /// An I/O error occurred.
     #[error("cannot use state store {}", .path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// What the disk said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
-/// Why a value cannot be read.
+/// The reason a value cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// What is on the disk is not what was written. This replica must not answer from it any more.
+    /// The file is corrupt. This replica must stop serving from it.
     #[error("state store {} is damaged: {what}; restore it from a peer or a copy", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What was found.
+        /// A description of the corruption.
         what: String,
     },
-    /// The disk failed, now or before. Nothing works until the store is opened again.
+    /// The disk failed, now or earlier. All operations fail until the store is reopened.
     #[error("cannot read state store {}", .path.display())]
     Failed {
         /// The file.
         path: PathBuf,
-        /// What the disk said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
-/// Why the store cannot be changed.
+/// The reason the store cannot be changed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// The disk is full. What was to be written is not acknowledged: after a restart all of it is there, or nothing. The same call works once there is
-    /// room; reading goes on.
+    /// The disk is full. The write is not acknowledged, and after a restart either all or none of
+    /// it exists. The same call succeeds once there is space. Reads continue to work.
     #[error("no room on the disk for state store {}", .path.display())]
     Full {
         /// The file.
         path: PathBuf,
     },
-    /// There are as many groups as a host can have.
+    /// The host has the maximum number of groups.
     #[error("state store {} has {groups_max} groups, no more fit", .path.display())]
     TooManyGroups {
         /// The file.
@@ -85,26 +86,27 @@ pub enum StoreError {
         /// The limit.
         groups_max: usize,
     },
-    /// What is on the disk is not what was written.
+    /// The file is corrupt.
     #[error("state store {} is damaged: {what}; restore it from a peer or a copy", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What was found.
+        /// A description of the corruption.
         what: String,
     },
-    /// The disk failed, now or before: what was written last may or may not be there. Nothing works until the store is opened again.
+    /// The disk failed, now or earlier, and the last write may or may not be durable. All
+    /// operations fail until the store is reopened.
     #[error("cannot write state store {}", .path.display())]
     Failed {
         /// The file.
         path: PathBuf,
-        /// What the disk said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
 }
 
-/// What redb or the disk reported, sorted by what has to be done.
+/// An error from redb or the disk, classified by how it must be handled.
 #[derive(Debug)]
 pub(super) enum Fault {
     Full,
@@ -112,7 +114,8 @@ pub(super) enum Fault {
     Failed(io::Error),
 }
 
-/// Runs redb's code. It asserts where it meets what it believes impossible; a damaged file must not end the host.
+/// Runs redb code and catches its panics. redb asserts on states that it considers impossible, and
+/// a corrupt file must not crash the host.
 pub(super) fn guarded<T>(work: impl FnOnce() -> Result<T, Fault>) -> Result<T, Fault> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         Err(Fault::Damaged(format!(
@@ -130,7 +133,8 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
         .unwrap_or("no message")
 }
 
-/// A sync failed, so whatever should be on the disk may not be. Never a [`Fault::Full`], even if that is what it says.
+/// A sync failed, so earlier writes may not be on disk. Never a [`Fault::Full`], even if the cause
+/// is a full disk.
 #[derive(Debug, thiserror::Error)]
 #[error("a sync failed")]
 struct NotSynced(#[source] io::Error);
@@ -142,7 +146,7 @@ pub(super) fn sync(file: &dyn BlockFile) -> io::Result<()> {
 }
 
 impl Fault {
-    /// Of an operation that may be tried again where that makes sense.
+    /// Classifies the error of an operation that may be retried.
     pub(super) fn of_io(error: io::Error) -> Self {
         if is_passing(&error) {
             return Self::Full;
@@ -150,7 +154,7 @@ impl Fault {
         Self::for_good(error)
     }
 
-    /// Of one after which nothing is tried again.
+    /// Classifies the error of an operation that is never retried.
     pub(super) fn for_good(error: io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {

@@ -1,13 +1,14 @@
-//! What replicas compare: SHA-256 of the applied index and all pairs of a state, in the order of their keys.
+//! The state hash that replicas compare: SHA-256 of the applied index and all pairs in key order.
 
 use super::{ReadError, View};
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
 
-/// Bytes that one slice of a [`ViewHash`] takes: about a millisecond, during which its thread sends no heartbeat.
+/// Bytes hashed per step of a [`ViewHash`]. That takes about a millisecond, during which the thread
+/// sends no heartbeat.
 const SLICE_BYTES: usize = 1 << 20;
 
-/// A hash that is fed pair by pair.
+/// An incremental hash over pairs.
 pub(super) struct PairHash(Sha256);
 
 impl PairHash {
@@ -29,8 +30,8 @@ impl PairHash {
     }
 }
 
-/// The hash of a [`View`], made in slices, so that whoever makes it can do other things in between. It has the view: pages of the store that it sees are not used again before
-/// it is dropped.
+/// Hashes a [`View`] in steps, so that the caller can do other work in between. It owns the view,
+/// so the store cannot reuse the view's pages until this is dropped.
 pub struct ViewHash {
     view: View,
     after: Option<Bytes>,
@@ -48,10 +49,11 @@ impl ViewHash {
         }
     }
 
-    /// Takes up to `pairs_max` pairs or about a mebibyte more, at least one pair. The hash once all are in it, and from then on.
+    /// Hashes up to `pairs_max` more pairs or about a mebibyte, but at least one pair. Returns the
+    /// hash once it is complete, and on every later call.
     ///
     /// # Errors
-    /// As [`Base::get`](super::Base::get); the same call may follow.
+    /// See [`Base::get`](super::Base::get). The call may be retried.
     pub fn advance(&mut self, pairs_max: usize) -> Result<Option<[u8; 32]>, ReadError> {
         if self.done.is_some() {
             return Ok(self.done);
@@ -59,7 +61,7 @@ impl ViewHash {
         let (mut taken, mut bytes) = (0, 0);
         let mut last = None;
         for pair in self.view.scan_after(self.after.as_ref()) {
-            // What was taken before an error stays taken.
+            // Keep the progress made before an error.
             let (key, value) = match pair {
                 Ok(pair) => pair,
                 Err(error) => {

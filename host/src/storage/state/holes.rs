@@ -1,39 +1,42 @@
-//! Where a view is known to have nothing: stretches of keys that were deleted, one beside the other.
+//! Key ranges in which a view is known to be empty, because adjacent keys were deleted.
 //!
-//! Whoever takes the first of many keys, deletes it, and comes again (a queue; sessions that end) would otherwise pass everything that was deleted since the last
-//! checkpoint each time. What is known is about the view as a whole, whatever part of it a key is in.
+//! A workload that repeatedly reads and deletes the first of many keys, such as a queue or session
+//! expiry, would otherwise skip every tombstone since the last checkpoint on each scan. A range
+//! describes the whole view, regardless of which layer a key is in.
 //!
-//! Forgetting a stretch changes no answer, but has every scan pass its keys again. So one is kept for as long as memory has a deleted key of it. Each takes a
-//! write since the last checkpoint, which bounds their number.
+//! Dropping a range changes no result, but makes every scan skip its tombstones again. A range is
+//! therefore kept while any of its tombstones is in memory. Each range requires a write since the
+//! last checkpoint, which bounds their number.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use imbl::OrdMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 
-/// Stretches that are looked at, and dropped if they are stale, for each that is dug: more than one, so that they go faster than they come.
+/// Ranges checked for staleness per added range. More than one, so that they are removed faster
+/// than they are added.
 const SWEPT_PER_DIG: usize = 2;
 
-/// Stretches without a pair, by their first keys. No two of them overlap.
+/// Non-overlapping empty ranges, by first key.
 #[derive(Clone, Default)]
 pub(super) struct Holes {
     stretches: OrdMap<Bytes, Stretch>,
-    /// The number of the layer that takes writes.
+    /// The number of the layer that receives writes.
     layer: u64,
-    /// Layers below this one are in the store, which has no deleted keys.
+    /// Layers below this one are in the store, which has no tombstones.
     folded_below: u64,
-    /// The first key of the stretch that the sweep looked at last.
+    /// The first key of the range that the sweep checked last.
     swept: Bytes,
 }
 
 #[derive(Clone)]
 struct Stretch {
-    /// The first key that is not in it.
+    /// The exclusive end.
     end: Bytes,
-    /// The newest layer with a deleted key of it.
+    /// The newest layer with a tombstone in this range.
     layer: u64,
 }
 
-/// The key right behind `key`: nothing is between them.
+/// Returns the immediate successor of `key`.
 pub(super) fn successor(key: &[u8]) -> Bytes {
     let mut next = BytesMut::with_capacity(key.len() + 1);
     next.put_slice(key);
@@ -42,13 +45,13 @@ pub(super) fn successor(key: &[u8]) -> Bytes {
 }
 
 impl Holes {
-    /// Whether there are none.
+    /// Whether there are no ranges.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.stretches.is_empty()
     }
 
-    /// The last stretch that begins with `key` or before it.
+    /// Returns the last range that starts at or before `key`.
     pub fn before(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
         if self.is_empty() {
             return None;
@@ -57,7 +60,7 @@ impl Holes {
         before.next_back().map(|(first, it)| (first, &it.end))
     }
 
-    /// The first stretch that begins behind `key`.
+    /// Returns the first range that starts after `key`.
     pub fn after(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
         if self.is_empty() {
             return None;
@@ -66,12 +69,12 @@ impl Holes {
         after.next().map(|(first, it)| (first, &it.end))
     }
 
-    /// The stretch that `key` is in.
+    /// Returns the range that contains `key`.
     pub fn around(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
         self.before(key).filter(|(_, end)| key < end.as_ref())
     }
 
-    /// There is nothing from `first` to below `end`, nor in the stretches that this meets.
+    /// Marks `first..end` as empty, merging it with the ranges that it touches.
     pub fn dig(&mut self, first: Bytes, end: Bytes) {
         let (mut first, mut end) = (first, end);
         while let Some((low, high)) = self.before(&end)
@@ -87,7 +90,7 @@ impl Holes {
         self.sweep();
     }
 
-    /// There is a pair with `key` now.
+    /// Records that `key` now has a value.
     pub fn fill(&mut self, key: &[u8]) {
         let Some(first) = self.around(key).map(|(first, _)| first.clone()) else {
             return;
@@ -106,22 +109,23 @@ impl Holes {
         }
     }
 
-    /// Writes go to a new layer from now on.
+    /// Records that writes now go to a new layer.
     pub fn freeze(&mut self) {
         self.layer += 1;
     }
 
-    /// All layers but that one are in the store.
+    /// Records that all layers except the current one are in the store.
     pub fn folded(&mut self) {
         self.folded_below = self.layer;
     }
 
-    /// Whether no scan meets a deleted key of it.
+    /// Whether none of the range's tombstones is still in memory.
     fn is_stale(&self, stretch: &Stretch) -> bool {
         stretch.layer < self.folded_below
     }
 
-    /// Drops stale stretches a few at a time: all at a checkpoint would stop the group's thread.
+    /// Drops stale ranges a few at a time. Dropping them all at a checkpoint would stall the
+    /// group's thread.
     fn sweep(&mut self) {
         for _ in 0..SWEPT_PER_DIG {
             let rest = (Excluded(&self.swept[..]), Unbounded);

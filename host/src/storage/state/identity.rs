@@ -1,19 +1,21 @@
-//! The first block of the file: that it is ours, which format it has, and how many commits were acknowledged.
+//! The file's first block: a magic number, the format, and the number of acknowledged commits.
 //!
-//! The count is the witness against a lost write: redb keeps the previous commit and falls back to it when the newest is not whole, which is right for a
-//! commit that never finished, and wrong for one that was acknowledged. It is written after each commit and before the commit is acknowledged.
+//! The count is a witness against lost writes. redb keeps the previous commit and falls back to it
+//! when the newest is incomplete. That is right for a commit that never finished, but wrong for one
+//! that was acknowledged. The count is written after each commit, before the commit is
+//! acknowledged.
 
 use super::error::{Fault, OpenError, sync};
 use crate::os::BlockFile;
 use std::path::Path;
 
-/// What redb's own file begins at.
+/// The offset at which redb's data starts.
 pub(super) const IDENTITY_BYTES: u64 = 4096;
-/// The newest format this program reads and the one it writes.
+/// The format that this binary writes, and the newest that it reads.
 pub(super) const FORMAT: u32 = 1;
 
 const MAGIC: [u8; 16] = *b"bookshop-state\r\n";
-/// Disks write sectors of this size whole or not at all.
+/// Disks write sectors of this size atomically.
 const SECTOR_BYTES: usize = 512;
 const HEAD_BYTES: usize = 24;
 const WITNESS_BYTES: usize = 12;
@@ -32,13 +34,13 @@ pub(super) fn write_new(file: &dyn BlockFile) -> std::io::Result<()> {
     file.write_at(0, &block)
 }
 
-/// Checks the block and returns how many commits were acknowledged.
+/// Validates the block and returns the number of acknowledged commits.
 pub(super) fn read(file: &dyn BlockFile, path: &Path) -> Result<u64, OpenError> {
     let damaged = |what: &str| Fault::Damaged(what.to_owned()).opening(path);
     let length = file
         .len()
         .map_err(|error| Fault::of_io(error).opening(path))?;
-    // An empty rest would be taken for a new database.
+    // redb would treat an empty remainder as a new database.
     if length <= IDENTITY_BYTES {
         return Err(damaged("the file is too short"));
     }
@@ -71,7 +73,8 @@ pub(super) fn read(file: &dyn BlockFile, path: &Path) -> Result<u64, OpenError> 
         .ok_or_else(|| damaged("both counts of its commits are unreadable"))
 }
 
-/// Durably notes that `count` commits were acknowledged. The two places take turns, so a crash spoils the older count only.
+/// Durably records that `count` commits were acknowledged. The two slots alternate, so a crash can
+/// corrupt only the older count.
 pub(super) fn write_witness(file: &dyn BlockFile, count: u64) -> std::io::Result<()> {
     file.write_at(witness_offset(count % 2), &witness(count))?;
     sync(file)

@@ -1,15 +1,15 @@
-//! The key of a write in memory.
+//! The key of an in-memory write.
 
 use bytes::Bytes;
 use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::ops::Deref;
 
-/// Room for a prefix and a UUID as text.
+/// Enough for a prefix and a UUID string.
 const INLINE_BYTES_MAX: usize = 54;
 
-/// Bytes, ordered as such. Short ones lie in the nodes of their map: a search then follows no pointer for each key that it passes, and a copy of a node
-/// counts no references.
+/// A byte string with byte-wise ordering. Short keys are stored inline in the map's nodes, so a
+/// search follows no pointer per key, and copying a node updates no reference counts.
 #[derive(Debug, Clone)]
 pub struct Key(Stored);
 

@@ -1,22 +1,32 @@
-//! From a file to a store that may be relied on: making one, recovering one, and what a sync that failed left behind.
+//! Creates and recovers a store, including recovery after a failed sync.
 //!
 //! # After a failed sync
-//! A sync that fails ends the host. If its machine runs on, the next process reads from the system's memory what was written before that sync, and none of it may be
-//! on the disk: the system takes it for clean and never writes it again, and a later sync says nothing. A commit that is built on such pages is lost with the power, and with it the
-//! one before, whose pages it has used again.
+//! A failed sync stops the host. If the machine keeps running, the next process reads the writes
+//! from before that sync from the page cache, although none of them may be on disk. The kernel
+//! treats those pages as clean and never writes them again, and a later sync reports no error. A
+//! commit built on such pages is lost at the next power failure, along with the previous commit,
+//! whose pages it reused.
 //!
-//! So nothing is built on a commit before it is known to be on the disk. The count of acknowledged commits (`identity`) tells which one is. It is written only when the sync of
-//! that commit has succeeded, and may itself be in the system's memory alone: then it is the newer one that is seen, which is still true, since its commit was synced before.
-//! What can have failed:
-//! - The sync of a commit, or of what waited for room: redb has one commit more than was acknowledged, in memory or on the disk, whole or, after a loss of power, not at all.
-//!   If there is one more, every page in use is written again as it was read, and synced. Only then follow redb's header and the count. After a loss of power that is needless, since what is read then is
-//!   on the disk, but one cannot tell; it happens when the power went between a commit and its count, and costs as much again as reading did.
-//! - The sync of the count: its commit is on the disk, and the next count replaces it.
-//! - A sync while a store is being opened. redb writes nothing then but its header, one sector, with the same roots. All that it writes is held in memory until the pages are
-//!   safe, since it overwrites the place of the commit before. A process that comes after finds what this one found, or has a header that says the same.
-//! - The sync of a new file: it does not have its name yet, and is made again. That of its name: opening syncs the folder.
+//! Nothing is therefore built on a commit until it is known to be on disk. The count of
+//! acknowledged commits (`identity`) identifies that commit. The count is written only after the
+//! commit's sync has succeeded. It may itself exist only in the page cache, but the newer count is
+//! still true, since its commit was synced first. These syncs can have failed:
+//! - The sync of a commit, or of writes that waited for disk space. redb then has one more commit
+//!   than was acknowledged, in the page cache or on disk. After a power loss, that commit is either
+//!   complete or absent. If the extra commit exists, every page in use is rewritten as read, and
+//!   synced. Only then are redb's header and the count written. This is unnecessary after a power
+//!   loss, when everything read is on disk, but the two cases cannot be distinguished. It happens
+//!   if power failed between a commit and its count, and costs as much again as the reading did.
+//! - The sync of the count. Its commit is on disk, and the next count replaces it.
+//! - A sync while a store is being opened. redb then writes only its header, one sector, with the
+//!   same roots. Its writes are held in memory until the pages are safe, because they overwrite the
+//!   previous commit's slot. A later process finds either what this one found or an equivalent
+//!   header.
+//! - The sync of a new file. The file does not have its final name yet, and is recreated. If the
+//!   sync of its name failed, opening syncs the directory.
 //!
-//! Pages that no commit uses may be as they like. So a process that was killed without a failed sync costs nothing, and what it wrote last goes to the disk with the next sync.
+//! Pages that no commit uses may have any content. A process that was killed without a failed sync
+//! therefore costs nothing extra, and its last writes reach the disk with the next sync.
 
 use super::error::{Fault, OpenError, guarded};
 use super::identity;
@@ -27,16 +37,17 @@ use crate::os::BlockDisk;
 use redb::{Database, ReadableDatabase, ReadableTable, TableHandle};
 use std::path::Path;
 
-/// The file in the folder of the store.
+/// The file name in the store's directory.
 pub(super) const FILE: &str = "state.redb";
-/// The file while it is being made; one that is found was never finished.
+/// The file's name during creation. A leftover file was never finished.
 const UNFINISHED: &str = "state.redb.new";
 
-/// What redb may keep of the file in memory, for all groups of the host. Half of it also bounds the pages of a fold that were not written yet. The
-/// operating system caches the file too; a page that comes from there costs about 2 µs.
+/// redb's cache size, for all groups on the host. Half of it also bounds the unwritten pages of a
+/// checkpoint. The operating system caches the file too, and a page from there costs about 2 µs.
 const CACHE_BYTES: usize = 16 << 20;
 
-/// The file gets its name when it is complete, so one with that name is complete or damaged.
+/// Creates the store if it is missing. The file gets its final name only when complete, so a file
+/// with that name is either complete or corrupt.
 pub(super) fn make_if_missing(
     disk: &dyn BlockDisk,
     folder: &Path,
@@ -50,7 +61,7 @@ pub(super) fn make_if_missing(
             disk.remove(&unfinished).map_err(Fault::of_io)?;
         }
         if files.iter().any(|file| file == path) {
-            // Whoever made it may have ended before its name was durable.
+            // The process that created it may have exited before its name was durable.
             return disk.sync_folder(folder).map_err(Fault::of_io);
         }
         let file = disk.create(&unfinished).map_err(Fault::of_io)?;
@@ -63,7 +74,7 @@ pub(super) fn make_if_missing(
     make().map_err(|fault| fault.opening(path))
 }
 
-/// Makes an empty database, durably.
+/// Durably creates an empty database.
 fn fill_new(pages: &Pages) -> Result<(), Fault> {
     let fill = || -> Result<Database, redb::Error> {
         let database = builder().create_with_backend(pages.clone())?;
@@ -86,14 +97,15 @@ fn builder() -> redb::Builder {
     builder
 }
 
-/// Whether what is done to a store reaches its file: opening one makes redb write, and looking at one must not.
+/// Whether changes reach the file. redb writes when it opens a store, which an inspection must not
+/// do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
     ReadWrite,
     ReadOnly,
 }
 
-/// Opens a file that is there.
+/// Opens an existing file.
 pub(super) fn open_file(
     disk: &dyn BlockDisk,
     path: &Path,
@@ -123,7 +135,7 @@ pub(super) fn open_file(
     let store = Store::new(database, pages, path, file, contents);
     if access == Access::ReadWrite {
         match store.begin(is_acknowledged) {
-            // Without room it waits, like anything else.
+            // On a full disk, the write waits for space like any other.
             Ok(()) | Err(Fault::Full) => {}
             Err(fault) => return Err(opening(fault)),
         }
@@ -131,15 +143,15 @@ pub(super) fn open_file(
     Ok(store)
 }
 
-/// What is known of a store before anything is read or written.
+/// The metadata read when a store is opened.
 pub(super) struct Contents {
-    /// Its commits.
+    /// The number of commits.
     pub(super) count: u64,
     pub(super) groups: Vec<Group>,
     pub(super) unused: Unused,
 }
 
-/// Looks into a database that redb has recovered.
+/// Reads the metadata of a database that redb has recovered.
 fn read_contents(database: &Database, pages: &Pages, acknowledged: u64) -> Result<Contents, Fault> {
     let explain = |error: redb::Error| pages.explain(error);
     let open = || -> Result<_, redb::Error> {

@@ -1,6 +1,8 @@
-//! The file as redb sees it: pages behind our first block, each read compared with the checksum of what was written or first read.
+//! redb's storage backend: the pages after the identity block. Each read is verified against the
+//! checksum of what was written or first read.
 //!
-//! Owns the checksums, what waits for room (`stash`) and the first failure. Called by redb only, and by `store` to learn whether everything arrived.
+//! This module owns the checksums, the writes waiting for disk space (`stash`) and the first
+//! failure. It is called only by redb, and by `store` to check that everything reached the disk.
 
 use super::error::{Fault, sync};
 use super::identity::IDENTITY_BYTES;
@@ -14,36 +16,37 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
-/// What has one checksum: redb's smallest page.
+/// The checksum granularity, which is redb's smallest page.
 pub(super) const BLOCK_BYTES: usize = 4096;
 const BLOCK: u64 = BLOCK_BYTES as u64;
 
-/// Where redb's header has its flags, and two of them (redb's `docs/design.md`, file format 3).
+/// The offset of the flags in redb's header, and two of the flags (redb's `docs/design.md`, file
+/// format 3).
 const FLAGS_OFFSET: usize = 9;
 const RECOVERY_REQUIRED: u8 = 2;
 const TWO_PHASE_COMMIT: u8 = 4;
 
-/// So many are written back at a time, 1 MiB.
+/// Blocks written back at a time: 1 MiB.
 const WRITE_BACK_BLOCKS: usize = 256;
 
-/// A file of pages; a clone is another handle.
+/// A file of pages. Clones share it.
 #[derive(Clone)]
 pub(super) struct Pages(Arc<Shared>);
 
 struct Shared {
     file: Arc<dyn BlockFile>,
-    /// The length redb knows.
+    /// The file length as seen by redb.
     length: AtomicU64,
-    /// The checksum of each block, 0 where nothing is known of it.
+    /// The checksum of each block, or 0 if unknown.
     checksums: RwLock<Vec<u32>>,
     stash: Mutex<Stash>,
-    /// Whether redb has not written its header yet: until then it is shown one that asks for recovery.
+    /// True until redb writes its header. Until then, header reads are patched to request recovery.
     is_opening: AtomicBool,
-    /// Whether nothing reaches the file any more.
+    /// Whether writes are withheld from the file.
     is_sealed: AtomicBool,
-    /// Whether `stash` has something, so that readers need not ask it.
+    /// Whether `stash` is non-empty, so that readers can skip its lock.
     is_stashing: AtomicBool,
-    /// redb answers every call after a failure with "previous error"; this is the error.
+    /// The first failure. redb reports only "previous error" for every later call.
     failure: OnceLock<(io::ErrorKind, String)>,
 }
 
@@ -62,38 +65,41 @@ impl Pages {
         })))
     }
 
-    /// From now on nothing reaches the file, and redb does not notice. While redb opens a file, since it writes before anybody could look at what it found; and before redb
-    /// closes one, since what it writes then is of no use (every open recovers), and it would not say if that failed.
+    /// Withholds all further writes from the file, without redb noticing. Used while redb opens a
+    /// file, because it writes before the contents can be inspected. Also used before redb closes a
+    /// file, because those writes are useless (every open recovers) and it would not report their
+    /// failure.
     pub(super) fn seal(&self) {
         self.0.stash().begin();
         self.0.is_sealed.store(true, Ordering::Release);
         self.0.is_stashing.store(true, Ordering::Release);
     }
 
-    /// Lets what is held and what comes reach the file, the former with the next [`settle`](Self::settle).
+    /// Lets writes reach the file again. Held writes follow at the next [`settle`](Self::settle).
     pub(super) fn unseal(&self) {
         self.0.is_sealed.store(false, Ordering::Release);
     }
 
-    /// Writes every page that was read back to the file as it was, and returns once all of that is on the disk. Pages that are held stay held: while redb opens a file it
-    /// writes its header only.
+    /// Rewrites every page that was read, unchanged, and returns once they are all on disk. Held
+    /// pages stay held, since redb writes only its header while it opens a file.
     ///
     /// # Errors
-    /// `Full`: some file systems need room for what has its place already. Others as the disk says; also if what was read before is not there any more.
+    /// `Full` on file systems that need space for an overwrite, or the disk's error. Also fails if
+    /// a page no longer matches what was read earlier.
     pub(super) fn write_back(&self) -> Result<(), Fault> {
         let written = self.0.write_back();
         written.map_err(|error| self.fail_unless_passing(error))
     }
 
-    /// Whether writes wait for room.
+    /// Whether writes are waiting for disk space.
     pub(super) fn is_stashing(&self) -> bool {
         self.0.is_stashing.load(Ordering::Acquire)
     }
 
-    /// Tries to get everything onto the disk that waits for room, if anything does.
+    /// Tries to flush any writes that are waiting for disk space.
     ///
     /// # Errors
-    /// `Full`: there is no room yet. Others as the disk says; then it has failed for good.
+    /// `Full` if there is still no space. Any other disk error is permanent.
     pub(super) fn settle(&self) -> Result<(), Fault> {
         if let Some(failure) = self.failure() {
             return Err(failure);
@@ -108,7 +114,7 @@ impl Pages {
         }
     }
 
-    /// The first failure of the disk, if there was one.
+    /// Returns the disk's first failure, if any.
     pub(super) fn failure(&self) -> Option<Fault> {
         self.0
             .failure
@@ -116,12 +122,12 @@ impl Pages {
             .map(|(kind, text)| Fault::for_good(io::Error::new(*kind, text.clone())))
     }
 
-    /// Notes a failure after which nothing may be written.
+    /// Records a failure after which nothing may be written.
     pub(super) fn fail(&self, error: io::Error) -> Fault {
         Fault::for_good(self.0.fail(error))
     }
 
-    /// The same, unless what was to be written merely found no room.
+    /// Like `fail`, unless the disk is only full.
     pub(super) fn fail_unless_passing(&self, error: io::Error) -> Fault {
         if is_passing(&error) {
             return Fault::Full;
@@ -129,7 +135,7 @@ impl Pages {
         self.fail(error)
     }
 
-    /// Sorts what redb reported.
+    /// Classifies a redb error.
     pub(super) fn explain(&self, error: impl Into<redb::Error>) -> Fault {
         match error.into() {
             redb::Error::Corrupted(what) => Fault::Damaged(what),
@@ -150,7 +156,7 @@ impl Pages {
 
 impl Shared {
     fn fail(&self, error: io::Error) -> io::Error {
-        // Only the first one counts; the others follow from it.
+        // Keep only the first failure, since later ones follow from it.
         let _ = self.failure.set((error.kind(), chain(&error)));
         error
     }
@@ -159,7 +165,7 @@ impl Shared {
         self.stash.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether everything is on the disk now.
+    /// Flushes the stash. Returns whether everything is now on disk.
     fn settle(&self) -> io::Result<bool> {
         let mut stash = self.stash();
         if self.is_sealed.load(Ordering::Acquire) {
@@ -198,7 +204,8 @@ impl Shared {
             let offset = run.start as u64 * BLOCK;
             let bytes = &mut bytes[..run.len() * BLOCK_BYTES];
             self.file.read_at(IDENTITY_BYTES + offset, bytes)?;
-            // The system may have let go of its copy meanwhile. That is not damage: whoever opens the file again finds what is on the disk.
+            // The kernel may have evicted its cached copy since the first read. That is not
+            // corruption: the next open finds what is on disk.
             self.compare(offset, bytes)
                 .map_err(|error| io::Error::other(error.to_string()))?;
             self.file.write_at(IDENTITY_BYTES + offset, bytes)?;
@@ -206,7 +213,8 @@ impl Shared {
         }
     }
 
-    /// The next blocks from `first` on that lie together, of which the content is known and in the file.
+    /// Returns the next contiguous run of blocks, from `first` on, that have a known checksum and
+    /// are not in the stash.
     fn known_run(&self, first: usize) -> Range<usize> {
         let checksums = self
             .checksums
@@ -221,7 +229,7 @@ impl Shared {
         start..start + length.count()
     }
 
-    /// Reads without comparing.
+    /// Reads without verifying checksums.
     fn read_raw(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
         let end = offset + out.len() as u64;
         if end > self.length.load(Ordering::Acquire) {
@@ -247,15 +255,17 @@ impl Shared {
         Ok(())
     }
 
-    /// Makes redb recover the file even if it was closed, as a new one is. Of a closed file it would load what was free without looking at checksums, and a damaged list of
-    /// that kind makes it panic or take any amount of memory. Recovery follows the checksums from the root before it uses anything.
+    /// Makes redb recover the file even if it was closed cleanly, as a new file is. For a closed
+    /// file, redb would load the free list without verifying checksums, and a corrupt list makes it
+    /// panic or allocate unbounded memory. Recovery verifies the checksums from the root before it
+    /// uses anything.
     fn ask_for_recovery(&self, header: &mut [u8]) {
         if let Some(flags) = header.get_mut(FLAGS_OFFSET) {
             *flags = (*flags | RECOVERY_REQUIRED) & !TWO_PHASE_COMMIT;
         }
     }
 
-    /// Compares whole blocks with what is known of them, or learns it.
+    /// Verifies whole blocks against their known checksums, and records any unknown ones.
     fn compare(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let first = (offset / BLOCK) as usize;
         let mut is_new = false;
@@ -286,7 +296,8 @@ impl Shared {
         Ok(())
     }
 
-    /// From now on these bytes are expected there. Of a block that is only part of them nothing is known any more: that is redb's header, which has its own checksums.
+    /// Records the checksums of `bytes` at `offset`. A partly covered block becomes unknown. That
+    /// happens only for redb's header, which has its own checksums.
     fn learn(&self, offset: u64, bytes: &[u8]) {
         let mut checksums = self
             .checksums
@@ -304,7 +315,7 @@ impl Shared {
         }
     }
 
-    /// Writes to the file, or to the stash from the moment the file has no room.
+    /// Writes to the file, or to the stash once the disk is full.
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let mut stash = self.stash();
         if stash.is_empty() {
@@ -320,7 +331,8 @@ impl Shared {
                 Some(content) => content,
                 None => Box::new([0; BLOCK_BYTES]),
             };
-            // Only redb's header is shorter than a block, and what follows it there is unused zeros.
+            // Only redb's header is shorter than a block, and the rest of its block is unused
+            // zeros.
             let within = (at % BLOCK) as usize;
             content[within..within + part.len()].copy_from_slice(part);
             stash.write(block, content);
@@ -347,7 +359,7 @@ impl Shared {
         {
             let mut stash = self.stash();
             if stash.is_empty() {
-                // Not under the lock: readers may be waiting for it.
+                // Sync outside the lock, since readers may be waiting for it.
                 drop(stash);
                 return sync(self.file.as_ref());
             }
@@ -410,17 +422,17 @@ impl fmt::Debug for Pages {
     }
 }
 
-/// Never 0, which means that nothing is known.
+/// Never returns 0, which means unknown.
 fn checksum(block: &[u8]) -> u32 {
     crc32c::crc32c(block).max(1)
 }
 
-/// Blocks of a file of `length` bytes.
+/// Returns the number of blocks in a file of `length` bytes.
 fn blocks(length: u64) -> usize {
     usize::try_from(length.div_ceil(BLOCK)).unwrap_or(usize::MAX)
 }
 
-/// The parts of `out`, which begins at `offset`, that lie in one block each.
+/// Splits `out`, which starts at `offset`, at block boundaries.
 fn split_at_blocks(offset: u64, out: &mut [u8]) -> impl Iterator<Item = &mut [u8]> {
     let to_border = (BLOCK - offset % BLOCK) as usize;
     let (first, rest) = out.split_at_mut(to_border.min(out.len()));

@@ -1,4 +1,4 @@
-//! Reading a view in key order: its three parts merged, the newer hiding the older.
+//! Scans a view in key order by merging its three parts. Newer parts shadow older ones.
 
 use super::base::{BaseRange, Pair};
 use super::holes::Holes;
@@ -7,29 +7,29 @@ use bytes::Bytes;
 use std::cmp::Ordering;
 use std::ops::Bound;
 
-/// Hidden keys that are passed before a look is no short one any more.
+/// Maximum tombstones that a quick emptiness check skips.
 const SHORT: usize = 8;
 
-/// A view's parts, the newest first.
+/// A view's parts, newest first.
 type Parts<'a> = (&'a Layer, &'a Layer, &'a Base);
 
-/// Pairs of a [`View`](super::View) in order.
+/// An ordered iterator over the pairs of a [`View`](super::View).
 pub struct Scan<'a> {
     parts: Parts<'a>,
     holes: &'a Holes,
-    /// The far end of the range, from where the scan begins. It is only kept where there are holes.
+    /// The end of the range that the scan moves towards. Stored only if there are holes.
     far: Option<Box<[u8]>>,
     recent: Layered<'a>,
     frozen: Layered<'a>,
     base: BaseRange<'a>,
-    /// The next pair of `base`, once it was asked for.
+    /// The next pair of `base`, once fetched.
     base_head: Option<Pair<'a>>,
     is_base_ended: bool,
     reverse: bool,
     is_ended: bool,
 }
 
-/// A layer's writes in the range, and the next of them.
+/// A peekable iterator over a layer's writes in the range.
 struct Layered<'a> {
     range: Option<
         imbl::ordmap::RangedIter<'a, Key, Option<Bytes>, imbl::shared_ptr::DefaultSharedPtr>,
@@ -75,7 +75,7 @@ impl<'a> Scan<'a> {
         reverse: bool,
     ) -> Self {
         let (recent, frozen, base) = parts;
-        // Maps may refuse a range whose end is before its start; here it is an empty one.
+        // Maps may reject a range that ends before its start, so treat it as empty.
         let high = high.map(|high| high.max(low));
         let far = if reverse { Some(low) } else { high };
         Self {
@@ -92,7 +92,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Whether nothing is in the range. If that takes more than a short look, or cannot be read, it is not said to be so.
+    /// Whether the range is empty. Returns false if a quick check is inconclusive or a read fails.
     pub(super) fn finds_nothing(mut self) -> bool {
         for _ in 0..SHORT {
             match self.pass() {
@@ -114,7 +114,7 @@ impl<'a> Scan<'a> {
         passed
     }
 
-    /// A hidden key was passed: if it is in a hole, the scan goes on at its other side.
+    /// After a tombstone, jumps to the other side of the hole that contains it, if any.
     fn leap(&mut self, key: &[u8]) {
         let Some((first, end)) = self.holes.around(key) else {
             return;
@@ -128,7 +128,7 @@ impl<'a> Scan<'a> {
         };
     }
 
-    /// Makes sure that the next pair of the base is known.
+    /// Fetches the base's next pair if needed.
     fn fill(&mut self) -> Result<(), ReadError> {
         if self.base_head.is_none() && !self.is_base_ended {
             self.base_head = self.base.next(self.reverse).transpose()?;
@@ -137,7 +137,7 @@ impl<'a> Scan<'a> {
         Ok(())
     }
 
-    /// The key that comes next in the direction of the scan, and which parts have it.
+    /// Returns the next key in scan direction, and which parts contain it.
     fn next_key(&self) -> Option<(&[u8], [bool; 3])> {
         let keys = [
             self.recent.key(),
@@ -155,7 +155,7 @@ impl<'a> Scan<'a> {
         Some((first, keys.map(|key| key == Some(first))))
     }
 
-    /// Takes the next key that any part has.
+    /// Consumes the next key from all parts that contain it.
     fn pass(&mut self) -> Result<Passed, ReadError> {
         self.fill()?;
         let Some((_, [in_recent, in_frozen, in_base])) = self.next_key() else {
@@ -200,11 +200,11 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// What a scan came by.
+/// The result of one scan step.
 enum Passed {
     /// A pair.
     Pair(Bytes, Bytes),
-    /// A key that was deleted.
+    /// A tombstone.
     Hidden(Key),
     /// The end of the range.
     End,

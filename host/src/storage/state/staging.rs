@@ -1,8 +1,11 @@
-//! A group's state as it arrives from another host: written beside the one in use, and put into its place by one commit.
+//! Receives a group's state from another host. It is staged next to the current state, and one
+//! commit swaps it in.
 //!
-//! A state is a table, and which one a group has is its name (`store::table_name`). One that is staged or was replaced has another name, which is never used again while the store is open;
-//! whoever drops a [`Staging`], installs one or opens a store with such tables notes them as unused, and [`Store::sweep`] frees them step by step. So nothing here ever takes
-//! longer than what it was given, and a crash leaves nothing that would not be found.
+//! A state is a table, and a group's current table is identified by its name (`store::table_name`).
+//! A staged or replaced table has a different name, which is never reused while the store is open.
+//! Dropping or installing a [`Staging`], or opening a store that has such tables, marks them as
+//! unused, and [`Store::sweep`] frees them incrementally. Each operation therefore takes time
+//! proportional only to its input, and a crash leaks nothing.
 
 use super::error::{Fault, StoreError};
 use super::store::{Group, Inner, Store, advance, table, table_name};
@@ -10,20 +13,21 @@ use super::{Base, GroupId};
 use bytes::Bytes;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
-/// Keys and values of one transaction in bytes, and one pair more: folds of other groups wait for it.
+/// Bytes of keys and values per transaction, plus at most one pair. Other groups' checkpoints wait
+/// for each transaction.
 const BATCH_BYTES: usize = 4 << 20;
-/// Pairs that one step of [`Store::sweep`] takes, and how much of values, which are read: some 10 ms.
+/// Limits on the pairs and on the value bytes that one [`Store::sweep`] step reads: about 10 ms.
 const SWEEP_PAIRS: usize = 5_000;
 const SWEEP_BYTES: usize = 16 << 20;
 
 const STAGED: &str = "staged ";
 const REPLACED: &str = "replaced ";
 
-/// The state of a group while it arrives. Dropping it without [`install`](Self::install) gives it up.
+/// A group's state during its transfer. Dropping it without [`install`](Self::install) discards it.
 pub struct Staging {
     group: GroupId,
     table: String,
-    /// The last key that is in it.
+    /// The last key written.
     last: Option<Bytes>,
     progress: Progress,
     store: Arc<Inner>,
@@ -31,23 +35,23 @@ pub struct Staging {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
-    /// It has no table yet.
+    /// No table exists yet.
     Empty,
     Staged,
-    /// It is the group's state, but that may wait for room on the disk.
+    /// The table is the group's state, but the commit may be waiting for disk space.
     Committed,
 }
 
-/// Tables of which no group knows.
+/// Tables that belong to no group.
 #[derive(Debug, Default)]
 pub(super) struct Unused {
-    /// The number of the next one.
+    /// The number for the next table name.
     next: u64,
     tables: Vec<String>,
 }
 
 impl Unused {
-    /// Those among the tables of a store that was just opened.
+    /// Finds the unused tables in a newly opened store.
     pub(super) fn of(names: impl Iterator<Item = String>) -> Self {
         let tables = names.filter(|name| name.starts_with(STAGED) || name.starts_with(REPLACED));
         let tables: Vec<String> = tables.collect();
@@ -69,10 +73,10 @@ impl Unused {
 }
 
 impl Store {
-    /// Begins to write a state of a group beside the one it has. Writes nothing yet.
+    /// Starts staging a new state for a group. Writes nothing yet.
     ///
     /// # Panics
-    /// As [`base`](Self::base).
+    /// See [`base`](Self::base).
     #[must_use]
     pub fn stage(&self, group: GroupId) -> Staging {
         self.0.assert_known(group);
@@ -85,24 +89,26 @@ impl Store {
         }
     }
 
-    /// Gives up everything that a group has, durably and at once: it is as one that was just registered. Snapshots of it stay as they are.
+    /// Durably and atomically discards all of a group's data, as if it were newly registered.
+    /// Existing snapshots are unaffected.
     ///
     /// # Errors
-    /// As [`Staging::install`]; the same call may follow.
+    /// See [`Staging::install`]. The call may be retried.
     ///
     /// # Panics
-    /// As [`base`](Self::base).
+    /// See [`base`](Self::base).
     pub fn forget(&self, group: GroupId) -> Result<(), StoreError> {
         let mut nothing = self.stage(group);
         let forgotten = nothing.take_place(&self.0, forget);
         forgotten.map_err(|fault| fault.writing(&self.0.path))
     }
 
-    /// Frees a bounded part of what was staged in vain, or replaced; room that snapshots still see follows when they are dropped. Whether there is more. Blocks as
-    /// [`fold`](Self::fold) does; call it after folds until there is no more.
+    /// Frees a bounded part of the abandoned and replaced tables, and returns whether more remains.
+    /// Space that snapshots still use is freed when they are dropped. Blocks like
+    /// [`fold`](Self::fold). Call it after each fold until it returns false.
     ///
     /// # Errors
-    /// As [`fold`](Self::fold). It may be called again.
+    /// See [`fold`](Self::fold). The call may be retried.
     pub fn sweep(&self) -> Result<bool, StoreError> {
         let swept = self.0.sweep();
         swept.map_err(|fault| fault.writing(&self.0.path))
@@ -110,15 +116,18 @@ impl Store {
 }
 
 impl Staging {
-    /// Adds pairs, in the order of their keys, in one or more durable transactions. Blocks for as long as that takes; folds and readers go on beside it.
+    /// Adds pairs in key order, in one or more durable transactions. Blocks until done, while folds
+    /// and readers continue concurrently.
     ///
-    /// Pairs up to [`resume_after`](Self::resume_after) are skipped: the same call, or any other that goes on from there, may follow an error.
+    /// Pairs up to [`resume_after`](Self::resume_after) are skipped. After an error, the caller may
+    /// repeat the call or make any other that resumes from there.
     ///
     /// # Errors
-    /// As [`Store::fold`], but part of it may be there: see [`resume_after`](Self::resume_after).
+    /// See [`Store::fold`], except that some pairs may have been written: see
+    /// [`resume_after`](Self::resume_after).
     ///
     /// # Panics
-    /// It was installed, and there is something to add.
+    /// If there are new pairs and the state is already installed.
     pub fn append(&mut self, pairs: &[(Bytes, Bytes)]) -> Result<(), StoreError> {
         let store = Arc::clone(&self.store);
         let is_new = |pair: &&(Bytes, Bytes)| self.last.as_ref().is_none_or(|last| *last < pair.0);
@@ -147,20 +156,23 @@ impl Staging {
         Ok(())
     }
 
-    /// The last key that is there; a broken transfer goes on behind it. Not kept when the store is closed.
+    /// Returns the last key written, after which an interrupted transfer resumes. It is lost when
+    /// the store is closed.
     #[must_use]
     pub fn resume_after(&self) -> Option<Bytes> {
         self.last.clone()
     }
 
-    /// Makes what was appended the state of the group as of `applied`, durably and at once, and returns it. What was folded in before is replaced; snapshots of it stay as they are.
+    /// Durably and atomically makes the staged data the group's state as of `applied`, and returns
+    /// it. This replaces the previously folded data. Existing snapshots are unaffected.
     ///
     /// # Errors
-    /// As [`Store::fold`]. After [`StoreError::Full`] nothing may be folded into the group before the same call has succeeded: the new state may be in its place already, where
-    /// [`Store::base`] finds it and where a restart may or may not.
+    /// See [`Store::fold`]. After [`StoreError::Full`], nothing may be folded into the group until
+    /// a retry has succeeded. The new state may already be in place: [`Store::base`] then finds it,
+    /// and a restart may or may not.
     ///
     /// # Panics
-    /// The applied index goes back: a bug of the caller.
+    /// If the applied index goes backwards, which is a bug in the caller.
     pub fn install(&mut self, applied: u64) -> Result<Base, StoreError> {
         let store = Arc::clone(&self.store);
         self.put_in_place(&store, applied)
@@ -168,8 +180,8 @@ impl Staging {
             .map_err(|fault| fault.writing(&store.path))
     }
 
-    /// Whether it is in the group's place already, also if putting it there found no room in the end. What the store has is not what the replica works
-    /// with then, until it is told.
+    /// Whether the staged state is already the group's, even if the installation then hit a full
+    /// disk. The store then differs from the replica's state until the replica is notified.
     #[must_use]
     pub fn is_in_place(&self) -> bool {
         self.progress == Progress::Committed
@@ -194,11 +206,11 @@ impl Staging {
         let replaced = store.unused().name(REPLACED);
         let name = table_name(self.group);
         let commits = writer.count;
-        // From here on there may be a table.
+        // From here on, a table may exist.
         self.progress = Progress::Staged;
         let committed = store.commit(&mut writer, groups, |transaction| {
             let rename = || -> Result<(), redb::Error> {
-                // An empty state has none yet.
+                // An empty state has no table yet.
                 drop(table(&self.table, |it| transaction.open_table(it))?);
                 table(&name, |old| {
                     table(&replaced, |new| transaction.rename_table(old, new))
@@ -233,7 +245,7 @@ impl Inner {
         self.unused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether there is something to be swept.
+    /// Whether there are tables to sweep.
     pub(super) fn is_untidy(&self) -> bool {
         !self.unused().tables.is_empty()
     }
@@ -273,7 +285,7 @@ impl Inner {
     }
 }
 
-/// A group as it will be when it has nothing any more.
+/// Resets a group's metadata to that of an empty group.
 fn forget(groups: &mut [Group], id: GroupId) -> Group {
     let group = groups.iter_mut().find(|group| group.id == id);
     let group = group.expect("groups are registered before they are forgotten");
@@ -281,7 +293,7 @@ fn forget(groups: &mut [Group], id: GroupId) -> Group {
     group.clone()
 }
 
-/// How many pairs from the first on go into one transaction: one at least.
+/// Returns how many leading pairs go into one transaction, which is at least one.
 fn batch_pairs(pairs: &[&(Bytes, Bytes)]) -> usize {
     let mut bytes = 0;
     let fitting = pairs.iter().take_while(|(key, value)| {

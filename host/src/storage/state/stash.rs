@@ -1,9 +1,13 @@
-//! Writes that found no room on the disk, kept in memory until there is.
+//! Buffers writes in memory while the disk is full.
 //!
-//! redb gives up for good after any failed write, and with it every snapshot. So a full disk is not shown to it: from the first write that finds no room, all
-//! writes stay here, in order, cut into epochs where redb asked for a sync. The disk meanwhile holds what it held at the last real sync, and when there is room the
-//! epochs follow one after another, each synced: at every moment the disk looks as if redb had just got there. What bounds it: [`Store`](super::Store) commits
-//! nothing more until it is empty, and gives a transaction up when it begins to fill.
+//! After any failed write, redb fails permanently, along with every snapshot. A full disk is
+//! therefore hidden from it. From the first write that does not fit, all writes are buffered here
+//! in order, split into epochs wherever redb requested a sync. The disk keeps its contents from the
+//! last real sync. Once there is space, the epochs are written and synced in order, so the disk is
+//! always in a state that redb could have produced.
+//!
+//! The buffer is bounded because [`Store`](super::Store) commits nothing more until it is empty,
+//! and aborts a transaction when it starts to fill.
 
 use super::pages::BLOCK_BYTES;
 use std::collections::{BTreeMap, VecDeque};
@@ -11,18 +15,18 @@ use std::io;
 
 type Block = Box<[u8; BLOCK_BYTES]>;
 
-/// Writes waiting for room. Offsets are those of redb.
+/// Writes waiting for disk space, at redb's offsets.
 #[derive(Debug, Default)]
 pub(super) struct Stash {
     epochs: VecDeque<Epoch>,
 }
 
-/// What happened between two syncs.
+/// The changes between two syncs.
 #[derive(Debug, Default)]
 pub(super) struct Epoch {
-    /// The shortest the file was meanwhile; what lay beyond reads as zeros.
+    /// The file's minimum length during the epoch. Anything beyond it reads as zeros.
     shortest: Option<u64>,
-    /// How long the file is at the end, if its length was set.
+    /// The file's final length, if it was set.
     length: Option<u64>,
     blocks: BTreeMap<u64, Block>,
 }
@@ -32,28 +36,28 @@ impl Stash {
         self.epochs.is_empty()
     }
 
-    /// Begins to collect.
+    /// Starts buffering.
     pub(super) fn begin(&mut self) {
         if self.epochs.is_empty() {
             self.epochs.push_back(Epoch::default());
         }
     }
 
-    /// Marks where a sync was asked for.
+    /// Marks a sync request.
     pub(super) fn barrier(&mut self) {
         if self.epochs.back().is_some_and(|epoch| !epoch.is_empty()) {
             self.epochs.push_back(Epoch::default());
         }
     }
 
-    /// Keeps a whole block.
+    /// Buffers a whole block.
     pub(super) fn write(&mut self, block: u64, bytes: Block) {
         self.begin();
         let last = self.epochs.back_mut().expect("there is one since begin");
         last.blocks.insert(block, bytes);
     }
 
-    /// Keeps a new length.
+    /// Buffers a length change.
     pub(super) fn set_len(&mut self, length: u64) {
         self.begin();
         let last = self.epochs.back_mut().expect("there is one since begin");
@@ -65,7 +69,7 @@ impl Stash {
         drop(last.blocks.split_off(&length.div_ceil(BLOCK_BYTES as u64)));
     }
 
-    /// The content of a block, if it is not what the file has.
+    /// Returns a block's content if it differs from the file's.
     pub(super) fn read(&self, block: u64) -> Option<Block> {
         let end = (block + 1) * BLOCK_BYTES as u64;
         self.epochs.iter().rev().find_map(|epoch| {
@@ -78,12 +82,12 @@ impl Stash {
         })
     }
 
-    /// The oldest epoch, until [`forget_oldest`](Self::forget_oldest).
+    /// Returns the oldest epoch, which stays until [`forget_oldest`](Self::forget_oldest).
     pub(super) fn oldest(&self) -> Option<&Epoch> {
         self.epochs.front()
     }
 
-    /// The oldest epoch is on the disk.
+    /// Drops the oldest epoch once it is on disk.
     pub(super) fn forget_oldest(&mut self) {
         self.epochs.pop_front();
     }
@@ -94,7 +98,7 @@ impl Epoch {
         self.length.is_none() && self.blocks.is_empty()
     }
 
-    /// Does again what was collected, which is harmless to repeat.
+    /// Replays the buffered changes. Idempotent.
     pub(super) fn replay(
         &self,
         mut set_len: impl FnMut(u64) -> io::Result<()>,

@@ -11,96 +11,99 @@ use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Groups of one host. Each has a table; far more than a host can serve.
+/// Maximum groups per host, each with a table. Far more than a host can serve.
 pub(super) const GROUPS_MAX: usize = 4096;
-/// A group's name in bytes; names come from the configuration, which allows less.
+/// Maximum length of a group name in bytes. Names come from the configuration, whose limit is
+/// lower.
 const NAME_BYTES_MAX: usize = 1024;
 
-/// One row, the count of commits.
+/// A single-row table with the commit count.
 pub(super) const COMMITS: TableDefinition<&str, u64> = TableDefinition::new("commits");
-/// The row of [`COMMITS`].
+/// The key of the row in [`COMMITS`].
 pub(super) const COUNT: &str = "count";
-/// Each group: its applied index, then its name, sealed like any value.
+/// Each group's applied index followed by its name, checksummed like any value.
 pub(super) const GROUPS: TableDefinition<u32, &[u8]> = TableDefinition::new("groups");
 
-/// A group of the store.
+/// A group in the store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Group {
-    /// Its number in this store.
+    /// The group's number in this store.
     pub id: GroupId,
-    /// Its name.
+    /// The group's name.
     pub name: String,
-    /// The index of the last entry that was folded in; 0 if none was. Where the log of the group begins later than with the next one, something is lost.
+    /// The index of the last folded entry, or 0 if none. If the group's log starts later than the
+    /// next index, data was lost.
     pub applied: u64,
 }
 
-/// What of one group is to be written at a checkpoint.
+/// One group's changes to write at a checkpoint.
 #[derive(Clone)]
 pub struct Fold {
     /// The group.
     pub group: GroupId,
     /// The index of the last entry whose writes are in `layer`.
     pub applied: u64,
-    /// What was written since the last checkpoint.
+    /// The writes since the last checkpoint.
     pub layer: Layer,
 }
 
-/// The store of a host; a clone is another handle. Closing it, with the last handle and the last [`Base`], writes nothing.
+/// A host's state store. Clones share it. It closes, without writing anything, when the last handle
+/// and the last [`Base`] are dropped.
 #[derive(Clone)]
 pub struct Store(pub(super) Arc<Inner>);
 
-/// What handles and snapshots share.
+/// State shared by handles and snapshots.
 pub(super) struct Inner {
     database: Database,
     pub(super) pages: Pages,
     pub(super) path: PathBuf,
     file: Arc<dyn BlockFile>,
-    /// The groups as they are durable.
+    /// The groups as of the last durable commit.
     groups: Mutex<Vec<Group>>,
     writer: Mutex<Writer>,
     pub(super) unused: Mutex<Unused>,
 }
 
 pub(super) struct Writer {
-    /// Commits in redb.
+    /// The number of commits in redb.
     pub(super) count: u64,
     /// The groups as of the last commit, while it is not known to be durable.
     unsettled: Option<Vec<Group>>,
 }
 
 impl Store {
-    /// Opens the store in `folder`, or makes it. Reads every page in use: about a second for each gigabyte. Now and then, where the last commit may not be on the disk, it writes
-    /// them again as well.
+    /// Opens or creates the store in `folder`. Reads every page in use, at about one second per
+    /// gigabyte. If the last commit may not be on disk, it also rewrites those pages.
     ///
     /// # Errors
-    /// As [`OpenError`] says.
+    /// See [`OpenError`].
     pub fn open(disk: &dyn BlockDisk, folder: &Path) -> Result<Self, OpenError> {
         let path = folder.join(FILE);
         make_if_missing(disk, folder, &path)?;
         open_file(disk, &path, Access::ReadWrite)
     }
 
-    /// Opens the store in `folder` without ever writing to its file. Only for a host that is not running.
+    /// Opens the store in `folder` read-only. The host must not be running.
     ///
     /// # Errors
-    /// As [`open`](Self::open), and [`OpenError::Io`] if there is none.
+    /// See [`open`](Self::open). [`OpenError::Io`] if there is no store.
     pub fn open_to_look(disk: &dyn BlockDisk, folder: &Path) -> Result<Self, OpenError> {
         open_file(disk, &folder.join(FILE), Access::ReadOnly)
     }
 
-    /// All groups, by number, as they are durable.
+    /// Returns all groups by number, as of the last durable commit.
     #[must_use]
     pub fn groups(&self) -> Vec<Group> {
         self.0.groups().clone()
     }
 
-    /// The number of the group `name`, which is added durably if there is none.
+    /// Returns the ID of the group `name`, durably adding the group if it is new.
     ///
     /// # Errors
-    /// As [`StoreError`] says; the same call may work later.
+    /// See [`StoreError`]. A retry may succeed.
     ///
     /// # Panics
-    /// The name is longer than 1024 bytes: the configuration allows less.
+    /// If the name is longer than 1024 bytes. The configuration's limit is lower.
     pub fn register(&self, name: &str) -> Result<GroupId, StoreError> {
         assert!(
             name.len() <= NAME_BYTES_MAX,
@@ -136,13 +139,14 @@ impl Store {
         Ok(id)
     }
 
-    /// What a group has in the store now. After [`StoreError::Full`] this may already contain what could not be made durable; with the same layer above it, it reads the same.
+    /// Returns a group's current stored state. After [`StoreError::Full`], this may include writes
+    /// that are not yet durable. With the same layer on top, reads give the same results.
     ///
     /// # Errors
     /// [`ReadError::Damaged`] and [`ReadError::Failed`].
     ///
     /// # Panics
-    /// There is no such group: numbers come from [`register`](Self::register).
+    /// If the group does not exist. IDs come from [`register`](Self::register).
     pub fn base(&self, group: GroupId) -> Result<Base, ReadError> {
         self.0.assert_known(group);
         self.0
@@ -150,15 +154,17 @@ impl Store {
             .map_err(|fault| fault.reading(&self.0.path))
     }
 
-    /// Writes what groups have applied since their last checkpoints: all of it durably, or nothing. Blocks for as long as that takes; run it on a thread of its own.
-    /// Readers go on beside it.
+    /// Durably and atomically writes the groups' changes since their last checkpoints. Blocks until
+    /// done, so run it on a dedicated thread. Readers continue concurrently.
     ///
     /// # Errors
-    /// - [`StoreError::Full`]: there is no room now; the same or a later fold works once there is. Until then, as below.
-    /// - [`StoreError::Failed`], [`StoreError::Damaged`]: either all of it is there when the store is opened again, or nothing.
+    /// - [`StoreError::Full`]: the disk is full. The same or a later fold succeeds once there is
+    ///   space. Until then, the next point applies.
+    /// - [`StoreError::Failed`], [`StoreError::Damaged`]: after the store is reopened, either all
+    ///   or none of the changes exist.
     ///
     /// # Panics
-    /// A group is unknown or its applied index goes back: bugs of the caller.
+    /// If a group is unknown or its applied index goes backwards. Both are bugs in the caller.
     pub fn fold(&self, folds: &[Fold]) -> Result<(), StoreError> {
         let mut writer = self.0.writer();
         let result = self.0.settle(&mut writer).and_then(|()| {
@@ -179,7 +185,7 @@ impl Store {
         result.map_err(|fault| fault.writing(&self.0.path))
     }
 
-    /// Whether these would change nothing, and [`sweep`](Self::sweep) has nothing to do either.
+    /// Whether `folds` would change nothing, and [`sweep`](Self::sweep) has nothing to do either.
     #[must_use]
     pub fn has_all(&self, folds: &[Fold]) -> bool {
         let groups = self.0.groups();
@@ -190,20 +196,21 @@ impl Store {
         folds.iter().all(is_there) && !self.0.is_untidy()
     }
 
-    /// SHA-256 of the applied index and all pairs of a group: replicas that agree have the same.
+    /// Returns the SHA-256 of a group's applied index and all its pairs, which is equal on
+    /// consistent replicas.
     ///
     /// # Errors
-    /// As [`base`](Self::base).
+    /// See [`base`](Self::base).
     ///
     /// # Panics
-    /// As [`base`](Self::base).
+    /// See [`base`](Self::base).
     pub fn hash(&self, group: GroupId) -> Result<[u8; 32], ReadError> {
         self.base(group)?.hash()
     }
 }
 
 impl Store {
-    /// A store of which nothing has been written since it was opened.
+    /// Wraps a newly opened database to which nothing has been written.
     pub(super) fn new(
         database: Database,
         pages: Pages,
@@ -225,7 +232,7 @@ impl Store {
         }))
     }
 
-    /// Writes what recovering it left to be written, and acknowledges its newest commit unless it is.
+    /// Flushes the writes left by recovery, and acknowledges the newest commit if necessary.
     pub(super) fn begin(&self, is_acknowledged: bool) -> Result<(), Fault> {
         let mut writer = self.0.writer();
         if !is_acknowledged {
@@ -235,7 +242,7 @@ impl Store {
     }
 }
 
-/// A group as it will be when it has applied entries up to `applied`.
+/// Advances a group's applied index and returns the updated group.
 pub(super) fn advance(groups: &mut [Group], id: GroupId, applied: u64) -> Group {
     let group = groups
         .iter_mut()
@@ -251,12 +258,12 @@ pub(super) fn advance(groups: &mut [Group], id: GroupId, applied: u64) -> Group 
     group.clone()
 }
 
-/// The table of a group's state. Others have names of `staging`.
+/// Returns the name of a group's state table. `staging` names the other tables.
 pub(super) fn table_name(group: GroupId) -> String {
     format!("group {}", group.0)
 }
 
-/// Hands a table's definition to `work`.
+/// Passes a table's definition to `work`.
 pub(super) fn table<T>(
     name: &str,
     work: impl FnOnce(TableDefinition<'_, &'static [u8], &'static [u8]>) -> T,
@@ -279,7 +286,8 @@ impl Inner {
         self.writer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Commits what `work` writes and returns once it is durable and so noted; then `groups` is what there is.
+    /// Commits the writes of `work`, and returns once the commit is durable and counted. `groups`
+    /// then becomes the current list.
     pub(super) fn commit(
         &self,
         writer: &mut Writer,
@@ -302,7 +310,7 @@ impl Inner {
         self.settle(writer)
     }
 
-    /// Commits something that no row of a group tells of.
+    /// Commits a change that affects no group's row.
     pub(super) fn change(
         &self,
         work: impl FnOnce(&WriteTransaction) -> Result<(), Fault>,
@@ -313,7 +321,8 @@ impl Inner {
         self.commit(&mut writer, groups, work)
     }
 
-    /// Sees to it that the last commit is durable and noted as such. After that a file without it is a damaged one.
+    /// Ensures that the last commit is durable and counted. From then on, a file without that
+    /// commit is corrupt.
     pub(super) fn settle(&self, writer: &mut Writer) -> Result<(), Fault> {
         self.pages.settle()?;
         if let Some(groups) = &writer.unsettled {
@@ -363,7 +372,7 @@ impl Inner {
                     removed.map_err(|error| explain(error.into()))?;
                 }
             }
-            // It will be given up; nothing more should pile up in memory.
+            // The transaction will be aborted, so stop buffering more in memory.
             if self.pages.is_stashing() {
                 return Err(Fault::Full);
             }
@@ -371,7 +380,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Writes a pair, unless there is no room.
+    /// Writes a pair, unless the disk is full.
     pub(super) fn insert(
         &self,
         table: &mut redb::Table<'_, &'static [u8], &'static [u8]>,
@@ -389,7 +398,7 @@ impl Inner {
         Ok(())
     }
 
-    /// What a group has now.
+    /// Returns a snapshot of a group's current data.
     pub(super) fn snapshot(self: &Arc<Self>, group: GroupId) -> Result<Base, Fault> {
         let (applied, table) = guarded(|| self.base(group))?;
         Ok(Base::new(group, applied, table, self.clone()))

@@ -1,22 +1,22 @@
-//! Values as they lie in the store: a CRC32C over group, key and value, then the value.
+//! The stored encoding of values: a CRC32C over group, key and value, followed by the value.
 
 use super::GroupId;
 use super::error::Fault;
 
-/// Bytes before a stored value.
+/// The size of the checksum before a stored value.
 pub(super) const SEAL_BYTES: usize = 4;
 
-/// Writes `value` with its checksum into a buffer of its length and [`SEAL_BYTES`].
+/// Writes the checksum and `value` to a buffer that is [`SEAL_BYTES`] longer than the value.
 pub(super) fn seal(group: GroupId, key: &[u8], value: &[u8], stored: &mut [u8]) {
     let (seal, rest) = stored.split_at_mut(SEAL_BYTES);
     seal.copy_from_slice(&checksum(group, key, value).to_le_bytes());
     rest.copy_from_slice(value);
 }
 
-/// The value without its checksum.
+/// Verifies and strips the checksum.
 ///
 /// # Errors
-/// It is not the value that was stored for this key of this group.
+/// This is not the value that was stored for this key and group.
 pub(super) fn unseal<'a>(group: GroupId, key: &[u8], stored: &'a [u8]) -> Result<&'a [u8], Fault> {
     let sealed = stored
         .split_first_chunk::<SEAL_BYTES>()
@@ -31,7 +31,7 @@ pub(super) fn unseal<'a>(group: GroupId, key: &[u8], stored: &'a [u8]) -> Result
     }
 }
 
-/// The length of the key is part of it, so that no byte can move between key and value unnoticed.
+/// Includes the key length, so that a byte cannot move between key and value undetected.
 fn checksum(group: GroupId, key: &[u8], value: &[u8]) -> u32 {
     let mut place = [0; 12];
     place[..4].copy_from_slice(&group.0.to_le_bytes());
@@ -65,7 +65,7 @@ mod tests {
         };
         check(8, b"key", |_| {}, Err(&of("key", 8)));
         check(7, b"kez", |_| {}, Err(&of("kez", 7)));
-        // The key's end and the value's beginning, moved.
+        // Move the boundary between key and value.
         check(
             7,
             b"keyv",

@@ -1,4 +1,4 @@
-//! The state of one group as it is now, and any number of earlier ones.
+//! A group's current state, and any number of earlier snapshots.
 
 use super::holes::{Holes, successor};
 use super::{Base, Chunk, Layer, ReadError, Scan, ViewHash};
@@ -6,9 +6,10 @@ use bytes::Bytes;
 use std::mem;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 
-/// A group's state: what was applied lately, above what is being folded into the store, above the store.
+/// A group's state in three layers: recent writes, over the frozen writes being folded, over the
+/// store.
 ///
-/// A clone is a snapshot: it never changes, and costs a few reference counts.
+/// A clone is an immutable snapshot, and costs a few reference counts.
 #[derive(Clone)]
 pub struct View {
     recent: Layer,
@@ -18,7 +19,7 @@ pub struct View {
 }
 
 impl View {
-    /// What is in the store.
+    /// Creates a view of the stored state.
     #[must_use]
     pub fn new(base: Base) -> Self {
         Self {
@@ -29,10 +30,10 @@ impl View {
         }
     }
 
-    /// The value of `key`.
+    /// Returns the value of `key`.
     ///
     /// # Errors
-    /// As [`Base::get`], for keys that are not in memory.
+    /// See [`Base::get`], for keys that are not in memory.
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ReadError> {
         match self.recent.get(key).or_else(|| self.frozen.get(key)) {
             Some(written) => Ok(written.clone()),
@@ -40,27 +41,28 @@ impl View {
         }
     }
 
-    /// The pairs with keys from `low` to below `high`, or to the end; with `reverse` from the last one down. Nothing is read before it is asked for.
+    /// Lazily iterates from `low` (inclusive) to `high` (exclusive), or to the end. With `reverse`,
+    /// iterates in descending order.
     ///
     /// # Errors
-    /// Each item as [`Base::get`]; after an error nothing follows.
+    /// Each item fails as [`Base::get`] does. Iteration ends after an error.
     pub fn scan(&self, low: &[u8], high: Option<&[u8]>, reverse: bool) -> Scan<'_> {
         let parts = (&self.recent, &self.frozen, &self.base);
         Scan::new(parts, &self.holes, low, high, reverse)
     }
 
-    /// The pairs with keys after `after`, or all.
+    /// Iterates over the pairs after `after`, or over all pairs.
     pub(super) fn scan_after(&self, after: Option<&Bytes>) -> Scan<'_> {
-        // The key that follows it has one byte more, a zero.
+        // A key's immediate successor is the key followed by a zero byte.
         let low = after.map_or_else(Vec::new, |after| [after, &[0][..]].concat());
         self.scan(&low, None, false)
     }
 
-    /// The pairs with keys after `after`, or the first: as many as fit into `bytes_max`, and one at least. What a pair takes is for `size_of` to say, since it depends on
-    /// how the pairs are sent.
+    /// Returns the pairs after `after`, or from the start: as many as fit in `bytes_max`, but at
+    /// least one. `size_of` measures a pair, since its size depends on the wire format.
     ///
     /// # Errors
-    /// As [`Base::get`].
+    /// See [`Base::get`].
     pub fn chunk(
         &self,
         after: Option<&Bytes>,
@@ -70,13 +72,14 @@ impl View {
         Chunk::read(self, after, bytes_max, size_of)
     }
 
-    /// Begins a hash over all of it, as of index `applied`. It is what [`Store::hash`](super::Store::hash) says once everything up to that index is folded in.
+    /// Starts hashing the whole view as of index `applied`. The result equals
+    /// [`Store::hash`](super::Store::hash) once everything up to that index is folded.
     #[must_use]
     pub fn hash(&self, applied: u64) -> ViewHash {
         ViewHash::new(self.clone(), applied)
     }
 
-    /// Applies writes, in order: a value, or none to delete.
+    /// Applies writes in order. A value of `None` deletes the key.
     pub fn apply(&mut self, writes: impl IntoIterator<Item = (Bytes, Option<Bytes>)>) {
         for (key, value) in writes {
             if value.is_some() {
@@ -89,7 +92,7 @@ impl View {
         }
     }
 
-    /// Remembers that there is nothing around a key that was deleted, if keys beside it were deleted too.
+    /// Records an empty range around a deleted key, if its neighbours were deleted too.
     fn deleted(&mut self, key: Bytes) {
         let next = successor(&key);
         if self.holes.around(&key).is_some() {
@@ -102,7 +105,7 @@ impl View {
         }
     }
 
-    /// Where what is known to be empty right before `key` begins.
+    /// Returns the start of the known-empty range just before `key`.
     fn gone_before(&self, key: &[u8]) -> Option<Bytes> {
         let hole = self.holes.before(key);
         let written = self
@@ -120,7 +123,7 @@ impl View {
         self.is_empty(&end, key).then_some(first)
     }
 
-    /// Where what is known to be empty from `key` on ends.
+    /// Returns the end of the known-empty range that starts at `key`.
     fn gone_after(&self, key: &[u8]) -> Option<Bytes> {
         let hole = self.holes.after(key);
         let written = self
@@ -138,35 +141,36 @@ impl View {
         self.is_empty(key, &first).then_some(end)
     }
 
-    /// Whether there is nothing from `low` to below `high`, if a short look tells.
+    /// Whether a quick check shows that `low..high` is empty.
     fn is_empty(&self, low: &[u8], high: &[u8]) -> bool {
         low >= high || self.scan(low, Some(high), false).finds_nothing()
     }
 
-    /// Takes a freeze back: what was frozen and could not be folded counts as applied lately again.
+    /// Undoes a freeze after a failed fold, merging the frozen writes back into the recent ones.
     pub fn unfreeze(&mut self) {
         let frozen = mem::take(&mut self.frozen);
         let recent = mem::take(&mut self.recent);
-        // Of two writes to one key the later one is in `recent`, and the left side of a union wins.
+        // `recent` has the later write to any key, and the left side of a union wins.
         self.recent = recent.union(frozen);
     }
 
-    /// The index of the last entry that is in the store, as far as this view knows.
+    /// Returns the index of the last entry in this view's base.
     #[must_use]
     pub fn checkpoint(&self) -> u64 {
         self.base.applied()
     }
 
-    /// What was applied and is not frozen.
+    /// Returns the applied writes that are not frozen.
     #[must_use]
     pub fn recent(&self) -> &Layer {
         &self.recent
     }
 
-    /// Sets aside what was applied, to be folded into the store, and returns it. Reads are as before.
+    /// Freezes the recent writes for folding into the store, and returns them. Reads are
+    /// unaffected.
     ///
     /// # Panics
-    /// Something is set aside already: that would be a bug of the caller.
+    /// If a layer is already frozen, which is a bug in the caller.
     pub fn freeze(&mut self) -> Layer {
         assert!(
             self.frozen.is_empty(),
@@ -177,7 +181,8 @@ impl View {
         self.frozen.clone()
     }
 
-    /// What was set aside is in `base` now. It is returned because freeing it takes a while: drop it on another thread.
+    /// Switches to `base`, which now contains the frozen layer. Returns that layer because freeing
+    /// it is slow: drop it on another thread.
     pub fn folded(&mut self, base: Base) -> Layer {
         self.base = base;
         self.holes.folded();
@@ -187,7 +192,8 @@ impl View {
 
 #[cfg(test)]
 impl View {
-    /// How many keys without a value a scan passes, one by one, before the first pair from `low` on, or before the last with `reverse`.
+    /// Counts the tombstones that a scan steps over before the first pair from `low` on, or before
+    /// the last pair with `reverse`.
     pub(super) fn passed(&self, low: &[u8], reverse: bool) -> usize {
         self.scan(low, None, reverse).passed()
     }

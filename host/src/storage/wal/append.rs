@@ -1,16 +1,16 @@
-//! What enters a batch, and the room for it.
+//! Adds records to a batch and reserves space for them.
 
 use super::groups::{Location, POSITIONS_BYTES};
 use super::record::{HEADER_BYTES, Stored};
 use super::sector::BODY_BYTES;
 use super::{AppendError, Log, Mutant, Part, STATE_BYTES_MAX, batch};
 
-/// Who wants room.
+/// The purpose of a reservation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum For {
-    /// Refused unless there is another segment behind the one it goes to.
+    /// An entry, which is refused unless a spare segment follows the one that it goes to.
     Entry,
-    /// May use that one too.
+    /// A maintenance record, which may also use that spare segment.
     Upkeep,
 }
 
@@ -35,11 +35,12 @@ pub(super) fn entry(
     Ok(())
 }
 
-/// Adds an entry to the batch, in whose last part room was reserved for it. It takes the place of the group's entries from its index on.
+/// Adds an entry to the batch's last part, where space was reserved for it. It replaces the group's
+/// entries from its index on.
 pub(super) fn put(log: &mut Log, group: u32, index: u64, payload: &[u8]) {
     let known = log.groups.0.entry(group).or_default();
     if index <= known.last {
-        // What the earlier segments have from here on is not needed.
+        // Earlier segments' entries from this index on are now obsolete.
         for segment in &mut log.segments {
             if let Some(last) = segment.lasts.get_mut(&group) {
                 *last = index.saturating_sub(1).min(*last);
@@ -100,7 +101,7 @@ pub(super) fn compact(log: &mut Log, group: u32, through: u64) {
     note_compaction(log);
 }
 
-/// Notes in the log what is not needed, if that frees a segment.
+/// Logs the compaction points, if that frees a segment.
 pub(super) fn note_compaction(log: &mut Log) {
     let frees = |log: &Log| {
         log.segments.len() > 1
@@ -111,7 +112,8 @@ pub(super) fn note_compaction(log: &mut Log) {
     if log.failed || log.is_stalled || !frees(log) {
         return;
     }
-    // Without room it is tried again at the next sync. If the batch moves to another segment, that begins with what is noted here.
+    // Without space, this is retried at the next sync. If the batch moves to another segment, that
+    // segment starts with the same information.
     let bytes = HEADER_BYTES * log.groups.0.len();
     if reserve(log, bytes, For::Upkeep).is_err() || !frees(log) {
         return;
@@ -147,7 +149,7 @@ pub(super) fn restart(log: &mut Log, group: u32, through: u64) -> Result<(), App
     Ok(())
 }
 
-/// Makes sure that there is a part in the batch with room for records of this many bytes.
+/// Ensures that the batch has a part with space for `bytes` of records.
 pub(super) fn reserve(log: &mut Log, bytes: usize, purpose: For) -> Result<(), AppendError> {
     let segment = log
         .segments
@@ -172,7 +174,8 @@ pub(super) fn reserve(log: &mut Log, bytes: usize, purpose: For) -> Result<(), A
         return Err(AppendError::BatchFull);
     }
     cross(log, purpose)?;
-    // The limits for entries, states and positions are such that one fits behind what a segment begins with.
+    // The limits on entries, states and positions guarantee that one record fits after a segment's
+    // initial records.
     Ok(())
 }
 
@@ -196,7 +199,7 @@ fn cross(log: &mut Log, purpose: For) -> Result<(), AppendError> {
     Ok(())
 }
 
-/// Makes the batch one without records.
+/// Starts an empty batch.
 pub(super) fn begin_empty(log: &mut Log) {
     let segment = log.segments.back();
     let segment = segment.expect("there is always a segment to write to");
@@ -214,19 +217,19 @@ fn begin_part(log: &mut Log, segment: u32, position: u32) {
     });
 }
 
-/// Whether a segment becomes free with the next sync, so that one need not be ready now.
+/// Whether the next sync frees a segment, so that no spare is needed now.
 fn will_free(log: &Log) -> bool {
     let oldest = log.segments.front();
     log.segments.len() > 1 && oldest.is_some_and(|oldest| log.is_unneeded(oldest, true))
 }
 
-/// Whether a segment becomes free if the batch moves to another one, since that notes what is not needed.
+/// Whether moving to another segment frees one, since a new segment logs the compaction points.
 fn frees_by_crossing(log: &Log) -> bool {
     let oldest = log.segments.front();
     oldest.is_some_and(|oldest| log.is_unneeded(oldest, false))
 }
 
-/// Makes a segment. Whether there was room.
+/// Creates a spare segment. Returns whether there was space.
 fn make(log: &mut Log) -> Result<bool, AppendError> {
     log.spares.make().map_err(|_| {
         log.failed = true;
@@ -234,7 +237,7 @@ fn make(log: &mut Log) -> Result<bool, AppendError> {
     })
 }
 
-/// Whether the log takes anything, and this many bytes.
+/// Checks that the log accepts appends, and that `bytes` is within `bytes_max`.
 fn check(log: &Log, bytes: usize, bytes_max: usize) -> Result<(), AppendError> {
     if log.failed {
         return Err(AppendError::Failed);

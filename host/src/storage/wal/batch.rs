@@ -1,31 +1,32 @@
-//! Batches: what one sync makes durable, as sectors.
+//! Batches: the data that one sync makes durable, encoded as sectors.
 //!
 //! ```text
-//! 0   sequence  u64  counts batches over all segments, from 1
-//! 8   synced    u64  every batch up to this one was synced before this one was written
-//! 16  bytes     u32  how many follow
-//! 20  crc       u32  CRC-32C over the 20 bytes above and all that follow
+//! 0   sequence  u64  batch number across all segments, from 1
+//! 8   synced    u64  every batch up to this number was synced before this one was written
+//! 16  bytes     u32  length of the records
+//! 20  crc       u32  CRC-32C over the 20 bytes above and the records
 //! 24  records
 //! ```
 
 use super::Mutant;
 use super::sector::{BODY_BYTES, SECTOR_BYTES, Sector, body, classify, seal};
 
-/// What precedes the records of a batch.
+/// The size of the batch header.
 pub(super) const HEADER_BYTES: usize = 24;
 
-/// An empty batch, for records to be added to.
+/// Resets `batch` to an empty batch, ready for records.
 pub(super) fn begin(batch: &mut Vec<u8>) {
     batch.clear();
     batch.resize(HEADER_BYTES, 0);
 }
 
-/// How many sectors a batch of this many bytes takes, its header included.
+/// Returns the number of sectors for a batch of `bytes`, including its header.
 pub(super) fn sectors(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(BODY_BYTES)).expect("batches are smaller than segments")
 }
 
-/// Fills in the header of a batch, and writes it into `out` as the sectors of a segment from `position` on.
+/// Fills in a batch's header, and encodes the batch into `out` as a segment's sectors from
+/// `position` on.
 pub(super) fn write(
     batch: &mut [u8],
     sequence: u64,
@@ -58,7 +59,7 @@ fn crc(batch: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&batch[..20]), &batch[HEADER_BYTES..])
 }
 
-/// What the first sector of a batch says.
+/// The header in a batch's first sector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
     pub(super) sequence: u64,
@@ -68,7 +69,7 @@ pub(super) struct Header {
 }
 
 impl Header {
-    /// The header in the body of a batch's first sector.
+    /// Decodes the header from the body of a batch's first sector.
     pub(super) fn decode(body: &[u8]) -> Option<Self> {
         let (sequence, rest) = body.split_first_chunk()?;
         let (synced, rest) = rest.split_first_chunk()?;
@@ -87,23 +88,23 @@ impl Header {
     }
 }
 
-/// What is where a batch may begin.
+/// The content found at a possible batch start.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found {
-    /// A whole batch; its bytes, header included, are in the buffer.
+    /// A complete batch. The buffer holds its bytes, including the header.
     Batch(Header),
-    /// A batch of which some sectors were never written.
+    /// A batch with some sectors that were never written.
     Torn,
     /// No batch was written here.
     Nothing,
-    /// Something that was written here has changed: where, and how one sees it.
+    /// Written data has changed. Contains the position and the symptom.
     Damaged { position: u32, what: &'static str },
 }
 
-/// What is wrong with a misplaced sector.
+/// The description of a misplaced sector.
 pub(super) const MISPLACED: &str = "a sector that the disk should have written elsewhere";
 
-/// Reads the batch that begins at sector `position` of a segment.
+/// Reads the batch that starts at sector `position` of a segment.
 pub(super) fn read(
     sectors: &[u8],
     segment: u32,
@@ -175,7 +176,7 @@ mod tests {
     use super::*;
     use expect_test::{Expect, expect};
 
-    /// What is read of a batch of three sectors, written at position 1, after a change.
+    /// Writes a three-sector batch at position 1, applies `change`, and checks what is read back.
     #[track_caller]
     fn check(change: impl FnOnce(&mut [u8]), expected: &Expect) {
         let mut batch = Vec::new();
@@ -213,7 +214,7 @@ mod tests {
             |file| file[1700] ^= 1,
             &expect!["sector 3: a wrong checksum"],
         );
-        // Some of it never arrived, so nobody was told that it had.
+        // Part of the batch was never written, so it was never acknowledged.
         let both = |file: &mut [u8]| {
             file[2 * 512..3 * 512].fill(0);
             file[1700] ^= 1;

@@ -1,4 +1,4 @@
-//! Looking at a log without changing it, for the command line.
+//! Read-only inspection of a log, for the CLI.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,67 +10,68 @@ use super::walk::{Problem, Visit, walk};
 use super::{Cut, OpenError};
 use crate::os::BlockDisk;
 
-/// What is in a log, and what is wrong with it.
+/// A log's contents and problems.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// The segments, oldest first.
     pub segments: Vec<SegmentReport>,
     /// The groups, by number.
     pub groups: Vec<GroupReport>,
-    /// The batches.
+    /// The number of batches.
     pub batches: u64,
-    /// What will be cut off when the log is opened: a crash has left it, and nobody was told that it was durable.
+    /// The torn tail that is truncated when the log is opened. A crash left it, and it was never
+    /// acknowledged as durable.
     pub torn: Option<Cut>,
-    /// What is wrong. With any, the log cannot be opened.
+    /// The problems found. Any problem prevents the log from being opened.
     pub problems: Vec<Problem>,
 }
 
 /// A segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SegmentReport {
-    /// Its file.
+    /// The segment's file.
     pub file: PathBuf,
-    /// Its length in bytes.
+    /// The file's length in bytes.
     pub bytes: u64,
-    /// What is written of it, in bytes; 0: it is ready to be written.
+    /// The bytes written, or 0 for a spare segment.
     pub used_bytes: u64,
 }
 
 /// A group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupReport {
-    /// Which.
+    /// The group's number.
     pub group: u32,
-    /// Its first entry that is needed; none if there is none.
+    /// The first index that is still needed, if any.
     pub first: Option<u64>,
-    /// Its last index; 0 if it never had an entry.
+    /// The last index, or 0 if the group never had an entry.
     pub last: u64,
-    /// All its entries in the log, in bytes, needed or not.
+    /// The size in bytes of all its entries in the log, including obsolete ones.
     pub bytes: u64,
-    /// The length of its state in bytes; none if it has none.
+    /// The length of its state in bytes, if it has one.
     pub state_bytes: Option<usize>,
 }
 
-/// A piece of a log, in the order in which it was written.
+/// An item of a log dump, in write order.
 #[derive(Debug)]
 pub enum Dumped<'a> {
-    /// A batch; its records follow.
+    /// A batch, followed by its records.
     Batch {
         /// The file.
         file: &'a Path,
-        /// Where in the file, in bytes.
+        /// The byte offset in the file.
         offset: u64,
-        /// Its number.
+        /// The batch's sequence number.
         sequence: u64,
     },
     /// A record.
     Record(Stored<'a>),
 }
 
-/// Reads the whole log in `folder` and says what is in it and what is wrong with it.
+/// Reads the whole log in `folder`, and reports its contents and problems.
 ///
 /// # Errors
-/// [`OpenError::NewerFormat`] or [`OpenError::Io`]. Damage is in the report.
+/// [`OpenError::NewerFormat`] or [`OpenError::Io`]. Corruption is listed in the report.
 pub fn check(disk: &Arc<dyn BlockDisk>, folder: &Path) -> Result<Report, OpenError> {
     let mut report = Report::default();
     let mut groups = Groups::default();
@@ -121,10 +122,10 @@ pub fn check(disk: &Arc<dyn BlockDisk>, folder: &Path) -> Result<Report, OpenErr
     Ok(report)
 }
 
-/// Calls `show` with everything that can be read in the log, and says what is wrong with it.
+/// Calls `show` with everything readable in the log, and returns the problems found.
 ///
 /// # Errors
-/// As [`check`].
+/// See [`check`].
 pub fn dump(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,

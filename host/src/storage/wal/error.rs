@@ -1,4 +1,4 @@
-//! What goes wrong with the log.
+//! Log errors.
 
 use std::io;
 use std::path::PathBuf;
@@ -6,38 +6,39 @@ use std::path::PathBuf;
 /// A log could not be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// Something that was acknowledged is missing or has changed. This copy is not to be trusted; nothing was changed in it.
+    /// Acknowledged data is missing or has changed. This copy cannot be trusted, and was left
+    /// unmodified.
     #[error("the log is damaged: {} at byte {offset}: {what}", .file.display())]
     Corrupt {
-        /// Where.
+        /// The file.
         file: PathBuf,
-        /// Where in the file, in bytes.
+        /// The byte offset in the file.
         offset: u64,
-        /// What is wrong.
+        /// A description of the corruption.
         what: String,
     },
-    /// A newer version of this program has written the log.
+    /// A newer version of the binary wrote the log.
     #[error("{} has log format {version}, this program knows up to {}: use a newer one", .file.display(), super::VERSION)]
     NewerFormat {
-        /// Where.
+        /// The file.
         file: PathBuf,
         /// The format found.
         version: u32,
     },
-    /// The disk has no room for the first segment.
+    /// There is no disk space for the first segment.
     #[error("no room for the log in {}: it needs {bytes} bytes", .folder.display())]
     Full {
-        /// Where.
+        /// The log's directory.
         folder: PathBuf,
-        /// How much it needs.
+        /// The space required.
         bytes: u64,
     },
     /// The disk failed.
     #[error("cannot use {}", .file.display())]
     Io {
-        /// Which file or folder.
+        /// The file or directory.
         file: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
@@ -51,46 +52,47 @@ impl OpenError {
     }
 }
 
-/// Something was not appended. Nothing of it was.
+/// An append failed, and added nothing.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
-    /// The disk has no room. It works again when there is some.
+    /// The disk is full. Appends succeed again once there is space.
     #[error("no room on the disk for more of the log")]
     Full,
-    /// The batch is as long as it may be: sync, then append again.
+    /// The batch has reached its maximum size. Sync, then append again.
     #[error("the batch of the log is full until it is synced")]
     BatchFull,
-    /// It would fit in no segment.
+    /// The record does not fit in any segment.
     #[error("{bytes} bytes are too much for the log, it takes {bytes_max}")]
     TooLarge {
-        /// How long it is.
+        /// The actual size.
         bytes: usize,
-        /// How long it may be.
+        /// The maximum size.
         bytes_max: usize,
     },
-    /// A sync failed before.
+    /// An earlier sync failed.
     #[error("the log has failed: open it again")]
     Failed,
 }
 
-/// Unless there is merely no room, what was appended may or may not be durable, and the log takes nothing more. Never try again then: open the log again.
+/// A sync failed. Unless the disk is only full, the appended data may or may not be durable, and
+/// the log accepts nothing more. Never retry in that case: reopen the log.
 #[derive(Debug, thiserror::Error)]
 pub enum SyncError {
-    /// The disk has no room for it. Nothing is lost, and the same call works when there is some.
+    /// The disk is full. Nothing is lost, and the same call succeeds once there is space.
     #[error("no room on the disk for {}", .file.display())]
     Full {
-        /// Which file.
+        /// The file.
         file: PathBuf,
     },
-    /// What is needed of an old segment cannot be read.
+    /// A live entry in an old segment cannot be read.
     #[error("an entry that is needed cannot be kept")]
     Unreadable(#[from] ReadError),
     /// The disk failed.
     #[error("cannot write {}", .file.display())]
     Io {
-        /// Which file or folder.
+        /// The file or directory.
         file: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
@@ -110,28 +112,28 @@ impl SyncError {
 /// Entries could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// They were compacted away: the state store has what they did.
+    /// The entries were compacted away. The state store has their effects.
     #[error("the log of group {group} begins at {first}")]
     Compacted {
-        /// Whose.
+        /// The group.
         group: u32,
-        /// The first index the log may be asked for.
+        /// The first index that can be read.
         first: u64,
     },
     /// An entry has changed since it was written.
     #[error("the log is damaged: {} at byte {offset}", .file.display())]
     Damaged {
-        /// Where.
+        /// The file.
         file: PathBuf,
-        /// Where in the file, in bytes.
+        /// The byte offset in the file.
         offset: u64,
     },
     /// The disk failed.
     #[error("cannot read {}", .file.display())]
     Io {
-        /// Which file.
+        /// The file.
         file: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },

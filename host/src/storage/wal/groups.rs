@@ -1,23 +1,24 @@
-//! Where the entries of each group are, and which of them are needed.
+//! Tracks where each group's entries are, and which are still needed.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use super::record::{HEADER_BYTES, Stored};
 use super::sector::SECTOR_BYTES;
 
-/// Where an entry is.
+/// The location of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Location {
     pub(super) segment: u32,
-    /// The sector where its batch begins.
+    /// The first sector of its batch.
     pub(super) batch: u32,
-    /// Where in its batch its payload begins, in bytes.
+    /// The byte offset of its payload in the batch.
     pub(super) start: u32,
     pub(super) bytes: u32,
 }
 
 impl Location {
-    /// What the entry takes on the disk, at most: it may be the only one of its batch, which begins at a sector.
+    /// Returns the entry's maximum size on disk. It may be alone in its batch, which starts at a
+    /// sector boundary.
     fn room(self) -> u64 {
         u64::from(self.bytes) + (HEADER_BYTES + SECTOR_BYTES) as u64
     }
@@ -26,26 +27,26 @@ impl Location {
 /// One group.
 #[derive(Default)]
 pub(super) struct Group {
-    /// Its last index; 0 if it never had an entry.
+    /// The last index, or 0 if the group never had an entry.
     pub(super) last: u64,
-    /// Everything up to here is not needed.
+    /// Entries up to this index are no longer needed.
     pub(super) compacted: u64,
-    /// What the log says of that.
+    /// The compaction point as recorded in the log.
     pub(super) logged: u64,
-    /// Those after `last - entries.len()`.
+    /// The locations of the entries after `last - entries.len()`.
     entries: VecDeque<Location>,
-    /// What these take on the disk, at most.
+    /// The maximum size of those entries on disk.
     room: u64,
     pub(super) state: Option<Vec<u8>>,
 }
 
 impl Group {
-    /// The index of the first entry whose place is known; one more than the last if there is none.
+    /// Returns the first index with a known location, or `last + 1` if there is none.
     pub(super) fn first(&self) -> u64 {
         self.last + 1 - self.entries.len() as u64
     }
 
-    /// Where an entry is.
+    /// Returns the location of an entry.
     pub(super) fn location(&self, index: u64) -> Option<Location> {
         let position = usize::try_from(index.checked_sub(self.first())?).ok()?;
         self.entries.get(position).copied()
@@ -66,29 +67,29 @@ impl Group {
         self.last = index;
     }
 
-    /// What its entries take on the disk, at most.
+    /// Returns the maximum size of the group's entries on disk.
     pub(super) fn room(&self) -> u64 {
         self.room
     }
 
-    /// The same, if all of them are in one batch.
+    /// Returns that size if all entries were in one batch.
     pub(super) fn packed_room(&self) -> u64 {
         self.room - (self.entries.len() * SECTOR_BYTES) as u64
     }
 
-    /// The segment of its first entry; none if it has no entries.
+    /// Returns the segment of the first entry, or `None` if there are no entries.
     pub(super) fn first_segment(&self) -> Option<u32> {
         self.entries.front().map(|location| location.segment)
     }
 
-    /// The last of its entries that is in a segment; none if none is.
+    /// Returns the group's last index in `segment`, if any.
     pub(super) fn last_in(&self, segment: u32) -> Option<u64> {
         let through = (self.entries).partition_point(|location| location.segment <= segment);
         let location = self.entries.get(through.checked_sub(1)?)?;
         (location.segment == segment).then(|| self.first() + through as u64 - 1)
     }
 
-    /// Forgets entries that are not needed.
+    /// Drops the locations of entries up to `through`.
     pub(super) fn compact(&mut self, through: u64) {
         self.compacted = self.compacted.max(through);
         while self.first() <= self.compacted
@@ -98,7 +99,7 @@ impl Group {
         }
     }
 
-    /// Forgets all entries; the next one is `through + 1`.
+    /// Drops all entries. The next index is `through + 1`.
     pub(super) fn restart(&mut self, through: u64) {
         self.entries.clear();
         self.room = 0;
@@ -107,14 +108,14 @@ impl Group {
         self.logged = through;
     }
 
-    /// What the group takes at the beginning of each segment, in bytes.
+    /// Returns the bytes that the group occupies at the start of each segment.
     pub(super) fn carried_bytes(&self) -> usize {
         let state = self.state.as_ref();
         POSITIONS_BYTES + state.map_or(0, |state| HEADER_BYTES + state.len())
     }
 }
 
-/// What the positions of one group take in a batch, in bytes.
+/// The size of one group's positions record.
 pub(super) const POSITIONS_BYTES: usize = HEADER_BYTES + 8;
 
 /// All groups.
@@ -122,10 +123,10 @@ pub(super) const POSITIONS_BYTES: usize = HEADER_BYTES + 8;
 pub(super) struct Groups(pub(super) BTreeMap<u32, Group>);
 
 impl Groups {
-    /// Takes in a record as it is read from the disk.
+    /// Replays a record read from disk.
     ///
     /// # Errors
-    /// It does not follow from those before it: what is wrong.
+    /// A description of how the record contradicts the earlier ones.
     pub(super) fn replay(&mut self, record: Stored<'_>, location: Location) -> Result<(), String> {
         match record {
             Stored::Entry { group, index, .. } => {
@@ -174,7 +175,8 @@ impl Groups {
         Ok(())
     }
 
-    /// A group of which entries are missing at the beginning of the log, and the first of them.
+    /// Finds a group with entries missing at the start of the log, and returns the first missing
+    /// index.
     pub(super) fn missing(&self) -> Option<(u32, u64)> {
         let mut groups = self.0.iter();
         groups.find_map(|(id, group)| {
@@ -183,7 +185,8 @@ impl Groups {
         })
     }
 
-    /// Adds what a segment has to begin with, so that none before it is needed for it.
+    /// Adds the records that each segment starts with, which make it independent of earlier
+    /// segments.
     pub(super) fn carry(&mut self, batch: &mut Vec<u8>) {
         for (id, group) in &mut self.0 {
             Stored::Positions {

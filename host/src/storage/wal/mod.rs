@@ -1,35 +1,49 @@
-//! The write-ahead log of a host: the entries of all its groups, in one sequence of files, made durable together.
+//! The host's write-ahead log. The entries of all groups share one sequence of files and one fsync.
 //!
-//! One thread owns it. Entries are appended to a batch in memory; [`Log::sync`] writes the batch and syncs once for all groups. A group's entries have
-//! consecutive indexes; appending an index that is there already drops it and what follows (Raft's truncation). Next to its entries a group may have
-//! one small state, of which the last counts. What the state store has is compacted: the log keeps segments only as long as some group needs them.
+//! A single thread owns the log. Entries are appended to an in-memory batch; [`Log::sync`] writes
+//! the batch and syncs once for all groups. A group's entries have consecutive indexes. Appending
+//! at an existing index drops that entry and all later ones (Raft truncation). Each group may also
+//! have one small state record, and the latest one wins. Entries that the state store already holds
+//! are compacted: a segment is retained only while some group needs it.
 //!
-//! # On the disk
-//! Segments, `NNNNNNNNNN.log`, numbered from 1 without gaps, of one length, filled with zeros before they are used: overwriting syncs in half the time of
-//! appending. A number is never used twice; the file of a segment that no one needs becomes the next segment, under a new number. Everything is
-//! written in sectors of 512 bytes (`sector.rs`), each with a checksum, the segment's number and its own place. A batch (`batch.rs`) begins at a sector, so writing one never
-//! touches sectors of another, and holds records (`record.rs`). The first batch of a segment begins with the positions and the state of every group, so
-//! no segment is needed for what an earlier one said about these, and a missing one is noticed.
+//! # On-disk format
+//! The log consists of equal-sized segments named `NNNNNNNNNN.log`, numbered from 1 without gaps.
+//! Segments are zero-filled before use, because an overwrite syncs in half the time of an append.
+//! Numbers are never reused: the file of an obsolete segment is recycled under a new number. All
+//! data is written in 512-byte sectors (`sector.rs`), each with a checksum, the segment number and
+//! its own position. A batch (`batch.rs`) holds records (`record.rs`) and starts on a sector
+//! boundary, so writing it never touches another batch's sectors. The first batch of a segment
+//! starts with the positions and state of every group. A segment therefore never depends on an
+//! earlier one for these, and a missing segment is detected.
 //!
-//! # After a crash
-//! A batch is written only after the one before it was synced, so a later batch proves an earlier one. `walk.rs` has the rules by which the torn end of the log, which
-//! nobody was told of, is told from damage, which is [`OpenError::Corrupt`]. When the log is opened, what is left of a torn batch is overwritten with zeros, and
-//! the last batch is written and synced again: after a failed sync it may be in the memory of the operating system only. Both before anything new is written.
+//! # Crash recovery
+//! A batch is written only after the previous one was synced, so a later batch proves that the
+//! earlier one was durable. `walk.rs` has the rules that distinguish a torn tail, which was never
+//! acknowledged, from corruption ([`OpenError::Corrupt`]). Before any new write, opening the log
+//! zeroes the remains of a torn batch, then rewrites and syncs the last batch. After a failed sync,
+//! that batch may exist only in the page cache.
 //!
-//! # What is noticed
-//! Changed bits, wherever a batch is; in the last batch too, as no crash leaves them. A write that the disk acknowledged and that landed elsewhere in its segment, where it is found. A write that never
-//! landed, as soon as anything was written after it. So one window remains: the disk loses the *whole* last batch, and the host stops before the next one or [`Log::mark`].
-//! `must_have` closes it for what the state store already has. A bit that changes in one of the two sectors where the next batch may begin is reported too, although
-//! nothing is lost; one that changes elsewhere in unused room is not.
+//! # Corruption detection
+//! Flipped bits are detected in every batch, including the last, because a crash cannot cause them.
+//! An acknowledged write that landed elsewhere in its segment is detected where it landed. A lost
+//! write is detected once anything has been written after it. One window remains: the disk loses
+//! the *whole* last batch, and the host stops before the next batch or [`Log::mark`]. `must_have`
+//! closes this window for entries that the state store already holds. A flipped bit in one of the
+//! two sectors where the next batch may start is also reported, although no data is lost. A flip
+//! elsewhere in unused space is not reported.
 //!
-//! # Room
-//! Behind the segment in use there is always another one, without which no entry is accepted ([`AppendError::Full`]). So a batch under way never runs out of room, and
-//! there is always room to note that entries are not needed any more, which frees segments.
+//! # Disk space
+//! Entries are accepted only while a spare segment follows the active one (otherwise
+//! [`AppendError::Full`]). A batch in progress therefore never runs out of space, and there is
+//! always space for the compaction records that free segments.
 //!
-//! Some file systems copy whatever is written (btrfs, ZFS) and need room even for a segment that was filled before. Then [`Log::sync`] says [`SyncError::Full`], the batch stays as it is, and
-//! the same call writes it when there is room. A sync that fails is final, whatever it says: a disk that finds out that late that it has no room may have dropped anything.
+//! Copy-on-write file systems (btrfs, ZFS) need free space even to overwrite a preallocated
+//! segment. In that case [`Log::sync`] returns [`SyncError::Full`] and leaves the batch unchanged,
+//! and a retry writes it once space is available. A failed fsync is fatal regardless of the error:
+//! a disk that runs out of space that late may have dropped any write.
 //!
-//! What is needed decides how long the log is, not what was ever written: what groups that write little still need of old segments is written again (`relocation.rs`).
+//! The size of the log depends on the live data, not on the total ever written: live entries of
+//! low-traffic groups are copied out of old segments (`relocation.rs`).
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -64,27 +78,28 @@ pub use record::Stored;
 use segment::{Segment, Spares};
 pub use walk::Problem;
 
-/// The format this program writes, and the newest it reads.
+/// The format version that this binary writes, and the newest that it reads.
 pub const VERSION: u32 = 1;
 
-/// Segments are at least this long, so that the positions of a few groups and an entry fit.
+/// Minimum segment size. It fits the positions of a few groups and one entry.
 pub const SEGMENT_BYTES_MIN: u64 = 16 << 10;
 
-/// Segments are at most this long: one is read into memory when the log is opened.
+/// Maximum segment size. Opening the log reads a whole segment into memory.
 pub const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
-/// A group's state is at most this long: every segment begins with all of them.
+/// Maximum size of a group's state. Every segment starts with the states of all groups.
 pub const STATE_BYTES_MAX: usize = 64 << 10;
 
-/// How a log is kept.
+/// Log settings.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The length of a segment: a multiple of 512, from [`SEGMENT_BYTES_MIN`] to [`SEGMENT_BYTES_MAX`].
+    /// Segment size: a multiple of 512, from [`SEGMENT_BYTES_MIN`] to [`SEGMENT_BYTES_MAX`].
     pub segment_bytes: u64,
-    /// What a group's state says of states from elsewhere: through which index its entries may be in the state store without ever having been in the log. 0 if
-    /// there is none.
+    /// Extracts from a group's state the last index that the state store may hold from an external
+    /// snapshot, without those entries ever having been in the log. Returns 0 if there is no such
+    /// snapshot.
     pub elsewhere: fn(&[u8]) -> u64,
-    /// A deliberate mistake, so that simulations can show that they would find it.
+    /// An injected bug, used to prove that simulations would detect it.
     pub mutant: Option<Mutant>,
 }
 
@@ -98,33 +113,33 @@ impl Default for Options {
     }
 }
 
-/// Deliberate mistakes.
+/// Bugs that can be injected on purpose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
     /// A batch is acknowledged without being synced.
     SkipSync,
-    /// A batch with missing sectors is taken for whole.
+    /// A batch with missing sectors is accepted as complete.
     AcceptTornTail,
-    /// What was written before the file became this segment is taken for its own.
+    /// Sectors written before the file was recycled are accepted as part of the current segment.
     AnyGeneration,
-    /// Segments are given up before the log says that they are not needed.
+    /// Segments are recycled before the log records that they are obsolete.
     RecycleTooEarly,
-    /// What is left of a torn batch stays on the disk.
+    /// The remains of a torn batch stay on disk.
     KeepTornTail,
-    /// If overwriting what is left of a torn batch fails, it is not done again.
+    /// A failed attempt to erase a torn batch is not retried.
     CutOnce,
-    /// The last batch is not written again when the log is opened.
+    /// The last batch is not rewritten when the log is opened.
     TrustLastBatch,
-    /// Segments do not begin with the states of the groups.
+    /// Segments do not start with the group states.
     ForgetStates,
-    /// After a failed sync the log goes on.
+    /// The log continues after a failed sync.
     IgnoreFailedSync,
-    /// What quiet groups need of old segments stays there, and holds them.
+    /// Live entries of quiet groups are not relocated, so they pin old segments.
     HoldSegments,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Self; 10] = [
         Self::SkipSync,
         Self::AcceptTornTail,
@@ -138,7 +153,7 @@ impl Mutant {
         Self::HoldSegments,
     ];
 
-    /// Its name on the command line.
+    /// Returns the mutant's command-line name.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -156,81 +171,88 @@ impl Mutant {
     }
 }
 
-/// What [`Log::open`] reads, in the order in which it was written.
+/// A record replayed by [`Log::open`], in write order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Record<'a> {
-    /// An entry. It takes the place of all entries of the group from its index on. It may be one that was compacted.
+    /// An entry. It replaces the group's entries at and after its index. It may already have been
+    /// compacted.
     Entry {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// Which.
+        /// The entry's index.
         index: u64,
-        /// What was appended.
+        /// The appended bytes.
         payload: &'a [u8],
     },
-    /// A group's state. It takes the place of earlier ones.
+    /// A group's state. It replaces earlier states.
     State {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// What was set.
+        /// The state's bytes.
         bytes: &'a [u8],
     },
 }
 
-/// The log of a host.
+/// A host's write-ahead log.
 pub struct Log {
     folder: PathBuf,
     mutant: Option<Mutant>,
-    /// Those with batches, oldest first; the last one takes the next batch.
+    /// Segments that hold batches, oldest first. The next batch goes to the last one.
     segments: VecDeque<Segment>,
     spares: Spares,
     groups: Groups,
-    /// What was appended since the last sync, for the last segments. One part, or two if it crosses into another segment.
+    /// Data appended since the last sync, destined for the last segments. It has one part, or two
+    /// if it crosses a segment boundary.
     batch: Vec<Part>,
-    /// A part of an earlier batch, for its memory.
+    /// The buffer of an earlier part, retained for reuse.
     spare_part: Vec<u8>,
-    /// The sectors of the part that is being written.
+    /// The sectors of the part being written.
     out: Vec<u8>,
     next_sequence: u64,
-    /// What all groups take at the beginning of a segment.
+    /// Size of the positions and states of all groups at the start of a segment.
     carried_bytes: usize,
     entry_bytes_max: usize,
     carried_bytes_max: usize,
-    /// How many of the oldest segments can be given up.
+    /// Number of oldest segments that can be retired.
     unneeded: usize,
-    /// Bytes written since the spare segments were looked after.
+    /// Bytes written since the last maintenance of the spare segments.
     written: u64,
-    /// Bytes that were ever written, as far as that is known.
+    /// Total bytes written, as far as known.
     total: u64,
-    /// Syncs of batches since it was opened.
+    /// Batch syncs since the log was opened.
     syncs: u64,
     maintained: bool,
-    /// Whether anything was written behind the last batch.
+    /// Whether a mark was written after the last batch.
     marked: bool,
-    /// The batch found no room and is not changed before it does: another one in its place could not be told from damage after a crash.
+    /// The disk had no space for the batch, which is frozen until it is written. After a crash, a
+    /// different batch at the same position would be indistinguishable from corruption.
     is_stalled: bool,
     failed: bool,
 }
 
-/// What goes to one segment in one write.
+/// The part of a batch that goes to one segment in one write.
 struct Part {
     segment: u32,
-    /// Its first sector.
+    /// The part's first sector.
     position: u32,
-    /// The header, to be filled in, and the records.
+    /// A placeholder for the header, followed by the records.
     bytes: Vec<u8>,
 }
 
 impl Log {
-    /// Opens the log in `folder`, which is made if there is none, and calls `replay` with what is in it, in order. The caller may rely on what was replayed being
-    /// durable once this returns; after an error it must forget it.
+    /// Opens the log in `folder`, creating the directory if needed, and passes its records to
+    /// `replay` in order. On success the replayed records are durable. On error the caller must
+    /// discard them.
     ///
-    /// `must_have` are indexes that are known to have been acknowledged, for instance because the state store has them.
+    /// `must_have` lists indexes that are known to have been acknowledged, for example because the
+    /// state store holds them.
     ///
     /// # Errors
-    /// - [`OpenError::Corrupt`]: something acknowledged is missing or has changed; nothing was changed on the disk.
-    /// - [`OpenError::NewerFormat`]: a newer version of this program has written it; likewise.
-    /// - [`OpenError::Full`]: there is no room for the first segment.
+    /// - [`OpenError::Corrupt`]: acknowledged data is missing or has changed. The disk is left
+    ///   untouched.
+    /// - [`OpenError::NewerFormat`]: a newer version of the binary wrote the log. The disk is left
+    ///   untouched.
+    /// - [`OpenError::Full`]: there is no space for the first segment.
     /// - [`OpenError::Io`]: the disk failed.
     pub fn open(
         disk: Arc<dyn BlockDisk>,
@@ -242,77 +264,89 @@ impl Log {
         open::open(disk, folder, options, must_have, replay)
     }
 
-    /// Appends an entry to the batch. Its index is one more than the group's last; or one of those the group has, which drops that and what follows;
-    /// or anything but 0, if the group never had an entry.
+    /// Appends an entry to the batch. `index` must be the group's last index plus one, or an
+    /// existing index, which drops that entry and all later ones. A group's first entry may have
+    /// any index except 0.
     ///
     /// # Errors
-    /// Nothing was appended:
-    /// - [`AppendError::Full`]: no room on the disk. It works again when there is.
-    /// - [`AppendError::BatchFull`]: [`sync`](Self::sync) first.
-    /// - [`AppendError::TooLarge`]: longer than [`entry_bytes_max`](Self::entry_bytes_max), or there are too many groups for a segment's beginning.
-    /// - [`AppendError::Failed`]: a sync has failed.
+    /// Nothing is appended on error:
+    /// - [`AppendError::Full`]: the disk is full. Appends succeed again once space is available.
+    /// - [`AppendError::BatchFull`]: call [`sync`](Self::sync) first.
+    /// - [`AppendError::TooLarge`]: the entry exceeds [`entry_bytes_max`](Self::entry_bytes_max),
+    ///   or too many groups exist to fit at the start of a segment.
+    /// - [`AppendError::Failed`]: an earlier sync failed.
     pub fn append(&mut self, group: u32, index: u64, payload: &[u8]) -> Result<(), AppendError> {
         append::entry(self, group, index, payload)
     }
 
-    /// Sets a group's state, as part of the batch. It is kept until it is set again.
+    /// Sets a group's state as part of the batch. The state persists until it is replaced.
     ///
     /// # Errors
-    /// As [`append`](Self::append), except that it may use the room that is kept behind the entries. `TooLarge`: longer than [`STATE_BYTES_MAX`], or the states of
-    /// all groups are longer than a quarter of a segment.
+    /// Same as [`append`](Self::append), except that this call may use the reserved space that
+    /// entries cannot. `TooLarge` means that the state exceeds [`STATE_BYTES_MAX`], or that all
+    /// states together exceed a quarter of a segment.
     pub fn set_state(&mut self, group: u32, bytes: &[u8]) -> Result<(), AppendError> {
         append::state(self, group, bytes)
     }
 
-    /// Makes everything appended durable, with one write and one sync; with two of each if the batch crosses into another segment.
+    /// Makes all appended data durable with one write and one fsync, or two of each if the batch
+    /// crosses a segment boundary.
     ///
     /// # Errors
-    /// - [`SyncError::Full`]: the disk has no room. What was appended stays, nothing else is taken, and the same call may follow at any time.
-    /// - Others: what was appended may be durable or not, and every later call fails. Never try again: give the log up and open it again.
+    /// - [`SyncError::Full`]: the disk is full. The batch is retained, further appends are refused,
+    ///   and the call may be retried at any time.
+    /// - Any other error: the batch may or may not be durable, and every later call fails. Never
+    ///   retry; drop the log and reopen it.
     pub fn sync(&mut self) -> Result<(), SyncError> {
         sync::sync(self)
     }
 
-    /// What can wait until those who waited for a sync have their answer: giving up segments that are not needed, and making the next ones, a piece at a time.
-    /// Without this call [`sync`](Self::sync) does it before it writes. What is needed of old segments is added to the next batch, so there may be [something to sync](Self::is_pending) after it.
+    /// Runs the work that can wait until a sync has been acknowledged: retires obsolete segments
+    /// and incrementally preallocates new ones. If this call is skipped, [`sync`](Self::sync) does
+    /// the work before it writes. Live entries of old segments are relocated into the next batch,
+    /// so there may be [data to sync](Self::is_pending) afterwards.
     ///
     /// # Errors
-    /// As [`sync`](Self::sync), except that what was synced is durable.
+    /// Same as [`sync`](Self::sync), but data that was already synced stays durable.
     pub fn maintain(&mut self) -> Result<(), SyncError> {
         sync::maintain(self)
     }
 
-    /// Writes behind the last batch that it was synced, and syncs that, so that its loss would be noticed. For when there is nothing else to write; does nothing if there is a
-    /// batch to be synced, if it was done already, or if there is no room.
+    /// Writes and syncs a mark after the last batch, so that the loss of that batch would be
+    /// detected. Intended for idle periods. Does nothing if a batch is pending, the mark already
+    /// exists, or there is no space.
     ///
     /// # Errors
-    /// As [`sync`](Self::sync), except that what was synced is durable.
+    /// Same as [`sync`](Self::sync), but data that was already synced stays durable.
     pub fn mark(&mut self) -> Result<(), SyncError> {
         sync::mark(self)
     }
 
-    /// The log is not needed for the group's entries up to and including `through`: what they did is durable elsewhere. Takes effect on the disk with the next syncs.
+    /// Releases the group's entries up to and including `through`, whose effects are durable
+    /// elsewhere. Takes effect on disk with the next syncs.
     ///
     /// # Panics
-    /// The group has no such entry: a mistake of the host.
+    /// Panics if the group has no such entry, which is a bug in the host.
     pub fn compact(&mut self, group: u32, through: u64) {
         append::compact(self, group, through);
     }
 
-    /// Drops all entries of a group, as part of the batch; its next index is `through + 1`. For a state that came from elsewhere and has everything up to there, or, with
-    /// 0, for one that is given up and begins anew.
+    /// Drops all entries of a group as part of the batch. The group's next index is `through + 1`.
+    /// Used after installing a snapshot that covers `through`, or with 0 to discard a group's state
+    /// and start over.
     ///
     /// # Errors
-    /// As [`set_state`](Self::set_state).
+    /// Same as [`set_state`](Self::set_state).
     pub fn restart(&mut self, group: u32, through: u64) -> Result<(), AppendError> {
         append::restart(self, group, through)
     }
 
-    /// The entries from `low` on and below `high`, as many as fit into `bytes_max`, at least one; none if the group has none there. Those of the batch, too.
+    /// Returns as many entries in `low..high` as fit in `bytes_max`, but at least one if the range
+    /// has any. Includes entries of the unsynced batch.
     ///
     /// # Errors
     /// - [`ReadError::Compacted`]: `low` was compacted.
-    /// - [`ReadError::Damaged`]: an entry has changed on the disk.
+    /// - [`ReadError::Damaged`]: an entry is corrupt on disk.
     /// - [`ReadError::Io`]: the disk failed.
     pub fn read(
         &self,
@@ -324,58 +358,62 @@ impl Log {
         read::read(self, group, low, high, bytes_max)
     }
 
-    /// The index of the group's last entry, whether compacted or not; none if it never had one.
+    /// Returns the index of the group's last entry, compacted or not, or `None` if it never had
+    /// one.
     #[must_use]
     pub fn last(&self, group: u32) -> Option<u64> {
         let group = self.groups.0.get(&group)?;
         Some(group.last).filter(|last| *last > 0)
     }
 
-    /// The index of the group's first entry that is not compacted; none if there is none.
+    /// Returns the index of the group's first uncompacted entry, if any.
     #[must_use]
     pub fn first(&self, group: u32) -> Option<u64> {
         let group = self.groups.0.get(&group)?;
         Some(group.first()).filter(|first| *first <= group.last)
     }
 
-    /// The group's state; none if it was never set.
+    /// Returns the group's state, or `None` if it was never set.
     #[must_use]
     pub fn state(&self, group: u32) -> Option<&[u8]> {
         self.groups.0.get(&group)?.state.as_deref()
     }
 
-    /// What the log would have to read if it were opened now, in bytes: how much there is reason to compact.
+    /// Returns the number of bytes that opening the log now would read. This measures the need for
+    /// compaction.
     #[must_use]
     pub fn live_bytes(&self) -> u64 {
         let used = self.segments.iter().map(|segment| u64::from(segment.used));
         used.sum::<u64>() * sector::SECTOR_BYTES as u64
     }
 
-    /// Bytes that were written to the log since it was opened, and those that it had then.
+    /// Returns the log's size at open plus the bytes written since.
     #[must_use]
     pub fn written_bytes(&self) -> u64 {
         self.total
     }
 
-    /// How often a batch, or a part of one, was synced since the log was opened. A [`mark`](Self::mark) does not count.
+    /// Returns the number of batches, or batch parts, synced since the log was opened. A
+    /// [`mark`](Self::mark) does not count.
     #[must_use]
     pub fn syncs(&self) -> u64 {
         self.syncs
     }
 
-    /// Whether there is something to sync.
+    /// Returns whether there is unsynced data.
     #[must_use]
     pub fn is_pending(&self) -> bool {
         !self.batch.is_empty()
     }
 
-    /// How long an entry may be.
+    /// Returns the maximum entry size.
     #[must_use]
     pub fn entry_bytes_max(&self) -> usize {
         self.entry_bytes_max
     }
 
-    /// Whether the oldest segment is needed by nobody, as far as the log says; otherwise as far as was asked for.
+    /// Returns whether no group needs `segment`. Uses the compactions recorded in the log if
+    /// `logged`, and the requested ones otherwise.
     fn is_unneeded(&self, segment: &Segment, logged: bool) -> bool {
         segment.lasts.iter().all(|(id, last)| {
             let group = self.groups.0.get(id);

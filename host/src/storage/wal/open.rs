@@ -1,4 +1,4 @@
-//! Opening a log: reading it, cutting off its torn end, and going on from there.
+//! Opens a log: replays it, truncates a torn tail and prepares it for appends.
 
 use std::collections::VecDeque;
 use std::io;
@@ -15,31 +15,31 @@ use super::{Log, Mutant, OpenError, Options, Record, batch};
 use super::{SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN};
 use crate::os::BlockDisk;
 
-/// What was found when a log was opened.
+/// The result of opening a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovery {
-    /// Segments with entries.
+    /// Number of segments with entries.
     pub segments: usize,
-    /// Batches that were read.
+    /// Number of batches read.
     pub batches: u64,
-    /// Entries that were read.
+    /// Number of entries read.
     pub entries: u64,
-    /// The end that was cut off, if a crash had left one.
+    /// The torn tail that was truncated, if a crash left one.
     pub cut: Option<Cut>,
 }
 
-/// The torn end of a log: nobody was told that it was durable.
+/// The torn tail of a log. It was never acknowledged as durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cut {
-    /// Where it was.
+    /// The segment file.
     pub file: PathBuf,
-    /// From which byte on.
+    /// Byte offset in the file.
     pub offset: u64,
-    /// How long it was.
+    /// Length in bytes.
     pub bytes: u64,
 }
 
-/// Of a segment, this part at most is what it begins with: positions and states.
+/// The positions and states at the start of a segment use at most `1 / CARRIED_SHARE` of it.
 const CARRIED_SHARE: usize = 4;
 
 pub(super) fn open(
@@ -94,7 +94,7 @@ pub(super) fn open(
     recovery.cut = cut(&walked);
     repair(&disk, folder, &walked, options.mutant).map_err(io_error)?;
     for segment in &mut walked.segments {
-        // Some entries were replaced, or written again, in a later one.
+        // Some entries were replaced by, or relocated to, a later segment.
         segment.lasts.retain(|id, last| {
             let found = groups.0.get(id).and_then(|it| it.last_in(segment.number));
             *last = found.unwrap_or_default();
@@ -134,7 +134,7 @@ pub(super) fn open(
     Ok((log, recovery))
 }
 
-/// Whether everything is there that has to be.
+/// Checks that no required entry is missing.
 fn complete(
     groups: &Groups,
     walked: &Walked,
@@ -177,11 +177,13 @@ pub(super) fn cut(walked: &Walked) -> Option<Cut> {
     })
 }
 
-/// Makes sure that what was cut off is never taken for a batch, and that the last batch is durable and not only in memory.
+/// Ensures that a torn tail is never mistaken for a batch, and that the last batch is on disk and
+/// not just in the page cache.
 ///
-/// If a sync fails here and only the process starts again, the system shows what was written, and the disk may have what was there before. For the last batch that is the same
-/// as after any other failed sync. For what was cut off it is not: there is nothing to be seen any more. So before it is overwritten, a file says so; as long as that
-/// is there, everything behind the last batch is overwritten.
+/// If a sync fails here and only the process restarts, reads return the new data while the disk may
+/// still hold the old. For the last batch, this is the same as any other failed sync. The torn tail
+/// is different, because it is no longer visible. A marker file is therefore created before the
+/// tail is erased. While the marker exists, everything after the last batch is erased.
 fn repair(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,
@@ -220,11 +222,11 @@ fn repair(
     if is_torn && !is_cutting && mutant != Some(Mutant::CutOnce) {
         disk.remove(&cutting)?;
     }
-    // A name may be in memory only, like a batch.
+    // Like a batch, a directory entry may exist only in memory.
     disk.sync_folder(folder)
 }
 
-/// Zeros are written this many at a time.
+/// Chunk size for writing zeros.
 const ZEROS_BYTES: usize = 1 << 20;
 
 fn erase(segment: &Segment, sectors: &Range<u32>) -> io::Result<()> {
@@ -240,7 +242,7 @@ fn erase(segment: &Segment, sectors: &Range<u32>) -> io::Result<()> {
     segment.file.sync()
 }
 
-/// The segments with batches, and those that are ready to be written. The first of a new log is made.
+/// Returns the segments that hold batches, and the spares. Creates the first segment of a new log.
 fn ready(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,
@@ -255,7 +257,8 @@ fn ready(
     let mut unused = segments.split_off(walked.begun);
     let segment_sectors = options.segment_bytes / SECTOR_BYTES as u64;
     while let Some(segment) = unused.pop_back_if(|segment| {
-        // The limits are for segments of the length that is asked for now. From the last one on, so that no gap can be left.
+        // The limits assume the currently configured segment size. Remove from the back so that a
+        // crash cannot leave a gap.
         u64::from(segment.sectors) != segment_sectors
     }) {
         disk.remove(&segment.path).map_err(io_error)?;
@@ -274,7 +277,7 @@ fn ready(
         segments.extend(spares.take());
     }
     if spares.ready() == 0 {
-        // Without room, entries are refused; what is there can be read and compacted all the same.
+        // On a full disk, appends are refused, but the log can still be read and compacted.
         spares.make().map_err(io_error)?;
     }
     Ok((segments, spares))

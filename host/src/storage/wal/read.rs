@@ -1,4 +1,4 @@
-//! Reading entries back.
+//! Reads entries from the log.
 
 use bytes::Bytes;
 
@@ -74,7 +74,7 @@ fn damaged(segment: &Segment, position: u32) -> ReadError {
     }
 }
 
-/// Bytes of a batch that is on the disk.
+/// Reads a byte range of a batch from disk.
 fn read_part(
     segment: &Segment,
     batch: u32,

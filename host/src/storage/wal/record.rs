@@ -1,61 +1,61 @@
-//! What a batch holds: records, one after another.
+//! The records that a batch contains, stored back to back.
 //!
 //! ```text
 //! 0   kind   u8
 //! 1   group  u32
 //! 5   index  u64   0 for a state
-//! 13  bytes  u32   how many follow
+//! 13  bytes  u32   payload length
 //! ```
 
-/// What precedes the bytes of a record.
+/// Size of a record's header.
 pub(super) const HEADER_BYTES: usize = 17;
 
-/// A record of the log.
+/// A log record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stored<'a> {
-    /// An entry of a group. It takes the place of the group's entries from its index on.
+    /// A group's entry. It replaces the group's entries at and after its index.
     Entry {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// Which.
+        /// The entry's index.
         index: u64,
-        /// What was appended.
+        /// The appended bytes.
         payload: &'a [u8],
     },
-    /// A group's state. It takes the place of earlier ones.
+    /// A group's state. It replaces earlier states.
     State {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// What was set.
+        /// The state's bytes.
         bytes: &'a [u8],
     },
-    /// The log is not needed for a group's entries up to an index.
+    /// A group's entries up to an index are no longer needed.
     Compacted {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// The last index that is not needed.
+        /// The last compacted index.
         through: u64,
     },
-    /// A group's entries are dropped, all of them.
+    /// All of a group's entries are dropped.
     Restarted {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// The next index is one more.
+        /// The next entry has index `through + 1`.
         through: u64,
     },
-    /// Where a group stands at the beginning of a segment.
+    /// A group's position at the start of a segment.
     Positions {
-        /// Whose.
+        /// The group ID.
         group: u32,
-        /// The index of its last entry; 0 if it never had one.
+        /// The index of the last entry, or 0 if the group never had one.
         last: u64,
-        /// Its last index that is not needed.
+        /// The last compacted index.
         compacted: u64,
     },
 }
 
 impl<'a> Stored<'a> {
-    /// Adds the record to a batch. Where its bytes begin.
+    /// Appends the record to `batch` and returns the offset of its payload.
     pub(super) fn encode(&self, batch: &mut Vec<u8>) -> usize {
         let positions;
         let (kind, group, index, bytes): (u8, u32, u64, &[u8]) = match self {
@@ -86,7 +86,8 @@ impl<'a> Stored<'a> {
         start
     }
 
-    /// The record at the beginning of `bytes`, and how many of them it takes. None: this is no record.
+    /// Decodes the record at the start of `bytes` and returns it with its encoded length. Returns
+    /// `None` if the bytes are not a valid record.
     pub(super) fn decode(bytes: &'a [u8]) -> Option<(Self, usize)> {
         let (kind, rest) = bytes.split_first()?;
         let (group, rest) = rest.split_first_chunk()?;

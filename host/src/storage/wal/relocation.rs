@@ -1,16 +1,20 @@
-//! Writes again what groups still need of old segments, so that these can be given up.
+//! Relocates live entries out of old segments, so that those segments can be retired.
 //!
-//! A group that writes little would hold the segment with its last entries, and with it everything that others have written since. Its entries are written once more, as if each took the place of
-//! itself: all that it has, in one part of a batch, so that a crash leaves the old ones or the new.
+//! A low-traffic group would otherwise pin the segment with its last entries, and with it
+//! everything that other groups have written since. The group's entries are appended again, each
+//! replacing itself. They all go into one part of a batch, so a crash leaves either the old copies
+//! or the new ones.
 
 use super::append::{For, put, reserve};
 use super::record::HEADER_BYTES;
 use super::{AppendError, Log, Mutant, SyncError, read};
 
-/// How much longer than twice what is needed of it the log may be, in segments. So at most as much is written again as is written.
+/// Number of segments by which the log may exceed twice its live size. This keeps the relocated
+/// bytes at or below the written bytes.
 const SLACK_SEGMENTS: u64 = 1;
 
-/// Adds to the batch, which has nothing yet, what one group needs of the oldest segment, if that is worth it.
+/// Copies the live entries of one group that pins the oldest segment into the empty batch, if
+/// worthwhile.
 pub(super) fn relocate(log: &mut Log) -> Result<(), SyncError> {
     let is_busy = !log.batch.is_empty() || log.unneeded > 0 || log.segments.len() < 2;
     if is_busy || !is_too_long(log) || log.mutant == Some(Mutant::HoldSegments) {
@@ -23,7 +27,7 @@ pub(super) fn relocate(log: &mut Log) -> Result<(), SyncError> {
         return Ok(());
     };
     let (first, last) = (group.first(), group.last);
-    // What does not fit into one part waits for the next checkpoint, which leaves less of it.
+    // A group that does not fit in one part waits for the next checkpoint to shrink it.
     let fits = |group: &super::Group| group.packed_room() <= log.entry_bytes_max as u64;
     if !fits(group) || !holders.all(|(_, group)| fits(group)) {
         return Ok(());
@@ -34,7 +38,7 @@ pub(super) fn relocate(log: &mut Log) -> Result<(), SyncError> {
     match reserve(log, lengths.sum(), For::Entry) {
         Ok(()) => {}
         Err(AppendError::Failed) => return Err(SyncError::Failed),
-        // Another time.
+        // Retry later.
         Err(AppendError::Full | AppendError::BatchFull | AppendError::TooLarge { .. }) => {
             return Ok(());
         }
@@ -45,7 +49,7 @@ pub(super) fn relocate(log: &mut Log) -> Result<(), SyncError> {
     Ok(())
 }
 
-/// Whether the log is longer than what is needed of it explains.
+/// Returns whether the log is too large for its live data.
 fn is_too_long(log: &Log) -> bool {
     let needed: u64 = log.groups.0.values().map(super::Group::room).sum();
     log.live_bytes() > 2 * needed + SLACK_SEGMENTS * log.spares.segment_bytes()

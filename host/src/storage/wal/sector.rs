@@ -1,47 +1,48 @@
-//! The sectors of a segment: each says which segment it was written for, and proves its own bytes.
+//! Segment sectors. Each one records the segment that it was written for and has its own checksum.
 //!
 //! ```text
-//! 0   crc       u32  CRC-32C over everything below
-//! 4   segment   u32  the number of the segment when this was written
-//! 8   position  u32  which sector of the segment it was written as
-//! 12  part      u32  0: a batch begins here; n: the nth sector after one that does
-//! 16  496 bytes of a batch
+//! 0   crc       u32  CRC-32C of the rest of the sector
+//! 4   segment   u32  segment number at the time of the write
+//! 8   position  u32  intended sector index within the segment
+//! 12  part      u32  sector index within the batch; 0 starts a batch
+//! 16  496 bytes of batch data
 //! ```
-//! Numbers are little-endian. A disk writes a sector whole or not at all, so each is this segment's own, or older (zeros, or of the segment that
-//! had the file before), or it belongs elsewhere, or it is damaged. That tells a write that a crash cut short, which leaves older sectors, from bytes that have changed since.
+//! Integers are little-endian. A disk writes a sector atomically, so each sector is current, older
+//! (zeros, or left from the file's previous segment), misplaced or damaged. This distinguishes a
+//! torn write, which leaves older sectors, from later corruption.
 
 use super::Mutant;
 
-/// What a disk writes whole or not at all.
+/// The disk's atomic write unit.
 pub(super) const SECTOR_BYTES: usize = 512;
 
-/// What a sector holds of a batch.
+/// Bytes of batch data per sector.
 pub(super) const BODY_BYTES: usize = SECTOR_BYTES - HEADER_BYTES;
 
 const HEADER_BYTES: usize = 16;
 
-/// The part number of a sector that holds no part of a batch: the header of a segment.
+/// The part number of the segment header, which belongs to no batch.
 pub(super) const PART_NONE: u32 = u32::MAX;
 
-/// What a sector is.
+/// The classification of a sector.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Sector<'a> {
-    /// Written for this segment, and for this place.
+    /// Written for this segment and this position.
     Own {
-        /// Which sector of its batch.
+        /// The sector's index within its batch.
         part: u32,
-        /// Its part of the batch.
+        /// The sector's batch data.
         body: &'a [u8],
     },
-    /// Written for this segment, but for another place: the disk has put it here.
+    /// Written for another position in this segment: a misdirected write.
     Misplaced,
     /// Not written since the file became this segment.
     Older,
-    /// Neither: its bytes are not those that were written here.
+    /// Corrupt: the bytes differ from those that were written.
     Damaged,
 }
 
-/// Fills in the header of a sector whose body is in place.
+/// Fills in the header of a sector whose body is already written.
 pub(super) fn seal(sector: &mut [u8], segment: u32, position: u32, part: u32) {
     sector[4..8].copy_from_slice(&segment.to_le_bytes());
     sector[8..12].copy_from_slice(&position.to_le_bytes());
@@ -50,12 +51,11 @@ pub(super) fn seal(sector: &mut [u8], segment: u32, position: u32, part: u32) {
     sector[..4].copy_from_slice(&crc.to_le_bytes());
 }
 
-/// Where the body begins in a sector.
 pub(super) fn body(sector: &mut [u8]) -> &mut [u8] {
     &mut sector[HEADER_BYTES..]
 }
 
-/// Says what the sector at `position` of a segment is.
+/// Classifies the sector at `position` in `segment`.
 pub(super) fn classify(
     sector: &[u8],
     segment: u32,
@@ -66,7 +66,7 @@ pub(super) fn classify(
     let number =
         |at: usize| u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]);
     if number(0) != crc32c::crc32c(&sector[4..]) {
-        // A sector of zeros has another CRC than zero, so it always comes here.
+        // The CRC of all zeros is not zero, so a zeroed sector always takes this branch.
         return if sector.iter().all(|byte| *byte == 0) {
             Sector::Older
         } else {
@@ -93,7 +93,7 @@ pub(super) fn classify(
 mod tests {
     use super::*;
 
-    /// What a sector of segment 7 at position 3 is after a change.
+    /// Seals a sector for segment 7, position 3, applies `change` and checks the classification.
     #[track_caller]
     fn check(change: impl FnOnce(&mut [u8]), segment: u32, position: u32, expected: &str) {
         let mut sector = vec![5; SECTOR_BYTES];

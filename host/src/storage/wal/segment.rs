@@ -1,6 +1,7 @@
-//! The files of a log: their names, their first sector, and how they are made and made again.
+//! Segment files: names, headers, preallocation and recycling.
 //!
-//! A numbered file always has a valid header: it is written and synced under another name first.
+//! A numbered file always has a valid header, because it is written and synced under a temporary
+//! name first.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -12,40 +13,41 @@ use super::{Options, VERSION};
 use crate::os::block::is_passing;
 use crate::os::{BlockDisk, BlockFile};
 
-/// A new segment, until it is complete.
+/// Temporary name of a segment that is being allocated.
 const NEW: &str = "new.tmp";
 
-/// An old segment that is becoming a new one.
+/// Temporary name of a segment that is being recycled.
 const OLD: &str = "old.tmp";
 
-/// While this is there, the end of the log is being overwritten. See [`super::open`].
+/// Marker file that exists while the log's tail is being erased. See [`super::open`].
 pub(super) const CUTTING: &str = "cutting.tmp";
 
 const MAGIC: &[u8; 8] = b"bkshplog";
 
-/// How much of a new segment is allocated at once: the owner of the log waits that long.
+/// Bytes of a new segment to allocate per step. Each step blocks the log's thread.
 const STEP_BYTES: u64 = 1 << 20;
 
-/// How many segments are kept ready: one that the next entries go to, and one behind it, without which no entry is accepted.
+/// Number of spare segments: one for the next entries, and one in reserve, without which entries
+/// are refused.
 const READY_MAX: usize = 2;
 
-/// After this many refusals at most, it is tried again whether the disk has room.
+/// Maximum number of refusals before the disk is probed for space again.
 const REFUSALS_MAX: u32 = 64;
 
-/// A segment that is being written, or was, or will be.
+/// A full, active or spare segment.
 pub(super) struct Segment {
     pub(super) number: u32,
     pub(super) path: PathBuf,
     pub(super) file: Arc<dyn BlockFile>,
-    /// Its length.
+    /// Total length in sectors.
     pub(super) sectors: u32,
-    /// Those that are written.
+    /// Number of sectors written.
     pub(super) used: u32,
-    /// The last index of each group that has entries here.
+    /// The last index of each group with entries in this segment.
     pub(super) lasts: BTreeMap<u32, u64>,
 }
 
-/// The number in the name of a segment's file.
+/// Parses the segment number from a file name.
 pub(super) fn number_of(path: &Path) -> Option<u32> {
     let name = path.file_name()?.to_str()?.strip_suffix(".log")?;
     if name.len() != 10 || !name.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -58,20 +60,20 @@ pub(super) fn path_of(folder: &Path, number: u32) -> PathBuf {
     folder.join(format!("{number:010}.log"))
 }
 
-/// Whether a file is what a crash left of work on the segments.
+/// Returns whether `path` is a temporary file left by a crash.
 pub(super) fn is_unfinished(path: &Path) -> bool {
     path.file_name()
         .is_some_and(|name| name == NEW || name == OLD || name == CUTTING)
 }
 
-/// What the header of a segment may be.
+/// The result of parsing a segment header.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Header {
-    /// A segment of this many sectors.
+    /// A segment with the given number of sectors.
     Valid { sectors: u32 },
-    /// A segment in a format that this program does not know.
+    /// A segment in a format that this binary does not support.
     Newer { version: u32 },
-    /// None.
+    /// Not a valid header.
     Invalid,
 }
 
@@ -85,7 +87,8 @@ fn write_header(number: u32, sectors: u32) -> Vec<u8> {
     sector
 }
 
-/// Reads the first sector of a segment. Its checksum, magic and version are where they are in every version.
+/// Parses the first sector of a segment. The checksum, magic and version have the same offsets in
+/// every format version.
 pub(super) fn read_header(sector: &[u8], number: u32) -> Header {
     let Sector::Own {
         part: PART_NONE,
@@ -106,7 +109,7 @@ pub(super) fn read_header(sector: &[u8], number: u32) -> Header {
     }
 }
 
-/// Segments that are ready to be written.
+/// Preallocated segments that are ready for writing.
 pub(super) struct Spares {
     disk: Arc<dyn BlockDisk>,
     folder: PathBuf,
@@ -114,13 +117,13 @@ pub(super) struct Spares {
     ready: VecDeque<Segment>,
     making: Option<Making>,
     next_number: u32,
-    /// Bytes of new segments that are due, four for each byte written.
+    /// Bytes of preallocation that are due: four for each byte written.
     due_bytes: u64,
     refused: u32,
     refused_max: u32,
 }
 
-/// A segment of which a part is allocated.
+/// A partly allocated segment.
 struct Making {
     file: Arc<dyn BlockFile>,
     bytes: u64,
@@ -155,29 +158,31 @@ impl Spares {
         self.ready.pop_front()
     }
 
-    /// Makes a segment, now. Whether there was room. After it was refused, the next tries are further and further apart.
+    /// Allocates a segment immediately and returns whether there was space. Attempts back off after
+    /// a failure.
     ///
     /// # Errors
-    /// The disk failed.
+    /// Fails on a disk error.
     pub(super) fn make(&mut self) -> io::Result<bool> {
         if self.refused < self.refused_max {
             self.refused += 1;
             return Ok(false);
         }
-        // All at once, since everybody waits for it.
+        // Allocate in one step, because all writers are blocked on it.
         self.making_continues(self.segment_bytes)?;
         Ok(self.refused_max == 0)
     }
 
-    /// Allows the next [`make`](Self::make) to try at once.
+    /// Clears the backoff for the next [`make`](Self::make).
     pub(super) fn forget_refusal(&mut self) {
         self.refused = self.refused_max;
     }
 
-    /// Goes on making segments at the pace at which they are used: both are ready before half of the present one is full.
+    /// Preallocates in proportion to the bytes written, so that both spares are ready before the
+    /// active segment is half full.
     ///
     /// # Errors
-    /// The disk failed.
+    /// Fails on a disk error.
     pub(super) fn keep_pace(&mut self, written: u64) -> io::Result<()> {
         if self.ready.len() >= READY_MAX {
             self.due_bytes = 0;
@@ -188,19 +193,18 @@ impl Spares {
         while self.due_bytes >= step && self.ready.len() < READY_MAX {
             self.due_bytes -= step;
             if !self.making_continues(step)? && self.refused_max > 0 {
-                // The disk is full. An eighth of a segment later it may not be.
+                // The disk is full. Retry an eighth of a segment later.
                 break;
             }
         }
         Ok(())
     }
 
-    /// How long a segment is, in bytes.
     pub(super) fn segment_bytes(&self) -> u64 {
         self.segment_bytes
     }
 
-    /// One step. Whether there are more until the segment is ready.
+    /// Runs one allocation step and returns whether more steps remain.
     fn making_continues(&mut self, step: u64) -> io::Result<bool> {
         let path = self.folder.join(NEW);
         match self.prepare(&path, step) {
@@ -213,9 +217,10 @@ impl Spares {
                 (self.refused, self.refused_max) = (0, 0);
                 Ok(false)
             }
-            // Also if a sync says so: nobody relies on this file yet.
+            // Recoverable even if the error came from a sync: nothing depends on this file yet.
             Err(error) if is_passing(&error) => {
-                // What there is of it is given back: the state store may need it to let the log be shorter.
+                // Free the partial file. The state store may need the space for a checkpoint that
+                // shrinks the log.
                 if self.making.take().is_some() {
                     self.disk.remove(&path)?;
                     self.disk.sync_folder(&self.folder)?;
@@ -228,7 +233,7 @@ impl Spares {
         }
     }
 
-    /// Whether more steps are needed before the file can be named.
+    /// Extends the new file and returns whether more steps are needed before it can be renamed.
     fn prepare(&mut self, path: &Path, step: u64) -> io::Result<bool> {
         if self.making.is_none() {
             let file = self.disk.create(path)?;
@@ -243,7 +248,7 @@ impl Spares {
         if is_complete {
             self.begin(&*file)?;
         } else {
-            // Piece by piece, since syncing a whole one would hold up the batches for long.
+            // Sync incrementally. Syncing a whole segment would stall batches for too long.
             file.sync()?;
         }
         Ok(!is_complete)
@@ -253,13 +258,13 @@ impl Spares {
         u32::try_from(self.segment_bytes / SECTOR_BYTES as u64).expect("the options were checked")
     }
 
-    /// Makes a file the next segment, apart from its name.
+    /// Writes and syncs the next segment's header in `file`.
     fn begin(&self, file: &dyn BlockFile) -> io::Result<()> {
         file.write_at(0, &write_header(self.next_number, self.sectors()))?;
         file.sync()
     }
 
-    /// Gives the next segment its name.
+    /// Renames the file to the next segment number.
     fn name(&mut self, path: &Path, file: Arc<dyn BlockFile>) -> io::Result<Segment> {
         let (number, sectors) = (self.next_number, self.sectors());
         let numbered = path_of(&self.folder, number);
@@ -278,10 +283,10 @@ impl Spares {
         })
     }
 
-    /// Makes a segment that is not needed into a new one, or removes it.
+    /// Recycles or deletes an obsolete segment.
     ///
     /// # Errors
-    /// The file or folder, and why the disk failed.
+    /// Fails on a disk error.
     pub(super) fn retire(&mut self, segment: Segment) -> io::Result<()> {
         self.forget_refusal();
         let sectors = u64::from(segment.sectors);
@@ -291,10 +296,12 @@ impl Spares {
         }
         let path = self.folder.join(OLD);
         self.disk.rename(&segment.path, &path)?;
-        // Before it is anything new it must not be found under its old number.
+        // The rename must be durable before the header changes, or the file could reappear under
+        // its old number.
         self.disk.sync_folder(&self.folder)?;
         match self.begin(&*segment.file) {
-            // Where writing takes room although the file has its own, that is given back instead.
+            // On a full copy-on-write file system the overwrite fails, so free the file's space
+            // instead.
             Err(error) if is_passing(&error) => {
                 self.disk.remove(&path)?;
                 return self.disk.sync_folder(&self.folder);

@@ -1,4 +1,4 @@
-//! Making a batch durable, and the upkeep of segments.
+//! Batch syncing and segment maintenance.
 
 use std::path::PathBuf;
 
@@ -31,10 +31,11 @@ pub(super) fn sync(log: &mut Log) -> Result<(), SyncError> {
     Ok(())
 }
 
-/// Writes the parts of the batch one after another: each is synced before the next is written, as the next one says.
+/// Writes the parts of the batch in order. Each part is synced before the next is written, because
+/// recovery treats a later part as proof of the earlier one.
 fn write(log: &mut Log) -> Result<(), SyncError> {
     while !log.batch.is_empty() {
-        // The first part may be for the same segment as everything before, or for one that was just begun.
+        // The first part may belong to the previous batch's segment or to a newly started one.
         let at = log.segments.len() - log.batch.len();
         let (segment, part) = (&mut log.segments[at], &mut log.batch[0]);
         assert_eq!(part.segment, segment.number, "a part goes to its segment");
@@ -91,7 +92,7 @@ pub(super) fn maintain(log: &mut Log) -> Result<(), SyncError> {
             .retire(segment)
             .map_err(|source| failed(&mut log.failed, path, source))?;
     }
-    // One at a time: removing a large file takes its time.
+    // Retire one segment per call, because deleting a large file is slow.
     log.maintained = log.unneeded == 0;
     log.spares
         .keep_pace(written)
@@ -111,7 +112,7 @@ pub(super) fn mark(log: &mut Log) -> Result<(), SyncError> {
     append::begin_empty(log);
     let syncs = log.syncs;
     sync(log)?;
-    // Nobody waited for it.
+    // No caller waited for this sync, so it is not counted.
     log.syncs = syncs;
     log.marked = true;
     Ok(())

@@ -1,4 +1,4 @@
-//! The log on a simulated disk: against a model, through crashes and faults, and with mistakes made on purpose.
+//! Tests of the log on a simulated disk: model checks, crashes, faults and injected bugs.
 
 mod cases;
 mod damage;

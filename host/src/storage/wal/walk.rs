@@ -1,12 +1,16 @@
-//! Reads a whole log from the disk, changing nothing, and decides where it ends and whether it is sound. Opening and checking do the same walk.
+//! Scans a whole log read-only to find its end and verify its integrity. Both opening and checking
+//! use this scan.
 //!
-//! A batch is written only after the one before it was synced, and says so. Therefore, where the expected batch is not:
-//! - if any later batch is there, the expected one was acknowledged: damage;
-//! - if some of its sectors were never written, its sync did not return: the torn tail, to be cut off;
-//! - if all its sectors were written and some have changed since: damage;
-//! - if there is nothing of it, the log ends here, unless sectors that belong elsewhere show that the disk misdirects writes.
+//! A batch is written only after the previous one was synced, and its header records that. When the
+//! expected batch is not intact, these rules apply:
+//! - A later batch exists: the expected batch was acknowledged, so the log is corrupt.
+//! - Some of its sectors were never written: its sync did not return, so it is a torn tail to
+//!   truncate.
+//! - All its sectors were written, but some have changed: the log is corrupt.
+//! - None of it exists: the log ends here, unless misplaced sectors show that the disk misdirects
+//!   writes.
 //!
-//! The expected batch is behind the last one or, if it did not fit there, at the beginning of the next segment.
+//! The expected batch follows the last one, or starts the next segment if it did not fit.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,9 +26,9 @@ use super::segment::{self, Header, Segment};
 use super::{Mutant, OpenError};
 use crate::os::{BlockDisk, BlockFile};
 
-/// What a walk comes across.
+/// An item encountered during a walk.
 pub(super) enum Visit<'a> {
-    /// A batch; its records follow.
+    /// A batch. Its records are visited next.
     Batch {
         segment: &'a Path,
         position: u32,
@@ -37,62 +41,64 @@ pub(super) enum Visit<'a> {
     },
 }
 
-/// Something that is not as it was written.
+/// A corruption found in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// Where.
+    /// The affected file.
     pub file: PathBuf,
-    /// Where in the file, in bytes.
+    /// Byte offset in the file.
     pub offset: u64,
-    /// What is wrong.
+    /// A description of the problem.
     pub what: String,
 }
 
-/// What is on the disk.
+/// The result of a walk.
 #[derive(Default)]
 pub(super) struct Walked {
-    /// The segments with batches, oldest first; `used` is where the last batch ends. Then those ready to be written.
+    /// The segments with batches, oldest first, followed by the spares. `used` is the end of a
+    /// segment's last batch.
     pub(super) segments: Vec<Segment>,
-    /// How many of them have batches.
+    /// Number of segments with batches.
     pub(super) begun: usize,
-    /// The sectors that a batch left which did not become whole, and in which of the segments.
+    /// The segment index and sector range of a torn batch.
     pub(super) torn: Option<(usize, Range<u32>)>,
-    /// The last batch: in which of the segments, and its sectors.
+    /// The segment index and sector range of the last batch.
     pub(super) last_batch: Option<(usize, Range<u32>)>,
     /// The sequence number of the next batch.
     pub(super) next_sequence: u64,
-    /// Files that a crash left over.
+    /// Files left over by a crash.
     pub(super) leftovers: Vec<PathBuf>,
-    /// What is wrong, if the walk is to go on despite it.
+    /// The problems collected by a lenient walk.
     pub(super) problems: Vec<Problem>,
 }
 
-/// How the batches of a segment end.
+/// The end of a segment's batches.
 struct End {
     position: u32,
     found: Found,
-    /// The sectors behind the end that were written for this segment.
+    /// Sectors past the end that were written for this segment.
     remains: Option<Range<u32>>,
-    /// Where among them a batch begins that was written after the missing one.
+    /// The start of a batch in `remains` that was written after the missing one.
     proof: Option<u32>,
-    /// A sector behind the end that belongs elsewhere, perhaps in what is missing.
+    /// A misplaced sector past the end, possibly part of the missing batch.
     misplaced: Option<u32>,
 }
 
 struct Walk<'a> {
     disk: &'a Arc<dyn BlockDisk>,
     mutant: Option<Mutant>,
-    /// Whether to go on after a problem.
+    /// Whether to continue after a problem.
     lenient: bool,
     visit: &'a mut dyn FnMut(Visit<'_>) -> Result<(), String>,
     walked: Walked,
-    /// The next batch; unknown at the beginning of a log whose first segments are gone.
+    /// The next batch's sequence number. Unknown at the start of a log whose first segments were
+    /// retired.
     expected: Option<u64>,
     sectors: Vec<u8>,
     batch: Vec<u8>,
 }
 
-/// Walks the log in `folder`. With `lenient`, problems are collected; otherwise the first one is the error.
+/// Walks the log in `folder`. Collects all problems if `lenient`, and otherwise fails on the first.
 pub(super) fn walk(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,
@@ -135,8 +141,9 @@ impl Walk<'_> {
                 self.walked.leftovers.push(path);
             }
         }
-        // Segments that are not needed are removed together, so a crash may leave some of them, before a gap. Whether what
-        // is missing was needed, the positions at the beginning of each segment say.
+        // Obsolete segments are removed together, so a crash may leave some of them before a gap.
+        // The positions at the start of each segment show whether the missing ones were still
+        // needed.
         let mut first = numbered.last_key_value().map_or(1, |(last, _)| *last);
         while first > 1 && numbered.contains_key(&(first - 1)) {
             first -= 1;
@@ -161,7 +168,7 @@ impl Walk<'_> {
         self.finish(folder, first, previous)
     }
 
-    /// The header of a segment, and its sectors.
+    /// Validates a segment's header and loads its sectors.
     fn open(&mut self, number: u32, path: PathBuf) -> Result<Option<Segment>, OpenError> {
         let file = self.disk.open(&path).map_err(OpenError::io(&path))?;
         let length = file.len().map_err(OpenError::io(&path))?;
@@ -203,7 +210,7 @@ impl Walk<'_> {
         }))
     }
 
-    /// Reads the batches of a segment. `previous` is how those before it end.
+    /// Reads a segment's batches. `previous` is the end of the preceding segments.
     fn segment(&mut self, mut segment: Segment, previous: Option<&End>) -> Result<End, OpenError> {
         let mut position = 1;
         loop {
@@ -224,7 +231,8 @@ impl Walk<'_> {
             if position == 1 && begun {
                 self.check_previous(previous)?;
             }
-            // Later segments are only written when this one is full or synced, so whatever follows here decides alone.
+            // Later segments are written only after this one is full or synced, so the sectors that
+            // follow here are enough to decide.
             if let Some(proof) = end.proof {
                 let what = match end.found {
                     Found::Damaged { what, .. } => what,
@@ -272,7 +280,7 @@ impl Walk<'_> {
                     end.misplaced.get_or_insert(at);
                     continue;
                 }
-                // Bits may change where nothing is written; nothing is lost by that.
+                // A bit flip in unused space loses no data.
                 Sector::Older | Sector::Damaged => continue,
             };
             end.remains = Some(position..at + 1);
@@ -288,7 +296,7 @@ impl Walk<'_> {
         end
     }
 
-    /// Whether a batch follows the one before it.
+    /// Checks that a batch directly follows the previous one.
     fn check_sequence(
         &mut self,
         segment: &Segment,
@@ -301,7 +309,7 @@ impl Walk<'_> {
                 let what = format!("batch {sequence} where {expected} should be");
                 self.problem(&segment.path, position, what)
             }
-            // What is left of a torn batch is erased before anything is written after it.
+            // The remains of a torn batch are erased before any later write.
             Some(_) if position == 1 && previous.is_some_and(|end| end.remains.is_some()) => {
                 self.check_previous(previous)
             }
@@ -309,7 +317,8 @@ impl Walk<'_> {
         }
     }
 
-    /// A segment is begun only when everything in the ones before is synced, so what was wrong at their end is damage.
+    /// Reports remains at the end of the previous segment as corruption, because a segment is
+    /// started only after all earlier ones are synced.
     fn check_previous(&mut self, previous: Option<&End>) -> Result<(), OpenError> {
         let Some(end) = previous else {
             return Ok(());
@@ -322,7 +331,7 @@ impl Walk<'_> {
         self.problem(&path, end.problem_position(), what)
     }
 
-    /// The last batch may be the first of its segment, and all there is of it one damaged sector.
+    /// Detects a last batch that starts its segment and consists only of one damaged sector.
     fn check_next(&mut self, end: &End, previous: Option<&End>) -> Result<(), OpenError> {
         let segments = &self.walked.segments;
         let (Found::Damaged { position, what }, Some(segment)) = (&end.found, segments.last())
@@ -371,7 +380,8 @@ impl Walk<'_> {
             if let Stored::Entry { group, index, .. } = record {
                 segment.lasts.insert(group, index);
             }
-            // A batch is shorter than a segment, whose sectors are counted in 32 bits; its bytes are checked when it is read back.
+            // A batch is smaller than a segment, whose sector count fits in 32 bits. Its bytes are
+            // verified when it is read back.
             let payload_start = start + record::HEADER_BYTES;
             let location = Location {
                 segment: segment.number,
@@ -386,7 +396,7 @@ impl Walk<'_> {
         Ok(())
     }
 
-    /// The end of the log.
+    /// Checks the end of the log.
     fn finish(&mut self, folder: &Path, first: u32, last: Option<End>) -> Result<(), OpenError> {
         if self.expected.is_none()
             || (self.walked.begun == 0 && !self.leftover_segments().is_empty())
@@ -406,7 +416,7 @@ impl Walk<'_> {
         }
         if let Some(remains) = end.remains {
             self.walked.torn = Some((index, remains));
-            // A segment with nothing but the remains of its first batch is as good as one that was never begun.
+            // A segment that holds only the remains of its first batch counts as unused.
             if end.position == 1 && index > 0 {
                 self.walked.begun = index;
             }
@@ -431,7 +441,7 @@ impl End {
     }
 }
 
-/// Reads are this long at most.
+/// Maximum size of one read.
 const READ_BYTES: usize = 1 << 20;
 
 fn read(file: &dyn BlockFile, bytes: &mut [u8]) -> io::Result<()> {

@@ -1,47 +1,47 @@
-//! Which names metrics and labels may have, and what else can be wrong with one.
+//! Validation of metric and label names, and the errors of recording a metric.
 
 use super::{Kind, METRICS_MAX, SERIES_MAX, clean};
 
 const NAME_BYTES_MAX: usize = 64;
-/// Labels of one metric.
+/// Maximum number of labels per metric.
 const LABELS_MAX: usize = 8;
-/// Ends of names that the format gives to counters and to the parts of a histogram.
+/// Name suffixes that the format reserves for counters and histogram series.
 const ENDS: [&str; 4] = ["_total", "_bucket", "_sum", "_count"];
-/// Labels that every metric has, and the one of a histogram's bounds.
+/// Reserved labels: the one that every metric gets, and the histogram bucket bound.
 const TAKEN: [&str; 2] = ["service", "le"];
 
-/// Something was not recorded, or not as it was meant.
+/// A change was dropped or not recorded as requested.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum MetricError {
-    /// The name cannot be that of a metric.
+    /// The metric name is invalid.
     #[error(
         "the metric {0:?} is not recorded: a name has up to 64 letters, digits and _, does not begin with a digit, and ends with _total, _bucket, _sum or _count only if it is that of a counter"
     )]
     Name(String),
-    /// So cannot that of a label.
+    /// A label name is invalid.
     #[error(
         "the metric {0} is not recorded: {1:?} cannot be the name of a label, which has up to 64 letters, digits and _, begins with neither a digit nor __, is there once, and is not service or le"
     )]
     Label(String, String),
-    /// It has too many.
+    /// The metric has too many labels.
     #[error("the metric {0} is not recorded: it has more than 8 labels")]
     Labels(String),
-    /// It had others before.
+    /// The metric was first recorded with different labels.
     #[error("the metric {0} is not recorded with these labels: before, it had [{1}]")]
     OtherLabels(String, String),
-    /// It was something else before.
+    /// The metric was first recorded with a different type.
     #[error("the metric {0} is not recorded as something else: it is a {1}")]
     Kind(String, Kind),
-    /// A service before it has one of this name that is something else.
+    /// An earlier service has a metric with the same name and a different type.
     #[error("the metric {0} is not shown: another service has a {1} of this name")]
     OtherService(String, Kind),
-    /// A value that is no number, infinite, or negative in a histogram.
+    /// The value is NaN, infinite, or negative in a histogram.
     #[error("a value of the metric {0} is not recorded: it is not finite, or negative")]
     Value(String),
-    /// The service has as many metrics as it may.
+    /// The service has reached its metric limit.
     #[error("further metrics are not recorded: the service has {}", METRICS_MAX)]
     TooMany,
-    /// It has as many combinations of labels as it may.
+    /// The service has reached its limit of label combinations.
     #[error(
         "its metrics have more than {} combinations of labels: further ones are recorded as others",
         SERIES_MAX
@@ -49,7 +49,7 @@ pub enum MetricError {
     TooManySeries,
 }
 
-/// A name that may be wrong, for people.
+/// Sanitizes a possibly invalid name for display.
 pub(super) fn shown(name: &str) -> String {
     clean(name, NAME_BYTES_MAX)
 }
@@ -69,7 +69,7 @@ pub(super) fn check_name(name: &str, kind: Kind) -> Result<(), MetricError> {
     }
 }
 
-/// Checks labels of a metric, which are in order.
+/// Validates a metric's labels, which must be sorted.
 pub(super) fn check_labels(name: &str, labels: &[String]) -> Result<(), MetricError> {
     if labels.len() > LABELS_MAX {
         return Err(MetricError::Labels(name.to_owned()));

@@ -1,9 +1,9 @@
-//! The values of a metric with certain labels: changed by any number of threads at once.
+//! The value of one series of a metric. Any number of threads may update it concurrently.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Upper bounds of what a histogram tells apart: of times in seconds, of shares, and of everything else.
+/// Histogram bucket bounds for durations in seconds, for ratios and for all other values.
 const SECONDS: &[f64] = &[
     0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5,
     5.0, 10.0,
@@ -14,14 +14,14 @@ const NUMBERS: &[f64] = &[
     1e7, 1e8, 1e9,
 ];
 
-/// What a metric is.
+/// The type of a metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// It only grows.
+    /// A value that only increases.
     Counter,
-    /// It goes up and down.
+    /// A value that can rise and fall.
     Gauge,
-    /// It is a distribution.
+    /// A distribution of values.
     Histogram,
 }
 
@@ -35,21 +35,21 @@ impl fmt::Display for Kind {
     }
 }
 
-/// What becomes of a metric.
+/// An update to a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Change {
-    /// A counter grows.
+    /// Increments a counter.
     Count(u64),
-    /// A gauge goes up or down.
+    /// Adds to or subtracts from a gauge.
     Add(i64),
-    /// A gauge gets this value.
+    /// Sets a gauge.
     Set(f64),
-    /// A histogram gets one more value.
+    /// Adds an observation to a histogram.
     Observe(f64),
 }
 
 impl Change {
-    /// The kind of metric that it can happen to.
+    /// Returns the metric type that this update applies to.
     #[must_use]
     pub fn kind(self) -> Kind {
         match self {
@@ -59,55 +59,55 @@ impl Change {
         }
     }
 
-    /// Whether its value can be recorded.
+    /// Returns whether the value is valid for recording.
     #[must_use]
     pub fn is_number(self) -> bool {
         match self {
             Self::Count(_) | Self::Add(_) => true,
             Self::Set(value) => value.is_finite(),
-            // The sum of a histogram is a counter.
+            // A histogram's sum is a counter, so it must not decrease.
             Self::Observe(value) => value.is_finite() && value >= 0.0,
         }
     }
 }
 
-/// A value at one moment.
+/// A snapshot of a series.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
-    /// Of a counter.
+    /// A counter's value.
     Count(u64),
-    /// Of a gauge.
+    /// A gauge's value.
     Number(f64),
-    /// Of a histogram.
+    /// A histogram's buckets and sum.
     Distribution {
-        /// Upper bounds, rising.
+        /// Upper bounds, ascending.
         bounds: &'static [f64],
-        /// Values up to each bound and beyond the one before; the last are beyond all.
+        /// Non-cumulative count per bucket. The last one counts values above all bounds.
         counts: Vec<u64>,
-        /// Of all values.
+        /// The sum of all values.
         sum: f64,
     },
 }
 
-/// The value of one combination of labels.
+/// The value for one label combination.
 pub(super) enum Series {
     Counter(AtomicU64),
-    /// The bits of a float.
+    /// The bits of an `f64`.
     Gauge(AtomicU64),
     Histogram {
         bounds: &'static [f64],
         counts: Box<[AtomicU64]>,
-        /// The bits of a float.
+        /// The bits of an `f64`.
         sum: AtomicU64,
     },
 }
 
 impl Series {
-    /// Nothing has happened to it. The name of its metric says what it is measured in.
+    /// Creates an empty series. The unit suffix of `name` selects a histogram's buckets.
     pub fn new(kind: Kind, name: &str) -> Self {
         match kind {
             Kind::Counter => Self::Counter(AtomicU64::new(0)),
-            // Zero has no bits.
+            // The bit pattern of 0.0 is 0.
             Kind::Gauge => Self::Gauge(AtomicU64::new(0)),
             Kind::Histogram => {
                 let bounds = match name {
@@ -124,13 +124,13 @@ impl Series {
         }
     }
 
-    /// One that is of another kind stays as it is.
+    /// Applies `change`, or ignores it if it is for another metric type.
     pub fn change(&self, change: Change) {
         match (self, change) {
             (Self::Counter(count), Change::Count(by)) => {
                 count.fetch_add(by, Ordering::Relaxed);
             }
-            // Beyond 2^53 a float loses digits, which nobody can tell apart.
+            // A float loses precision above 2^53, which is negligible at that scale.
             (Self::Gauge(value), Change::Add(by)) => add(value, by as f64),
             (Self::Gauge(value), Change::Set(to)) => value.store(to.to_bits(), Ordering::Relaxed),
             (
@@ -149,7 +149,7 @@ impl Series {
         }
     }
 
-    /// What it is now.
+    /// Returns the current value.
     pub fn value(&self) -> Value {
         let number = |bits: &AtomicU64| f64::from_bits(bits.load(Ordering::Relaxed));
         match self {
@@ -168,9 +168,9 @@ impl Series {
     }
 }
 
-/// Adds to a float that is kept as its bits.
+/// Atomically adds to an `f64` stored as bits.
 fn add(to: &AtomicU64, by: f64) {
     let sum = |bits| Some((f64::from_bits(bits) + by).to_bits());
-    // It never refuses.
+    // The closure always returns `Some`, so this cannot fail.
     let _ = to.fetch_update(Ordering::Relaxed, Ordering::Relaxed, sum);
 }

@@ -5,7 +5,7 @@ fn labels(labels: &[(&str, &str)]) -> Labels {
     labels.iter().map(owned).collect()
 }
 
-/// The series of a metric, by the values of its labels.
+/// Returns a metric's series, keyed by label values.
 fn series(metrics: &Metrics, name: &str) -> Vec<(String, Value)> {
     let found = metrics.snapshot().into_iter().find(|it| it.name == name);
     let series = found.expect("it is there").series.into_iter();

@@ -1,22 +1,22 @@
-//! How many traces of one service are recorded in a second.
+//! A per-service rate limit for recording traces.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// After a pause as many are recorded at once as otherwise in this time.
+/// After an idle period, this much time's worth of traces can be recorded in one burst.
 const BURST: Duration = Duration::from_secs(1);
 
-/// Allows so many a second, evenly spread while more are asked for. Threads share it without waiting for each other.
+/// A lock-free rate limiter. Under overload, it spreads the allowed events evenly.
 #[derive(Debug)]
 pub struct Budget {
-    /// Nanoseconds that one uses up; none if nothing is allowed.
+    /// Nanoseconds of budget that one event consumes, or `None` if no events are allowed.
     each_ns: Option<u64>,
-    /// Until when the time is used up, as nanoseconds of the monotonic clock.
+    /// The monotonic time, in nanoseconds, up to which the budget is spent.
     used_until: AtomicU64,
 }
 
 impl Budget {
-    /// Allows `per_second`; 0 allows none.
+    /// Creates a budget of `per_second` events. 0 allows no events.
     #[must_use]
     pub fn new(per_second: u32) -> Self {
         Self {
@@ -25,7 +25,7 @@ impl Budget {
         }
     }
 
-    /// Whether there is room for one more at `now`, a moment of the monotonic clock.
+    /// Tries to consume one event at monotonic time `now`.
     #[must_use]
     pub fn take(&self, now: Duration) -> bool {
         let Some(each_ns) = self.each_ns else {
@@ -38,7 +38,7 @@ impl Budget {
             let next = used_until.max(now_ns).saturating_add(each_ns);
             (next <= latest).then_some(next)
         };
-        // One that is refused writes nothing, so a busy service costs its threads no more than a look.
+        // A refusal writes nothing, so on a busy service it costs only one atomic load.
         let taken = self
             .used_until
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
@@ -50,7 +50,7 @@ impl Budget {
 mod tests {
     use super::*;
 
-    /// How many are allowed of those that come every `every_us` in ten seconds.
+    /// Counts the allowed events when one arrives every `every_us` for ten seconds.
     fn allowed(per_second: u32, every_us: usize) -> usize {
         let budget = Budget::new(per_second);
         let moments = (0..10_000_000).step_by(every_us);

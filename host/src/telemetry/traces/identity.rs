@@ -1,30 +1,32 @@
-//! What a call is about, so that all calls about one thing are found by its identity: an order, a customer.
+//! Extracts entity IDs from a call, so that all calls about one order or customer can be found.
 //!
-//! Only a hash of the identity is kept. Nobody can read from a trace whom it is about who does not know that already.
+//! Only a hash of each ID is stored, so a trace reveals its subject only to a reader who already
+//! knows the ID.
 
 use wasmtime::component::Val;
 
-/// Identities of one call that are kept: a call is about one thing most of the time.
+/// Maximum IDs stored per call. Most calls concern a single entity.
 const EACH_MAX: usize = 2;
-/// How deep they are looked for: in the record that is an argument, and in the records in it.
+/// Maximum search depth: a record argument and the records nested in it.
 const DEPTH_MAX: usize = 3;
-/// Fields of a call that are looked at, however large its arguments are.
+/// Maximum fields inspected per call, regardless of argument size.
 const FIELDS_MAX: usize = 64;
 
-/// What a call is about, as hashes; 0 stands for none.
+/// Hashes of a call's entity IDs. 0 marks an unused slot.
 pub type Identities = [u64; EACH_MAX];
 
-/// The hash of an identity, in whatever case it is written.
+/// Returns the case-insensitive hash of an ID.
 #[must_use]
 pub fn identity(text: &str) -> u64 {
-    // FNV-1a: the same on every host and in every version.
+    // FNV-1a is stable across hosts and versions.
     let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte.to_ascii_lowercase())).wrapping_mul(0x0100_0000_01b3)
     });
     hash.max(1)
 }
 
-/// The identities among arguments: the first texts whose parameter or field is called `id`, or ends in `-id`.
+/// Returns the IDs in a call's arguments: the first strings whose parameter or field name is `id`
+/// or ends in `-id`.
 #[must_use]
 pub fn identities<'a>(arguments: impl Iterator<Item = (&'a str, &'a Val)>) -> Identities {
     let mut found = Found::default();

@@ -1,39 +1,41 @@
-//! Traces that are kept longer than the others: those that failed, and the slowest.
+//! Long-term retention of failed traces and the slowest traces.
 //!
-//! Of every function and each window of time there are a few, so that neither a burst of errors nor a function that is always slow takes the room of others.
+//! Each function has a small quota per time window, so neither an error burst nor an always-slow
+//! function can evict the others.
 
 use super::{Entry, Name, Span, TraceId};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// A window of time.
+/// Length of a quota window.
 const WINDOW_US: u64 = 600 * 1_000_000;
-/// Traces of each function and window in which it failed.
+/// Failed traces retained per function and window.
 const FAILED_EACH: usize = 8;
-/// The slowest of each function and window.
+/// Slowest traces retained per function and window.
 const SLOW_EACH: usize = 4;
-/// Functions, and requests by their names, of one window. More come only from clients that ask for what there is not.
+/// Maximum distinct function and request names per window. Only clients that request nonexistent
+/// names exceed it.
 const FUNCTIONS_MAX: usize = 256;
-/// Spans of one trace that are kept.
+/// Maximum spans retained per trace.
 const TRACE_SPANS_MAX: usize = 1_000;
 
-/// What is kept.
+/// The retained traces.
 pub struct Kept {
     traces: VecDeque<(TraceId, Vec<Span>)>,
     spans: usize,
     spans_max: usize,
     window: u64,
-    /// What was chosen in this window, and of how many functions.
+    /// The selections in this window, per function. `held` counts the selections of each trace.
     functions: BTreeMap<(Arc<str>, Name), Chosen>,
     held: BTreeMap<TraceId, usize>,
 }
 
-/// What was chosen of one function in this window.
+/// The traces selected for one function in this window.
 #[derive(Default)]
 struct Chosen {
     failed: usize,
-    /// How long they took, and which they are.
+    /// Duration and ID of the slowest traces.
     slow: Vec<(u32, TraceId)>,
 }
 
@@ -53,12 +55,12 @@ impl Kept {
         self.traces.iter().flat_map(|(_, spans)| spans)
     }
 
-    /// Whether a trace is kept.
+    /// Returns whether a trace is retained.
     pub fn has(&self, trace: TraceId) -> bool {
         self.traces.iter().any(|(id, _)| *id == trace)
     }
 
-    /// Which traces of these spans are to be kept.
+    /// Selects the traces to retain from these spans.
     pub fn choose(&mut self, spans: &[&Span], now_us: u64) -> BTreeSet<TraceId> {
         let window = now_us / WINDOW_US;
         if self.window != window {
@@ -77,7 +79,7 @@ impl Kept {
         chosen
     }
 
-    /// Whether the trace of a span is among those that are kept of its function.
+    /// Returns whether the span's trace qualifies for its function's quota.
     fn consider(&mut self, span: &Span) -> bool {
         let function = (Arc::clone(&span.service), span.name.clone());
         if self.functions.len() >= FUNCTIONS_MAX && !self.functions.contains_key(&function) {
@@ -108,7 +110,7 @@ impl Kept {
         true
     }
 
-    /// One function less has a reason to keep a trace.
+    /// Releases one reference to a trace, and drops the trace with the last one.
     fn let_go(&mut self, trace: TraceId) {
         let Some(reasons) = self.held.get_mut(&trace) else {
             return;
@@ -124,11 +126,11 @@ impl Kept {
         }
     }
 
-    /// Keeps traces, and gives up the oldest where there is no room.
+    /// Retains traces, evicting the oldest when full.
     pub fn keep(&mut self, traces: BTreeMap<TraceId, Vec<Span>>) {
         for (trace, mut spans) in traces {
             spans.truncate(TRACE_SPANS_MAX);
-            // It may have been kept for another reason, when less of it was known.
+            // The trace may already be retained for another reason, with fewer spans.
             let before = self.traces.iter().position(|(id, _)| *id == trace);
             if let Some((_, before)) = before.and_then(|place| self.traces.remove(place)) {
                 self.spans -= before.len();

@@ -1,11 +1,12 @@
-//! Traces: what became of the calls that one request caused, kept in memory.
+//! In-memory traces of the calls that each request causes.
 //!
-//! Every thread that makes calls has a [`Recorder`], which keeps what it recorded to itself for a moment. [`Traces`] has what all of them recorded. Which
-//! traces are recorded is decided where they begin, by a [`Budget`] for each service: the busiest cannot take the room of the others, and what
-//! recording costs has a bound, whatever the load.
+//! Every thread that makes calls has a [`Recorder`], which briefly buffers its spans. [`Traces`]
+//! collects the spans of all threads. A per-service [`Budget`] samples traces where they start. The
+//! busiest service therefore cannot crowd out the others, and recording overhead is bounded under
+//! any load.
 //!
-//! A span has names from the configuration and from interfaces, and nothing that a client said. Only parts of calls have names that guests choose, and those are
-//! cleaned as lines of the log are.
+//! Spans contain names from the configuration and from interfaces, never client data. Guests choose
+//! only the names of call parts, which are sanitized like log lines.
 
 use crate::os::Clock;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -31,31 +32,31 @@ pub use unsent::Unsent;
 
 use store::Store;
 
-/// Spans that a thread keeps to itself before it hands them over together.
+/// Spans that a thread buffers before flushing them as a batch.
 const BUFFER_MAX: usize = 64;
-/// Requests that failed are recorded beyond those that were chosen: so many a second of each service.
+/// Failed requests recorded per second and service, in addition to the sampled ones.
 const FAILURES_PER_SECOND: u32 = 10;
 
 type Buffer = Mutex<Vec<Span>>;
 
-/// What a host records, and how much.
+/// A host's tracing settings.
 #[derive(Debug, Clone, Default)]
 pub struct Options {
-    /// The names of all hosts, in the order of the configuration.
+    /// All host names, in configuration order.
     pub hosts: Vec<Arc<str>>,
-    /// The place of this one among them.
+    /// This host's index in `hosts`.
     pub own: usize,
-    /// How many services there are.
+    /// The number of services.
     pub services: usize,
-    /// Traces of each service that are recorded in a second, by where they begin.
+    /// Traces sampled per second for each service in which traces start.
     pub traces_per_second: u32,
-    /// What all of it may take.
+    /// The total memory budget.
     pub memory_bytes: u64,
-    /// Whether a collector gets them too.
+    /// Whether spans are also exported to a collector.
     pub is_exported: bool,
 }
 
-/// The traces of a host.
+/// A host's traces.
 pub struct Traces {
     hosts: Vec<Arc<str>>,
     own: usize,
@@ -68,7 +69,7 @@ pub struct Traces {
     clock: Arc<dyn Clock>,
 }
 
-/// Records calls of one thread.
+/// Records the calls of one thread.
 pub struct Recorder {
     traces: Arc<Traces>,
     buffer: Arc<Buffer>,
@@ -79,7 +80,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Traces {
-    /// Nothing was recorded yet.
+    /// Creates an empty trace store.
     #[must_use]
     pub fn new(options: &Options, clock: Arc<dyn Clock>) -> Self {
         let budgets = |per_second: u32| {
@@ -100,13 +101,13 @@ impl Traces {
         }
     }
 
-    /// Records nothing.
+    /// Creates an instance that records nothing.
     #[must_use]
     pub fn nothing(clock: Arc<dyn Clock>) -> Arc<Self> {
         Arc::new(Self::new(&Options::default(), clock))
     }
 
-    /// A recorder for one more thread.
+    /// Creates a recorder for a new thread.
     #[must_use]
     pub fn recorder(self: &Arc<Self>) -> Recorder {
         let buffer = Arc::default();
@@ -117,19 +118,20 @@ impl Traces {
         }
     }
 
-    /// All spans of these traces that are still here, and of others in which a call was about one of `identities`.
+    /// Returns all stored spans of `traces`, and of any trace with a call whose entity ID hashes to
+    /// `about`.
     #[must_use]
     pub fn find(&self, traces: &[TraceId], about: Option<u64>) -> Vec<Span> {
         self.gathered().find(traces, about)
     }
 
-    /// The traces that began here: the latest, the slowest and those that failed, at most `limit` of each.
+    /// Lists the latest, slowest and failed traces that started here, at most `limit` of each.
     #[must_use]
     pub fn lists(&self, limit: usize) -> Lists {
         self.gathered().lists(limit)
     }
 
-    /// What a collector is still to get. It is filled once a second at least.
+    /// Returns the export queue, which is filled at least once a second.
     pub fn unsent(&self) -> MutexGuard<'_, Unsent> {
         lock(&self.unsent)
     }
@@ -139,31 +141,35 @@ impl Traces {
         drop(self.gathered());
     }
 
-    /// Tells the exporter when the host stops. The exporter drops the receiver when it has sent the last spans.
+    /// Returns a receiver that notifies the exporter when the host stops. The exporter drops it
+    /// after sending the last spans.
     #[must_use]
     pub fn stopping(&self) -> watch::Receiver<bool> {
         self.stopping.subscribe()
     }
 
-    /// Asks the exporter to send the last spans, and waits until it has. Returns at once without an exporter.
+    /// Signals the exporter to send the last spans, and waits until it has. Returns immediately if
+    /// there is no exporter.
     pub async fn flush(&self) {
         self.stopping.send_replace(true);
         self.stopping.closed().await;
     }
 
-    /// Keeps what failed or was slow longer than the rest. To be called about once a second. Returns traces that other hosts may know more of.
+    /// Selects failed and slow traces for longer retention. Call this about once a second. Returns
+    /// the traces for which other hosts may have more spans.
     #[must_use]
     pub fn settle(&self) -> Vec<TraceId> {
         let now_us = u64::try_from(self.clock.wall().as_micros()).unwrap_or(u64::MAX);
         self.gathered().choose(now_us)
     }
 
-    /// Adds what they know: later they may have forgotten it, since nothing was wrong there.
+    /// Adds other hosts' spans to retained traces. Those hosts may soon evict them, because nothing
+    /// failed there.
     pub fn complete(&self, spans: Vec<Span>) {
         lock(&self.store).complete(spans);
     }
 
-    /// What all threads recorded so far.
+    /// Flushes all thread buffers and returns the locked store.
     fn gathered(&self) -> MutexGuard<'_, Store> {
         let mut buffers = lock(&self.buffers);
         let mut spans = Vec::new();
@@ -187,39 +193,39 @@ impl Traces {
 }
 
 impl Recorder {
-    /// The traces that it records into.
+    /// Returns the traces that this recorder writes to.
     #[must_use]
     pub fn traces(&self) -> &Traces {
         &self.traces
     }
 
-    /// Whether a trace that begins with a call of this service is recorded.
+    /// Returns whether to sample a trace that starts with a call to `service`.
     #[must_use]
     pub fn chooses(&self, service: u32, now: Duration) -> bool {
         let budget = self.traces.chosen.get(service as usize);
         budget.is_some_and(|budget| budget.take(now))
     }
 
-    /// The same of a call that failed, of a trace that was not chosen.
+    /// Returns whether to record a failed call of an unsampled trace.
     #[must_use]
     pub fn takes_failure(&self, service: u32, now: Duration) -> bool {
         let budget = self.traces.failed.get(service as usize);
         budget.is_some_and(|budget| budget.take(now))
     }
 
-    /// The name of this host.
+    /// Returns this host's name.
     #[must_use]
     pub fn host(&self) -> &Arc<str> {
         &self.traces.hosts[self.traces.own]
     }
 
-    /// The name of the host at a place of the configuration.
+    /// Returns the name of the host at the given index in the configuration.
     #[must_use]
     pub fn host_at(&self, place: usize) -> Option<Arc<str>> {
         self.traces.hosts.get(place).cloned()
     }
 
-    /// When something began that took until now, in microseconds since 1970.
+    /// Returns the time `took` ago, in microseconds since the Unix epoch.
     #[must_use]
     pub fn began_us(&self, took: Duration) -> u64 {
         let began = self.traces.clock.wall().saturating_sub(took);
@@ -239,7 +245,7 @@ impl Recorder {
     }
 }
 
-/// A thread that ends hands over its last spans.
+/// Flushes the remaining spans when a thread exits.
 impl Drop for Recorder {
     fn drop(&mut self) {
         let spans = std::mem::take(&mut *lock(&self.buffer));

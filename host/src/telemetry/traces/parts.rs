@@ -1,40 +1,40 @@
-//! Parts of a call that its service names and times itself.
+//! Parts of a call: sub-spans that the service names and times itself.
 
 use super::Notes;
 use crate::telemetry::metrics::clean;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Parts of one call that are recorded; further ones are not.
+/// Maximum parts recorded per call. Further ones are dropped.
 const PARTS_MAX: usize = 64;
-/// A longer name is cut.
+/// Longer names are truncated.
 const NAME_BYTES_MAX: usize = 64;
 
-/// Of one call that is recorded.
+/// The parts of one recorded call.
 #[derive(Debug, Default)]
 pub struct Parts(Mutex<Known>);
 
 #[derive(Debug, Default)]
 struct Known {
     all: Vec<Timed>,
-    /// The call is recorded, and with it what was known of its parts.
+    /// Whether the call and its parts have already been recorded.
     is_over: bool,
 }
 
-/// A part of a call. Times are of the monotonic clock.
+/// A part of a call. Times are on the monotonic clock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Timed {
-    /// As the service calls it, without what the log hides, too.
+    /// The name given by the service, masked like a log line.
     pub name: Box<str>,
-    /// The place of the part that it is within.
+    /// The index of the enclosing part.
     pub within: Option<u32>,
-    /// When it began.
+    /// The start time.
     pub began: Duration,
-    /// When it ended; none if it has not.
+    /// The end time, or `None` while the part is open.
     pub ended: Option<Duration>,
 }
 
-/// A part that is under way.
+/// An open part.
 #[derive(Debug)]
 pub struct Part {
     notes: Arc<Notes>,
@@ -49,7 +49,8 @@ impl Known {
 }
 
 impl Parts {
-    /// The place of the part that began last of those under way: what the call does now belongs to it.
+    /// Returns the index of the most recently started open part, to which the call's current
+    /// activity belongs.
     #[must_use]
     pub fn innermost(&self) -> Option<u32> {
         self.lock().innermost()
@@ -59,7 +60,7 @@ impl Parts {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// All that there were. There will be no others.
+    /// Takes all parts. No more can be added afterwards.
     #[must_use]
     pub fn take(&self) -> Vec<Timed> {
         let mut known = self.lock();
@@ -69,7 +70,7 @@ impl Parts {
 }
 
 impl Part {
-    /// Begins one, unless the call has too many, or is over.
+    /// Starts a part, unless the call has too many or has ended.
     #[must_use]
     pub fn begin(notes: &Arc<Notes>, name: &str, now: Duration) -> Option<Self> {
         let mut known = notes.parts.lock();
@@ -89,7 +90,7 @@ impl Part {
         })
     }
 
-    /// It is done.
+    /// Ends the part.
     pub fn end(self, now: Duration) {
         if let Some(part) = self.notes.parts.lock().all.get_mut(self.place) {
             part.ended = Some(now);

@@ -1,4 +1,4 @@
-//! One call, as the host remembers it on which it was made or carried out.
+//! A span: one call, as recorded by the host that made or executed it.
 
 use super::Identities;
 use crate::values::interface::FunctionName;
@@ -8,18 +8,18 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// The first part of a path is shown if it is a word of at most so many letters.
+/// The first path segment is shown only if it is a word of at most this many letters.
 const WORD_MAX: usize = 32;
 
-/// The identity of a trace, 32 hexadecimal digits.
+/// A trace ID, written as 32 hexadecimal digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct TraceId(pub u128);
 
-/// The identity of a call in its trace, 16 hexadecimal digits.
+/// The ID of a call within its trace, written as 16 hexadecimal digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SpanId(pub u64);
 
-/// The text is no identity of a trace or call.
+/// The string is not a valid trace or span ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not an identity of a trace, which has 32 hexadecimal digits")]
 pub struct NoIdentity;
@@ -81,18 +81,18 @@ macro_rules! as_text {
 }
 as_text! { TraceId SpanId }
 
-/// What was called.
+/// The name of the called operation.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Name {
-    /// A function; shared with its calls.
+    /// A function. The name is shared with its calls.
     Function(Arc<FunctionName>),
-    /// A handler, by method and path as [`request_name`] shows them.
+    /// An HTTP handler, named by method and path as in [`request_name`].
     Request(Box<str>),
-    /// A part of a call, as its service calls it.
+    /// A part of a call, named by its service.
     Part(Box<str>),
 }
 
-/// Without the interface, which is that of the service.
+/// Omits the interface, which the service implies.
 impl fmt::Display for Name {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
@@ -108,14 +108,15 @@ impl Serialize for Name {
     }
 }
 
-/// Whoever reads it from another host knows only how it is shown.
+/// A name from another host is known only in its display form.
 impl<'de> Deserialize<'de> for Name {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Box::<str>::deserialize(deserializer).map(Self::Request)
     }
 }
 
-/// A request by its method and the first part of its path, `POST /checkout`. The rest of a path may say of whom it is, and so may a first part that is no word.
+/// Names a request by its method and first path segment, such as `POST /checkout`. The rest of the
+/// path may identify a person, as may a first segment that is not a word, so both are hidden.
 #[must_use]
 pub fn request_name(method: &str, path: &str) -> Box<str> {
     let path = path.trim_start_matches('/');
@@ -132,64 +133,64 @@ pub fn request_name(method: &str, path: &str) -> Box<str> {
     .into()
 }
 
-/// One call. Times are of the clock of its host.
+/// One call. Times are on the recording host's clock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Span {
-    /// The trace that it belongs to.
+    /// The trace that the span belongs to.
     pub trace: TraceId,
-    /// Which call of it.
+    /// The span's ID.
     pub span: SpanId,
-    /// What caused it, which may have been outside the cluster.
+    /// The parent span, which may be outside the cluster.
     pub parent: Option<SpanId>,
-    /// The host that remembers it.
+    /// The host that recorded the span.
     pub host: Arc<str>,
-    /// Who was called.
+    /// The called service.
     pub service: Arc<str>,
-    /// What was called.
+    /// The called operation.
     pub name: Name,
-    /// Who called: a service, or where it came in.
+    /// The calling service, or the entry point.
     pub caller: Arc<str>,
-    /// When it began, in microseconds since 1970.
+    /// Start time in microseconds since the Unix epoch.
     pub began_us: u64,
-    /// How long it took until there was an answer.
+    /// Time until the result was available.
     pub took_us: u32,
-    /// How long of that it waited for its turn: for a place among the running, and for the newest state.
+    /// The part of that time spent waiting for admission and for up-to-date state.
     pub waited_us: u32,
-    /// The ordinal of the version that ran; 0 if none did here.
+    /// The number of the version that ran, or 0 if the call did not run here.
     pub version: u32,
-    /// How often it was sent to another host, if it was carried out there.
+    /// The number of remote attempts, if the call ran on another host.
     pub attempts: u32,
-    /// The host that it was sent to last.
+    /// The host of the last attempt.
     pub to: Option<Arc<str>>,
-    /// The code of its error.
+    /// The error code.
     pub error: Option<Cow<'static, str>>,
-    /// The status of its HTTP response. Only the exporter of its own host reads it.
+    /// The HTTP response status. Only the local exporter reads it.
     #[serde(skip)]
     pub status: Option<u16>,
-    /// Where it came into this host: from another one, or from outside.
+    /// How the call reached this host.
     pub enters: Entry,
-    /// Hashes of what it is about.
+    /// Hashes of the entity IDs in the arguments.
     #[serde(default)]
     pub about: Identities,
 }
 
-/// Where a call came from, seen from the host that remembers it.
+/// A call's origin, as seen by the recording host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Entry {
-    /// A call on this host made it.
+    /// Another call on this host.
     Within,
-    /// It came from another host.
+    /// Another host.
     Host,
-    /// The trace begins with it in this cluster.
+    /// The call starts the trace in this cluster.
     Cluster,
 }
 
-/// The error of a call that nobody waited for any more.
+/// The error code of a call whose caller stopped waiting.
 const CANCELLED: &str = "cancelled";
 
 impl Span {
-    /// Whether something went wrong. A call that is not needed any more is ended all the time.
+    /// Returns whether the call failed. Cancellation is routine and does not count.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         self.error.as_deref().is_some_and(|it| it != CANCELLED)

@@ -1,42 +1,43 @@
-//! What was recorded lately, the oldest first, and beside it what is kept longer.
+//! Span storage: recent spans, oldest first, and the traces that are retained longer.
 
 use super::kept::Kept;
 use super::{Entry, Span, TraceId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Bytes of a span with the texts that are its own.
+/// Size of a span, including its owned strings.
 const SPAN_BYTES: u64 = 256;
-/// After this time a call has most likely ended together with what caused it, and its trace is looked at as a whole.
+/// After this delay, a call and its ancestors have most likely ended, so the trace can be evaluated
+/// as a whole.
 const SETTLED_US: u64 = 3_000_000;
 
-/// Traces that other hosts are asked about together.
+/// Maximum number of traces requested from other hosts in one batch.
 const PARTS_MAX: usize = 100;
 
-/// The traces that began at one host, or at all of them.
+/// Traces that started on one host or on any host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lists {
-    /// The newest first.
+    /// The latest traces, newest first.
     pub latest: Vec<Span>,
-    /// The slowest first.
+    /// The slowest traces, slowest first.
     pub slowest: Vec<Span>,
-    /// Those that failed, the newest first.
+    /// Failed traces, newest first.
     pub failed: Vec<Span>,
 }
 
-/// The spans of a host.
+/// A host's spans.
 pub struct Store {
     pub(super) recent: VecDeque<Span>,
     recent_max: usize,
-    /// How many of the recent ones were looked at by [`Store::choose`].
+    /// Number of recent spans that [`Store::choose`] has already examined.
     chosen_from: usize,
     pub(super) kept: Kept,
-    /// Kept traces that began at this host, and of which only this host's part is here.
+    /// Retained traces that started on this host and have only local spans so far.
     parts: BTreeSet<TraceId>,
 }
 
 impl Store {
-    /// Has room for so many bytes, half of them for what is kept longer.
+    /// Creates a store of `bytes_max` bytes, half of them for long-term retention.
     pub fn new(bytes_max: u64) -> Self {
         let spans = usize::try_from(bytes_max / SPAN_BYTES / 2).unwrap_or(usize::MAX);
         Self {
@@ -48,12 +49,12 @@ impl Store {
         }
     }
 
-    /// Adds spans, and forgets the oldest where there is no room.
+    /// Adds spans, evicting the oldest when full.
     pub fn add(&mut self, spans: Vec<Span>) {
         self.recent.extend(spans);
         let too_many = self.recent.len().saturating_sub(self.recent_max);
         if too_many > self.chosen_from {
-            // So much is recorded that nothing has time to settle.
+            // Spans are being evicted before they can settle, so examine them now.
             let newest_us = self.recent.back().map_or(0, |span| span.began_us);
             self.choose_until(too_many, newest_us);
         }
@@ -90,7 +91,8 @@ impl Store {
         Lists::of(begun, limit)
     }
 
-    /// Looks at what has been recorded since the last time, and keeps what failed or was slow. Returns traces that other hosts may know more of.
+    /// Examines the spans recorded since the last call and retains failed and slow traces. Returns
+    /// the traces for which other hosts may have more spans.
     pub fn choose(&mut self, now_us: u64) -> Vec<TraceId> {
         let is_settled =
             |span: &&Span| span.began_us + u64::from(span.took_us) + SETTLED_US < now_us;
@@ -100,7 +102,7 @@ impl Store {
         std::mem::take(&mut self.parts).into_iter().collect()
     }
 
-    /// Adds what other hosts know of traces that are kept here.
+    /// Adds other hosts' spans to the traces retained here.
     pub fn complete(&mut self, spans: Vec<Span>) {
         let mut traces = BTreeMap::<TraceId, Vec<Span>>::new();
         for span in spans {
@@ -130,8 +132,8 @@ impl Store {
     }
 }
 
-/// The latest of those that are in the order of time, the last one first. What is called all the time, as a queue that workers ask for entries, leaves room
-/// for others if there are any.
+/// Picks the latest spans from `begun`, which is sorted newest first. A constantly called function,
+/// such as a polled queue, gets a limited share if other candidates exist.
 fn latest<'a>(begun: &[&'a Span], limit: usize) -> Vec<&'a Span> {
     let share = limit.div_ceil(4);
     let mut of_each = BTreeMap::<(&str, String), usize>::new();
@@ -156,7 +158,7 @@ fn latest<'a>(begun: &[&'a Span], limit: usize) -> Vec<&'a Span> {
 }
 
 impl Lists {
-    /// The first `limit` of each kind.
+    /// Builds the lists, with at most `limit` spans in each.
     pub fn of(mut begun: Vec<&Span>, limit: usize) -> Self {
         let first = |spans: &[&Span]| spans.iter().take(limit).copied().cloned().collect();
         begun.sort_by_key(|span| std::cmp::Reverse(span.began_us));

@@ -2,7 +2,7 @@ use super::*;
 use crate::os::clock::RealClock;
 
 const SECOND_US: u64 = 1_000_000;
-/// Room for four hundred spans, and as many that are kept longer.
+/// Capacity for 400 recent and 400 retained spans.
 const SMALL: u64 = 800 * 256;
 
 pub(super) fn span(trace: u128, service: &str, began_us: u64, took_us: u32) -> Span {

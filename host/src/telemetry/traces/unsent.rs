@@ -1,15 +1,15 @@
-//! What a collector is still to get.
+//! The queue of spans waiting for export to a collector.
 
 use super::Span;
 use std::collections::VecDeque;
 
-/// Spans that wait for a collector that is slow or gone: about four megabytes.
+/// Maximum spans queued for a slow or unreachable collector: about four megabytes.
 const WAITING_MAX: usize = 16_384;
 
-/// See the module.
+/// The export queue and its counters.
 #[derive(Default)]
 pub struct Unsent {
-    /// Whether there is a collector.
+    /// Whether a collector is configured.
     is_wanted: bool,
     spans: VecDeque<Span>,
     sent: u64,
@@ -17,7 +17,7 @@ pub struct Unsent {
 }
 
 impl Unsent {
-    /// Nothing waits yet, and without a collector never will.
+    /// Creates an empty queue. It stays empty unless `is_wanted`.
     #[must_use]
     pub fn new(is_wanted: bool) -> Self {
         Self {
@@ -26,12 +26,13 @@ impl Unsent {
         }
     }
 
-    /// Turns the queue on or off. The environment can name a collector, or turn export off, whatever the cluster file says.
+    /// Turns the queue on or off. Environment variables can override the cluster file to name a
+    /// collector or disable export.
     pub fn set_wanted(&mut self, is_wanted: bool) {
         self.is_wanted = is_wanted;
     }
 
-    /// Takes spans, as far as there is room.
+    /// Queues as many spans as fit and drops the rest.
     pub(super) fn add(&mut self, spans: &[Span]) {
         if !self.is_wanted {
             return;
@@ -41,13 +42,13 @@ impl Unsent {
         self.dropped += spans.len().saturating_sub(room) as u64;
     }
 
-    /// The first `count` of them.
+    /// Removes and returns up to `count` of the oldest spans.
     pub fn take(&mut self, count: usize) -> Vec<Span> {
         let count = count.min(self.spans.len());
         self.spans.drain(..count).collect()
     }
 
-    /// So many that were taken have arrived, or never will.
+    /// Counts `count` taken spans as delivered or dropped.
     pub fn took(&mut self, count: usize, have_arrived: bool) {
         match have_arrived {
             true => self.sent += count as u64,
@@ -55,13 +56,13 @@ impl Unsent {
         }
     }
 
-    /// Spans that the collector has.
+    /// Returns the number of spans delivered to the collector.
     #[must_use]
     pub fn sent(&self) -> u64 {
         self.sent
     }
 
-    /// Spans that it will never get.
+    /// Returns the number of spans dropped.
     #[must_use]
     pub fn dropped(&self) -> u64 {
         self.dropped

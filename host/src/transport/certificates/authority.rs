@@ -1,4 +1,5 @@
-//! An authority: a certificate that signs others, with its key where certificates are issued.
+//! A certificate authority (CA): a signing certificate, plus its private key on the issuing
+//! machine.
 
 use super::CertificateError;
 use super::certificate::{Facts, moment};
@@ -19,40 +20,42 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
-/// Certificates begin this long before they are made, so that a host whose clock is behind takes them at once.
-/// A day covers every clock that is set to the wrong time zone.
+/// Certificates are backdated by this much, so that a host with a slow clock accepts them
+/// immediately. One day covers any clock set to the wrong time zone.
 const CLOCK_SKEW: Duration = DAY;
-/// How long an authority lives. Hosts come and go below it, and replacing it takes an operator.
+/// A CA's lifetime. It is long because a CA outlives its hosts, and replacing it requires an
+/// operator.
 const LIFE: Duration = Duration::from_secs(10 * 365 * DAY.as_secs());
 pub(super) const DAY: Duration = Duration::from_secs(86_400);
 
-/// An authority.
+/// A certificate authority.
 pub(super) struct Authority {
     pub certificate: CertificateDer<'static>,
     pub facts: Facts,
-    /// The certificate as it stands in the file.
+    /// The certificate as stored in the file.
     pub pem: String,
     key: Option<KeyPair>,
 }
 
-/// A certificate that was just made, with its key.
+/// A newly issued certificate and its private key.
 pub(super) struct Issued {
     pub certificate_pem: String,
     pub key_pem: String,
-    /// Since 1970.
+    /// Expiry time since the Unix epoch.
     pub ends: Duration,
 }
 
 impl Authority {
-    /// A new authority of a cluster.
+    /// Creates a new CA for a cluster.
     pub fn make(cluster: &ClusterName, os: &Os) -> Result<Self, CertificateError> {
         let mut number = [0; 6];
         os.entropy.fill(&mut number);
-        // Authorities differ in name, not only in key: revocation lists are found by the name of their issuer.
+        // Each CA needs a unique name as well as a unique key, because revocation lists are looked
+        // up by issuer name.
         let name = format!("authority {}", hex::encode(number));
         let now = os.clock.wall();
         let mut params = params(cluster.as_str(), &name, now, now.saturating_add(LIFE), os);
-        // It signs hosts and clients, and no further authorities.
+        // The CA signs hosts and clients, but no intermediate CAs.
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate()?;
@@ -66,10 +69,11 @@ impl Authority {
         })
     }
 
-    /// The authorities of a folder, the newest first; none if there is no file.
+    /// Reads the CAs in a directory, newest first. Returns an empty list if the file does not
+    /// exist.
     ///
     /// # Errors
-    /// A file cannot be read, or is not what it should be.
+    /// A file is unreadable or invalid.
     pub fn read_all(folder: &Folder) -> Result<Vec<Self>, CertificateError> {
         let text = |path: &Path| {
             let content = folder.read(path)?.unwrap_or_default();
@@ -106,22 +110,23 @@ impl Authority {
             .collect()
     }
 
-    /// Its name, for people.
+    /// Returns the CA's display name.
     pub fn name(&self) -> &str {
         &self.facts.common_name
     }
 
-    /// Its key as a block of PEM, if it is here.
+    /// Returns the private key as PEM, if it is available.
     pub fn key_pem(&self) -> Option<String> {
         self.key.as_ref().map(KeyPair::serialize_pem)
     }
 
-    /// Whether it can sign.
+    /// Returns whether the CA can sign.
     pub fn has_key(&self) -> bool {
         self.key.is_some()
     }
 
-    /// Makes a key and signs a certificate for it, for `days` or as long as this authority lives, whichever is shorter. It names `addresses` too.
+    /// Generates a key and signs a certificate for it that also lists `addresses`. The certificate
+    /// is valid for `days` or until this CA expires, whichever is shorter.
     pub fn issue(
         &self,
         who: &Identity,
@@ -158,7 +163,8 @@ impl Authority {
         })
     }
 
-    /// A list of what `list` has revoked and `serial`, signed. What has ended by itself is left out.
+    /// Returns a signed revocation list with the entries of `list` plus `serial`. Entries for
+    /// certificates that must have expired are dropped.
     pub fn revoke(
         &self,
         list: Option<&List>,
@@ -168,7 +174,8 @@ impl Authority {
     ) -> Result<String, CertificateError> {
         let now = os.clock.wall();
         let earlier = list.map(|list| list.revoked.as_slice()).unwrap_or_default();
-        // An authority's certificates end with it, so one revoked longer ago than an authority lives has ended.
+        // A certificate never outlives its CA, so one revoked more than a CA lifetime ago has
+        // expired.
         let is_of_use = |(_, when): &&(Vec<u8>, Duration)| when.saturating_add(LIFE) > now;
         let revoked = earlier
             .iter()
@@ -183,7 +190,7 @@ impl Authority {
         };
         let params = CertificateRevocationListParams {
             this_update: moment(now),
-            // Hosts do not refuse a list for its age: one is only written when something is revoked.
+            // Hosts never reject a list as stale, because it is rewritten only on revocation.
             next_update: moment(now.saturating_add(LIFE)),
             crl_number: SerialNumber::from(list.map_or(1, |list| list.number.saturating_add(1))),
             issuing_distribution_point: None,
@@ -204,7 +211,7 @@ impl Authority {
     }
 }
 
-/// What every certificate has.
+/// Returns the parameters common to all certificates.
 fn params(cluster: &str, name: &str, now: Duration, ends: Duration, os: &Os) -> CertificateParams {
     let mut params = CertificateParams::default();
     let mut subject = DistinguishedName::new();
@@ -213,7 +220,7 @@ fn params(cluster: &str, name: &str, now: Duration, ends: Duration, os: &Os) -> 
     params.distinguished_name = subject;
     let mut serial = [0; 16];
     os.entropy.fill(&mut serial);
-    // Positive and always of one length, as every reader of serial numbers expects; 126 random bits are left.
+    // Parsers expect a positive, fixed-length serial number. This leaves 126 random bits.
     serial[0] = serial[0] & 0x3f | 0x40;
     params.serial_number = Some(SerialNumber::from_slice(&serial));
     params.not_before = moment(now.saturating_sub(CLOCK_SKEW));

@@ -1,4 +1,4 @@
-//! What there is to know of one certificate, read from its bytes. Verifies nothing.
+//! Parses the fields of a certificate without verifying it.
 
 use super::identity::Identity;
 use rustls::pki_types::CertificateDer;
@@ -7,32 +7,32 @@ use time::OffsetDateTime;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-/// One certificate.
+/// The parsed fields of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Facts {
-    /// Whom it names; none for an authority.
+    /// The holder, or `None` for a CA.
     pub identity: Option<Identity>,
-    /// For people.
+    /// The display name.
     pub common_name: String,
-    /// Unique among those of its issuer; without leading zeros.
+    /// The serial number without leading zeros, unique per issuer.
     pub serial: Vec<u8>,
-    /// The distinguished name of whoever signed it, encoded.
+    /// The issuer's encoded distinguished name.
     pub issuer: Vec<u8>,
-    /// Its own distinguished name, encoded.
+    /// The subject's encoded distinguished name.
     pub subject: Vec<u8>,
-    /// Its public key, encoded.
+    /// The encoded public key.
     pub public_key: Vec<u8>,
-    /// Since 1970; not valid before.
+    /// Start of validity, since the Unix epoch.
     pub starts: Duration,
-    /// Since 1970; not valid after.
+    /// End of validity, since the Unix epoch.
     pub ends: Duration,
 }
 
 impl Facts {
-    /// Reads a certificate.
+    /// Parses a certificate.
     ///
     /// # Errors
-    /// It is none; the text says what is wrong with it, after "holds".
+    /// The bytes are not a valid certificate. The message is a noun phrase that follows "holds".
     pub fn read(certificate: &CertificateDer<'_>) -> Result<Self, String> {
         let (rest, parsed) = X509Certificate::from_der(certificate)
             .map_err(|_| "something that is no certificate".to_owned())?;
@@ -68,21 +68,21 @@ impl Facts {
     }
 }
 
-/// A certificate from before 1970 counts as one from then.
+/// Clamps times before the Unix epoch to the epoch.
 fn since_1970(seconds: i64) -> Duration {
     Duration::from_secs(u64::try_from(seconds).unwrap_or(0))
 }
 
-/// A moment as certificates write it: whole seconds.
+/// Converts a Unix time to a certificate timestamp in whole seconds.
 pub(super) fn moment(since_1970: Duration) -> OffsetDateTime {
     i64::try_from(since_1970.as_secs())
         .ok()
         .and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok())
-        // Only a clock that is off by thousands of years comes here.
+        // Only reached if the clock is off by thousands of years.
         .unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
-/// The day of a moment since 1970 in UTC: `2026-01-31`.
+/// Formats a Unix time as a UTC date, such as `2026-01-31`.
 pub(super) fn date(since_1970: Duration) -> String {
     let moment = moment(since_1970);
     format!(

@@ -1,4 +1,5 @@
-//! What a running host holds of certificates. Follows its files; what does not fit together never takes effect.
+//! A running host's certificates. They are reloaded when the files change, and an inconsistent set
+//! never takes effect.
 
 use super::CertificateError;
 use super::authority::DAY;
@@ -21,12 +22,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How often the files are looked at: an operator who revokes does not want to wait, and three small files cost nothing.
+/// The polling interval for the files. A revocation should take effect quickly, and reading three
+/// small files is cheap.
 pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How long before its end a certificate is warned about.
+/// How long before expiry the warnings start.
 pub(super) const WARN_BEFORE: Duration = Duration::from_secs(30 * DAY.as_secs());
 
-/// This host's certificate, key and trust; a cheap handle; follows changes of its files without a restart.
+/// A cheap handle to this host's certificate, private key and trust roots. File changes take effect
+/// without a restart.
 #[derive(Clone)]
 pub struct Credentials(Arc<Inner>);
 
@@ -36,12 +39,12 @@ struct Inner {
     who: Identity,
     os: Os,
     current: ArcSwap<Current>,
-    /// One look at a time, or an older one could take effect last.
+    /// Serializes reloads, so that an older read cannot take effect last.
     looking: Mutex<()>,
     changes: watch::Sender<u64>,
 }
 
-/// What is in effect.
+/// The active files and TLS configurations.
 struct Current {
     files: Files,
     facts: Facts,
@@ -57,10 +60,11 @@ struct Current {
 }
 
 impl Credentials {
-    /// Reads the files of a host.
+    /// Loads a host's files.
     ///
     /// # Errors
-    /// A file is missing or unusable, they do not fit together, or the certificate has ended or was revoked.
+    /// A file is missing or invalid, the files are inconsistent, or the certificate has expired or
+    /// was revoked.
     pub fn load(
         folder: &Path,
         cluster: &ClusterName,
@@ -92,52 +96,58 @@ impl Credentials {
         })))
     }
 
-    /// For connections between hosts: a host of this cluster has to show its certificate; HTTP/2.
+    /// Returns the HTTP/2 server configuration for peer connections. It requires a host certificate
+    /// of this cluster.
     #[must_use]
     pub fn server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.0.current.load().server)
     }
 
-    /// For the api address: a host or client of this cluster has to show its certificate; HTTP/2 or HTTP/1.1.
+    /// Returns the HTTP/2 and HTTP/1.1 server configuration for the api address. It requires a host
+    /// or client certificate of this cluster.
     #[must_use]
     pub fn api_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.0.current.load().api_server)
     }
 
-    /// For an admin address that other machines reach: a client that shows a certificate of this cluster is known by it, and others may connect too; HTTP/1.1.
+    /// Returns the HTTP/1.1 server configuration for a remotely reachable admin address. A client
+    /// certificate of this cluster identifies the caller, but is optional.
     #[must_use]
     pub fn admin_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.0.current.load().admin_server)
     }
 
-    /// For connections to such addresses of other hosts.
+    /// Returns the client configuration for the remotely reachable admin addresses of other hosts.
     #[must_use]
     pub fn admin_client(&self) -> Arc<ClientConfig> {
         Arc::clone(&self.0.current.load().admin_client)
     }
 
-    /// For connections to other hosts: shows this host's certificate, and takes only that of the host asked for; HTTP/2.
+    /// Returns the HTTP/2 client configuration for peer connections. It presents this host's
+    /// certificate and accepts only the requested host's.
     #[must_use]
     pub fn client(&self) -> Arc<ClientConfig> {
         Arc::clone(&self.0.current.load().client)
     }
 
-    /// The same for probes: the host that is asked tells them from calls by the first message of the handshake.
+    /// Like [`client`](Self::client), for probes. The peer distinguishes them from calls by the
+    /// first handshake message.
     #[must_use]
     pub fn control(&self) -> Arc<ClientConfig> {
         Arc::clone(&self.0.current.load().control)
     }
 
-    /// The same for messages between replicas.
+    /// Like [`client`](Self::client), for messages between replicas.
     #[must_use]
     pub fn replica(&self) -> Arc<ClientConfig> {
         Arc::clone(&self.0.current.load().replica)
     }
 
-    /// Verifies once more what a host showed when it connected: what is in effect may have changed since.
+    /// Re-verifies the chain that a connected host presented, because the trust roots or revocation
+    /// lists may have changed.
     ///
     /// # Errors
-    /// It would not be let in now.
+    /// The chain would no longer be accepted.
     pub fn verify_again(&self, chain: &[CertificateDer<'_>]) -> Result<(), rustls::Error> {
         let (first, others) = chain
             .split_first()
@@ -148,23 +158,25 @@ impl Credentials {
         Ok(())
     }
 
-    /// The name to ask for when connecting to a host.
+    /// Returns the TLS server name of a peer.
     #[must_use]
     pub fn server_name(&self, peer: &HostName) -> ServerName<'static> {
         Identity::host(&self.0.cluster, peer).server_name()
     }
 
-    /// Counts up whenever other files took effect; connections made before should be made again.
+    /// Returns a counter that increases whenever new files take effect. Earlier connections should
+    /// then be re-established.
     #[must_use]
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.0.changes.subscribe()
     }
 
-    /// Looks at the files once; true if something new took effect.
+    /// Checks the files once and returns whether new ones took effect.
     ///
     /// # Errors
-    /// A file is missing or unusable, or they do not fit together: then what was in effect stays. That this host's own
-    /// certificate has ended or was revoked is no error here, so that what is said about others takes effect.
+    /// A file is missing or invalid, or the files are inconsistent. The active set then stays in
+    /// effect. An expired or revoked certificate of this host is not an error here, so that changes
+    /// concerning other hosts still take effect.
     pub fn reload(&self) -> Result<bool, CertificateError> {
         let inner = &self.0;
         let _one_at_a_time = inner.looking.lock().unwrap_or_else(PoisonError::into_inner);
@@ -180,8 +192,9 @@ impl Credentials {
         Ok(true)
     }
 
-    /// Looks at the files every second until it is dropped. Says once in `log` what is refused and what took effect,
-    /// and once a day that this host's certificate is about to end, has ended, or was revoked.
+    /// Polls the files every second until the future is dropped. Logs each rejected or applied
+    /// change once. Warns daily if this host's certificate expires soon, has expired or was
+    /// revoked.
     pub async fn watch(self, log: Log) {
         let clock = Arc::clone(&self.0.os.clock);
         let mut refused = None;
@@ -224,7 +237,7 @@ impl Credentials {
         }
     }
 
-    /// What an operator should do something about.
+    /// Returns a warning if this host's certificate needs an operator's attention.
     fn warning(&self) -> Option<String> {
         let Inner { who, os, .. } = self.0.as_ref();
         let (current, now) = (self.0.current.load(), os.clock.wall());

@@ -1,4 +1,4 @@
-//! Why a handshake failed, in words for a log line. The subject of every sentence is the other side.
+//! Log messages for failed TLS handshakes. In each message, "it" is the remote side.
 
 use super::certificate::date;
 use super::verify::Refusal;
@@ -7,9 +7,10 @@ use rustls::{AlertDescription, CertificateError, Error, InvalidMessage, PeerInco
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-/// Why a TLS handshake failed, in words an operator understands: "it presented no certificate".
+/// Explains a failed TLS handshake to an operator, for example "it presented no certificate".
 ///
-/// Takes what a handshake or the first read after it returned. An error that is no error of TLS is said in its own words.
+/// `error` comes from the handshake or the first read after it. A non-TLS error keeps its own
+/// message.
 #[must_use]
 pub fn explain(error: &io::Error) -> String {
     let inner = error.get_ref();
@@ -76,7 +77,7 @@ fn certificate(reason: &CertificateError) -> String {
     said.to_owned()
 }
 
-/// What the other side said of us before it hung up.
+/// Explains the alert that the remote side sent before closing the connection.
 fn received(alert: AlertDescription) -> String {
     let said = match alert {
         AlertDescription::CertificateRequired => "it asks for a certificate, and got none",

@@ -1,4 +1,5 @@
-//! What somebody with a certificate needs of a folder: read together, and taken only if it fits together.
+//! The files that one certificate holder needs. They are read as a set and accepted only if
+//! consistent.
 
 use super::CertificateError;
 use super::certificate::Facts;
@@ -18,10 +19,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Looks at the files while somebody is replacing them, until they fit together.
+/// Maximum attempts to read a consistent set while the files are being replaced.
 const LOOKS: usize = 3;
 
-/// The content of the files of one holder.
+/// The contents of one holder's files.
 #[derive(PartialEq, Eq)]
 pub(super) struct Files {
     authority: Vec<u8>,
@@ -30,21 +31,21 @@ pub(super) struct Files {
     revoked: Option<Vec<u8>>,
 }
 
-/// Files that fit together, as TLS needs them.
+/// A consistent set of files, parsed for TLS.
 pub(super) struct Usable {
     pub provider: Arc<CryptoProvider>,
     pub roots: Arc<RootCertStore>,
     pub lists: Vec<CertificateRevocationListDer<'static>>,
     pub own: Arc<CertifiedKey>,
     pub facts: Facts,
-    /// Whether the holder's own certificate is on a list.
+    /// Whether the holder's own certificate is on a revocation list.
     pub is_revoked: bool,
 }
 
-/// Reads the files of a holder and checks that they fit together; none if they are those `in_effect`.
+/// Reads a holder's files and checks their consistency. Returns `None` if they equal `in_effect`.
 ///
 /// # Errors
-/// A file is missing or cannot be read, or they do not fit together.
+/// A file is missing or unreadable, or the files are inconsistent.
 pub(super) fn look(
     folder: &Folder,
     who: &Identity,
@@ -61,7 +62,7 @@ pub(super) fn look(
             Ok(usable) => return Ok(Some((files, usable))),
             Err(error) => error,
         };
-        // Files are replaced one by one: what did not fit may have been read while that happened.
+        // Files are replaced one at a time, so the read may have raced with a replacement.
         let again = Files::read(folder, who)?;
         looks += 1;
         if again == files || looks > LOOKS {
@@ -140,7 +141,8 @@ impl Files {
         })
     }
 
-    /// The chain with the key that fits it. While a certificate is being replaced there are two keys in the file.
+    /// Pairs the chain with its matching key. The key file holds two keys while a certificate is
+    /// being replaced.
     fn certified_key(
         &self,
         folder: &Folder,
@@ -162,7 +164,7 @@ impl Files {
         Err(unusable(&path, reason))
     }
 
-    /// The lists of the authorities that are trusted. A list of another, which was retired, is of no use.
+    /// Returns the revocation lists of the trusted CAs. Lists of retired CAs are ignored.
     fn lists(&self, folder: &Folder, anchors: &[Facts]) -> Result<Vec<List>, CertificateError> {
         let path = folder.revoked();
         let Some(content) = &self.revoked else {
@@ -175,7 +177,7 @@ impl Files {
                 anchor.subject == list.issuer && list.is_signed_by(&anchor.public_key)
             })
         };
-        // A list that fails here would make every certificate of its authority fail in a handshake.
+        // A list with a bad signature would fail every handshake with a certificate from its CA.
         if lists.iter().all(is_genuine) {
             Ok(lists)
         } else {
@@ -197,7 +199,8 @@ impl CertificateError {
     }
 }
 
-/// Whether a chain leads to an authority, for everything its holder does with it. That it may have ended is looked at elsewhere.
+/// Verifies that the chain leads to a trusted CA for every usage that its holder needs. Expiry is
+/// checked elsewhere.
 fn is_signed(
     chain: &[CertificateDer<'_>],
     facts: &Facts,
@@ -224,7 +227,7 @@ fn is_signed(
     Ok(())
 }
 
-/// At least one certificate.
+/// Parses the certificates in a file, of which there must be at least one.
 fn certificates(
     path: &Path,
     content: &[u8],

@@ -1,4 +1,4 @@
-//! Names of the files in a folder of certificates, and reading and replacing them one at a time.
+//! The layout of the certificate directory, and reading and replacing individual files.
 
 use super::CertificateError;
 use super::identity::{Identity, Role};
@@ -7,22 +7,23 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The authorities that are trusted, the newest first.
+/// The trusted CAs, newest first.
 const AUTHORITY: &str = "authority.pem";
-/// Their keys, where certificates are issued.
+/// The CAs' private keys. Present only on the issuing machine.
 const AUTHORITY_KEY: &str = "authority-key.pem";
-/// Lists of what was revoked, one for each authority that revoked something.
+/// Revocation lists, one per CA that has revoked a certificate.
 const REVOKED: &str = "revoked.pem";
-/// The folder of the clients' files.
+/// The subdirectory for clients' files.
 const CLIENTS: &str = "clients";
-/// The folder of certificates below the data folder, where each host has a folder of its own name.
+/// The default certificate directory. It is inside the data directory, where each host also has a
+/// subdirectory under its name.
 const DEFAULT: &str = "certs";
-/// The end of a certificate's file.
+/// The suffix of certificate files.
 const CERTIFICATE_ENDING: &str = ".pem";
-/// The end of a key's file.
+/// The suffix of key files.
 const KEY_ENDING: &str = "-key.pem";
 
-/// A folder of certificates.
+/// A certificate directory.
 #[derive(Clone)]
 pub(super) struct Folder {
     pub path: PathBuf,
@@ -49,12 +50,12 @@ impl Folder {
         self.path.join(REVOKED)
     }
 
-    /// The certificate of somebody.
+    /// Returns the path of a holder's certificate.
     pub fn certificate(&self, who: &Identity) -> PathBuf {
         self.file(who, CERTIFICATE_ENDING)
     }
 
-    /// The key of somebody.
+    /// Returns the path of a holder's private key.
     pub fn key(&self, who: &Identity) -> PathBuf {
         self.file(who, KEY_ENDING)
     }
@@ -67,7 +68,7 @@ impl Folder {
         }
     }
 
-    /// Refuses names under which somebody's files would be those of somebody else.
+    /// Rejects names whose files would collide with other files.
     ///
     /// # Errors
     /// [`CertificateError::ReservedName`].
@@ -88,10 +89,10 @@ impl Folder {
         })
     }
 
-    /// Names of everybody of a role who has a certificate here, sorted.
+    /// Returns the sorted names of all certificate holders with this role.
     ///
     /// # Errors
-    /// The folder cannot be read. One that is missing is empty.
+    /// The directory is unreadable. A missing directory counts as empty.
     pub fn names(&self, role: Role) -> Result<Vec<String>, CertificateError> {
         let folder = match role {
             Role::Host => self.path.clone(),
@@ -116,10 +117,10 @@ impl Folder {
         Ok(files.iter().filter_map(name).collect())
     }
 
-    /// The content of a file; none if it is missing.
+    /// Returns a file's contents, or `None` if it does not exist.
     ///
     /// # Errors
-    /// It is there and cannot be read.
+    /// The file exists but is unreadable.
     pub fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, CertificateError> {
         match self.disk.read(path) {
             Ok(content) => Ok(Some(content)),
@@ -131,30 +132,30 @@ impl Folder {
         }
     }
 
-    /// Replaces a file that everybody may read. A reader sees the old or the new content.
+    /// Atomically replaces a world-readable file.
     ///
     /// # Errors
-    /// As the operating system says; the old content is still there.
+    /// The write failed. The old contents are intact.
     pub fn write(&self, path: &Path, content: &str) -> Result<(), CertificateError> {
         self.disk
             .write_atomic(path, content.as_bytes())
             .map_err(|source| write_error(path, source))
     }
 
-    /// The same for a file that only this user may read.
+    /// Atomically replaces a file that only the current user may read.
     ///
     /// # Errors
-    /// As the operating system says; the old content is still there.
+    /// The write failed. The old contents are intact.
     pub fn write_private(&self, path: &Path, content: &str) -> Result<(), CertificateError> {
         self.disk
             .write_private(path, content.as_bytes())
             .map_err(|source| write_error(path, source))
     }
 
-    /// Removes a file; one that is missing is fine.
+    /// Removes a file if it exists.
     ///
     /// # Errors
-    /// As the operating system says.
+    /// The removal failed.
     pub fn remove(&self, path: &Path) -> Result<(), CertificateError> {
         match self.disk.remove(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(write_error(path, error)),

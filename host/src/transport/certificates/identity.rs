@@ -1,4 +1,4 @@
-//! Who a certificate says somebody is: a DNS name of a private domain among its alternative names.
+//! The identity in a certificate: a subject alternative name in a private DNS domain.
 
 use super::CertificateError;
 use super::certificate::Facts;
@@ -6,20 +6,21 @@ use crate::config::{ClusterName, HostName};
 use rustls::pki_types::{CertificateDer, ServerName};
 use std::fmt;
 
-/// The domain below which all names are; `internal` is set aside for private use, so no public authority signs for it.
+/// The parent domain of all names. `internal` is reserved for private use, so no public CA signs
+/// for it.
 const DOMAIN: [&str; 2] = ["bookshop", "internal"];
 
-/// What somebody may do with a certificate.
+/// The role that a certificate grants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// A host of the cluster: takes and makes connections between hosts.
+    /// A cluster host, which accepts and opens peer connections.
     Host,
-    /// A program outside the cluster: only makes connections to the api address.
+    /// An external client, which only connects to the api address.
     Client,
 }
 
 impl Role {
-    /// One word for people.
+    /// Returns the display name.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -28,7 +29,7 @@ impl Role {
         }
     }
 
-    /// The label in DNS names.
+    /// Returns the label used in DNS names.
     fn label(self) -> &'static str {
         match self {
             Self::Host => "hosts",
@@ -37,25 +38,25 @@ impl Role {
     }
 }
 
-/// Who a certificate says somebody is.
+/// The identity that a certificate asserts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Identity {
-    /// The cluster: a [`ClusterName`].
+    /// The cluster, as a [`ClusterName`].
     pub cluster: String,
-    /// The name, unique among those of its role in the cluster; written like a [`HostName`].
+    /// The name, with the syntax of a [`HostName`]. Unique per role within the cluster.
     pub name: String,
     /// Host or client.
     pub role: Role,
 }
 
 impl Identity {
-    /// A host of a cluster.
+    /// Returns the identity of a host.
     #[must_use]
     pub fn host(cluster: &ClusterName, name: &HostName) -> Self {
         Self::new(cluster, name, Role::Host)
     }
 
-    /// A program outside the cluster.
+    /// Returns the identity of an external client.
     #[must_use]
     pub fn client(cluster: &ClusterName, name: &HostName) -> Self {
         Self::new(cluster, name, Role::Client)
@@ -69,13 +70,15 @@ impl Identity {
         }
     }
 
-    /// What the services that it calls are told: `client:reports`. No service has a colon in its name, so nobody can pass for one.
+    /// Returns the caller name that services see, such as `client:reports`. Service names cannot
+    /// contain a colon, so a client cannot impersonate a service.
     #[must_use]
     pub fn caller(&self) -> String {
         format!("{}:{}", self.role.name(), self.name)
     }
 
-    /// `alpha.hosts.bookshop.bookshop.internal`: the name, the role, the cluster, the domain.
+    /// Returns the name, role, cluster and domain as a DNS name:
+    /// `alpha.hosts.bookshop.bookshop.internal`.
     pub(super) fn dns_name(&self) -> String {
         let [bookshop, internal] = DOMAIN;
         let Self {
@@ -86,14 +89,14 @@ impl Identity {
         format!("{name}.{}.{cluster}.{bookshop}.{internal}", role.label())
     }
 
-    /// The name that is asked for when connecting to this host.
+    /// Returns the TLS server name for connecting to this host.
     #[must_use]
     pub fn server_name(&self) -> ServerName<'static> {
         ServerName::try_from(self.dns_name())
             .expect("kebab-case names of at most 63 characters are labels of a DNS name")
     }
 
-    /// Whose DNS name this is; none for one of another form.
+    /// Parses a DNS name. Returns `None` if it has a different form.
     fn parse(dns_name: &str) -> Option<Self> {
         let mut labels = dns_name.split('.');
         let (name, role, cluster) = (labels.next()?, labels.next()?, labels.next()?);
@@ -105,11 +108,12 @@ impl Identity {
         labels.eq(DOMAIN).then(|| Self::new(&cluster, &name, role))
     }
 
-    /// The one identity among the DNS names of a certificate; none if there is none or more than one.
+    /// Returns the identity among a certificate's DNS names, if there is exactly one.
     pub(super) fn of_names<'a>(dns_names: impl Iterator<Item = &'a str>) -> Option<Self> {
         let mut found = dns_names.filter_map(Self::parse);
         let first = found.next()?;
-        // A certificate for two would be allowed what either is; nobody needs one.
+        // A certificate with two identities would get the permissions of both, and has no
+        // legitimate use.
         found.next().is_none().then_some(first)
     }
 }
@@ -120,10 +124,12 @@ impl fmt::Display for Identity {
     }
 }
 
-/// The identity in a verified certificate chain: that of its first certificate. Verifies nothing itself.
+/// Returns the identity in the first certificate of an already verified chain. Performs no
+/// verification itself.
 ///
 /// # Errors
-/// [`CertificateError::Unnamed`]: the chain is empty, or its first certificate has no such name or several.
+/// Returns [`CertificateError::Unnamed`] if the chain is empty, or its first certificate does not
+/// have exactly one identity.
 pub fn identity(chain: &[CertificateDer<'_>]) -> Result<Identity, CertificateError> {
     let first = chain.first().ok_or(CertificateError::Unnamed)?;
     let facts = Facts::read(first).map_err(|_| CertificateError::Unnamed)?;

@@ -1,4 +1,4 @@
-//! What is in a folder of certificates, for `bookshop-host certs show`. Only reads.
+//! A read-only listing of a certificate directory, for `bookshop-host certs show`.
 
 use super::CertificateError;
 use super::authority::Authority;
@@ -16,20 +16,20 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What a certificate is for.
+/// The purpose of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// It signs the others.
+    /// A CA, which signs the other certificates.
     Authority,
-    /// A host of the cluster.
+    /// A cluster host.
     Host,
-    /// A program outside.
+    /// An external client.
     Client,
 }
 
 impl Kind {
-    /// One word for people.
+    /// Returns the display name.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -40,28 +40,28 @@ impl Kind {
     }
 }
 
-/// What a certificate is worth now.
+/// A certificate's current status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
-    /// The hosts of the cluster take it.
+    /// The cluster's hosts accept it.
     Good,
-    /// They take it, and it ends within 30 days.
+    /// It is accepted, but expires within 30 days.
     EndsSoon,
-    /// It ended.
+    /// It has expired.
     Ended,
     /// It is on a revocation list.
     Revoked,
-    /// Its authority is not trusted.
+    /// Its CA is not trusted.
     Untrusted,
-    /// The cluster file has the host, and the folder no certificate for it.
+    /// The host is in the cluster file, but the directory has no certificate for it.
     Missing,
-    /// The file holds no certificate, or one of somebody else.
+    /// The file holds no certificate, or one for a different identity.
     Unusable,
 }
 
 impl State {
-    /// A few words for people.
+    /// Returns the display label.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -76,26 +76,27 @@ impl State {
     }
 }
 
-/// One certificate, or the lack of one.
+/// A certificate, or a missing one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Entry {
-    /// Who.
+    /// The holder's name.
     pub name: String,
-    /// What for.
+    /// The certificate's purpose.
     #[serde(rename = "role")]
     pub kind: Kind,
-    /// The last day it can be used, if there is one.
+    /// The last day of validity, if known.
     pub not_after: Option<String>,
-    /// Who signed it, as far as that is trusted.
+    /// The issuing CA, if it is trusted.
     pub authority: Option<String>,
-    /// What it is worth.
+    /// The current status.
     pub state: State,
 }
 
-/// The authorities of a folder, the newest first, then the hosts of the file, other hosts, and clients.
+/// Lists a directory's CAs (newest first), then the hosts in the cluster file, other hosts, and
+/// clients.
 ///
 /// # Errors
-/// [`CertificateError::NoAuthority`], or a file cannot be read, or the authorities or lists are unusable.
+/// [`CertificateError::NoAuthority`], an unreadable file, or invalid CAs or revocation lists.
 pub fn list(
     folder: &Path,
     cluster: &ClusterName,
@@ -150,7 +151,7 @@ pub fn list(
     Ok(entries)
 }
 
-/// What certificates are judged by.
+/// The context for evaluating certificates.
 struct Known<'a> {
     authorities: &'a [Authority],
     lists: &'a [List],

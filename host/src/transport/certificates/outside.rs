@@ -1,4 +1,4 @@
-//! TLS for a program outside the cluster that has a client's certificate.
+//! TLS configurations for external clients with a client certificate.
 
 use super::CertificateError;
 use super::certificate::date;
@@ -12,11 +12,13 @@ use rustls::ClientConfig;
 use std::path::Path;
 use std::sync::Arc;
 
-/// For connections to the api addresses of a cluster: shows the certificate of the client `name`, and takes only that of
-/// the host asked for; HTTP/2. Reads `clients/NAME.pem`, its key, `authority.pem` and `revoked.pem` of `folder`, once.
+/// Returns the HTTP/2 configuration for a cluster's api addresses. It presents the certificate of
+/// the client `name` and accepts only the requested host's. Reads `clients/NAME.pem`, its key,
+/// `authority.pem` and `revoked.pem` from `folder` once.
 ///
 /// # Errors
-/// A file is missing or unusable, they do not fit together, or the certificate has ended or was revoked.
+/// A file is missing or invalid, the files are inconsistent, or the certificate has expired or was
+/// revoked.
 pub fn client_config(
     folder: &Path,
     cluster: &ClusterName,
@@ -27,10 +29,11 @@ pub fn client_config(
     config(folder, &who, cluster, tls::HTTP_2, os)
 }
 
-/// For connections to the admin addresses of a cluster that other machines reach: the same, but shows the certificate of `who`, which may be a host; HTTP/1.1.
+/// Like [`client_config`], but HTTP/1.1 for remotely reachable admin addresses. It presents the
+/// certificate of `who`, which may be a host.
 ///
 /// # Errors
-/// As for [`client_config`].
+/// Same as [`client_config`].
 pub fn admin_config(
     folder: &Path,
     who: &Identity,

@@ -1,8 +1,9 @@
-//! PEM files as text: the blocks of one kind, kept byte for byte, so that a file can be written again with others before or without some.
+//! Text-level PEM handling. Blocks are preserved byte for byte, so a file can be rewritten with
+//! blocks added or removed.
 
 use rustls::pki_types::pem::Error;
 
-/// What is wrong with a file that cannot be read as PEM, after its name.
+/// Describes a PEM parse error, in a form that follows the file name.
 pub(super) fn broken(error: &Error) -> String {
     match error {
         Error::MissingSectionEnd { .. } => "holds a block that is cut off".to_owned(),
@@ -10,7 +11,8 @@ pub(super) fn broken(error: &Error) -> String {
     }
 }
 
-/// The blocks with this label, in the order of the text, without what stands between them. A block without an end is left out.
+/// Returns the blocks with this label in order, without the text between them. Skips an
+/// unterminated block.
 pub(super) fn blocks<'a>(text: &'a str, label: &str) -> Vec<&'a str> {
     let (begin, end) = (
         format!("-----BEGIN {label}-----"),
@@ -30,7 +32,7 @@ pub(super) fn blocks<'a>(text: &'a str, label: &str) -> Vec<&'a str> {
     found
 }
 
-/// A file of blocks.
+/// Joins blocks into a file's contents.
 pub(super) fn file<'a>(blocks: impl IntoIterator<Item = &'a str>) -> String {
     let mut text = String::new();
     for block in blocks {

@@ -1,4 +1,5 @@
-//! Certificates without asking, for development: only where every address of the cluster is on this machine.
+//! Automatic certificates for development. Only applies if every cluster address is on this
+//! machine.
 
 use super::CertificateError;
 use super::folder::Folder;
@@ -10,19 +11,19 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What [`prepare`] made. Displays as a line for the log.
+/// The items that [`prepare`] created. Displays as a log line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Prepared {
-    /// The folder of the certificates.
+    /// The certificate directory.
     pub folder: PathBuf,
-    /// Whether it made an authority.
+    /// Whether a CA was created.
     pub authority: bool,
-    /// The hosts it issued certificates to.
+    /// The hosts that received new certificates.
     pub hosts: Vec<HostName>,
 }
 
 impl Prepared {
-    /// Whether everything was there, so that there is nothing to say.
+    /// Returns whether nothing was created, so that there is nothing to log.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         !self.authority && self.hosts.is_empty()
@@ -46,15 +47,16 @@ impl fmt::Display for Prepared {
     }
 }
 
-/// Makes a development authority if the folder has none and every peer and api address of the file is loopback, and a
-/// certificate for each host that has none if the authority's key is there. Called by `run` before hosts start; several
-/// processes may call it at once.
+/// Creates a development CA if the directory has none and every peer, api and admin address in the
+/// cluster file is loopback. Then issues the missing host certificates if the CA key is present.
+/// `run` calls this before starting hosts, and several processes may call it concurrently.
 ///
-/// A host whose certificate is issued elsewhere and missing here is not this function's business: it fails to start.
+/// A missing certificate that must be issued elsewhere is not an error here; that host fails to
+/// start.
 ///
 /// # Errors
-/// [`CertificateError::NoAuthority`]: there is none, and hosts can be reached from other machines. Others if files cannot be
-/// read or written.
+/// [`CertificateError::NoAuthority`] if no CA exists and the hosts are reachable from other
+/// machines. Other errors if files cannot be read or written.
 pub fn prepare(config: &Config, os: &Os) -> Result<Prepared, CertificateError> {
     let path = config.cluster.certificates_folder();
     let folder = Folder::new(&path, Arc::clone(&os.disk));
@@ -67,7 +69,8 @@ pub fn prepare(config: &Config, os: &Os) -> Result<Prepared, CertificateError> {
     complete(config, os)
 }
 
-/// Makes an authority if the folder has none, and a certificate for each host that has none if the authority's key is there.
+/// Creates a CA if the directory has none, and issues the missing host certificates if the CA key
+/// is present.
 ///
 /// # Errors
 /// Files cannot be read or written.
@@ -80,13 +83,14 @@ pub fn complete(config: &Config, os: &Os) -> Result<Prepared, CertificateError> 
         hosts: Vec::new(),
     };
     let has_authority = folder.read(&folder.authority())?.is_some();
-    // Without anything to make the folder is left alone: where certificates are issued elsewhere it may be read-only.
+    // Leave the directory untouched if there is nothing to create. It may be read-only when
+    // certificates are issued elsewhere.
     let has_key = folder.read(&folder.authority_key())?.is_some();
     if has_authority && (!has_key || missing(config, &folder)?.is_empty()) {
         return Ok(prepared);
     }
     let registrar = Registrar::create(&path, &config.cluster.name, os)?.with_addresses(config);
-    // Another process may have made everything while this one waited for the folder.
+    // Another process may have created everything while this one waited for the lock.
     if folder.read(&folder.authority())?.is_none() {
         registrar.add_authority()?;
         prepared.authority = true;
@@ -101,7 +105,7 @@ pub fn complete(config: &Config, os: &Os) -> Result<Prepared, CertificateError> 
     Ok(prepared)
 }
 
-/// Hosts of the file without a certificate.
+/// Returns the configured hosts that have no certificate.
 fn missing(config: &Config, folder: &Folder) -> Result<Vec<HostName>, CertificateError> {
     let mut missing = Vec::new();
     for host in &config.hosts {

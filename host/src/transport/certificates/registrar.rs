@@ -1,8 +1,8 @@
-//! Makes, replaces and revokes the certificates of a folder, one process at a time.
+//! Issues, replaces and revokes the certificates in a directory, one process at a time.
 //!
-//! Whoever reads meanwhile finds, at every moment, files that fit together: a file is replaced whole, and while a
-//! certificate is being replaced both keys are in the file of its key. A process that dies in between leaves at worst a
-//! key that fits nothing, which the next one removes.
+//! Concurrent readers always find a consistent set of files. Each file is replaced atomically, and
+//! the key file holds both keys while a certificate is being replaced. At worst, a crash leaves an
+//! unused key, which the next replacement removes.
 
 use super::CertificateError;
 use super::authority::Authority;
@@ -22,38 +22,39 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Days that a certificate lives unless asked otherwise.
+/// Default certificate lifetime in days.
 pub const DAYS_DEFAULT: u32 = 365;
-/// Days that a certificate may live: as long as an authority.
+/// Maximum certificate lifetime in days, equal to a CA's lifetime.
 pub const DAYS_MAX: u32 = 3650;
-/// Authorities that are trusted at once. One is replaced by another; more than two means that nobody retires.
+/// Maximum number of CAs trusted at the same time. A rotation needs two; more means that old ones
+/// are not being retired.
 pub const AUTHORITIES_MAX: usize = 4;
 
-/// Issues the certificates of one cluster in one folder, which it holds until it is dropped.
+/// Issues one cluster's certificates in a directory, which it locks until dropped.
 pub struct Registrar {
     folder: Folder,
     cluster: ClusterName,
-    /// Of the hosts, by name.
+    /// Host addresses, by host name.
     addresses: BTreeMap<String, Vec<IpAddr>>,
     os: Os,
     _lock: FolderLock,
 }
 
-/// A certificate that was written.
+/// A newly written certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Written {
-    /// Its file.
+    /// The certificate file.
     pub path: PathBuf,
-    /// The day it ends.
+    /// The expiry date.
     pub ends: String,
 }
 
 impl Registrar {
-    /// Takes a folder that has an authority; waits while another process holds it.
+    /// Locks a directory that has a CA, waiting while another process holds the lock.
     ///
     /// # Errors
-    /// [`CertificateError::NoAuthority`]: there is none, so nothing was made here yet. [`CertificateError::Write`]: the
-    /// folder cannot be taken. Others if a file cannot be read.
+    /// [`CertificateError::NoAuthority`] if the directory was never initialized, and
+    /// [`CertificateError::Write`] if it cannot be locked. Other errors if a file cannot be read.
     pub fn open(folder: &Path, cluster: &ClusterName, os: &Os) -> Result<Self, CertificateError> {
         let files = Folder::new(folder, Arc::clone(&os.disk));
         if files.read(&files.authority())?.is_none() {
@@ -62,10 +63,10 @@ impl Registrar {
         Self::create(folder, cluster, os)
     }
 
-    /// Takes a folder, which is made if it is missing; waits while another process holds it.
+    /// Locks a directory, creating it if needed and waiting while another process holds the lock.
     ///
     /// # Errors
-    /// [`CertificateError::Write`]: the folder cannot be made or taken.
+    /// [`CertificateError::Write`]: the directory cannot be created or locked.
     pub fn create(folder: &Path, cluster: &ClusterName, os: &Os) -> Result<Self, CertificateError> {
         let lock = os
             .disk
@@ -83,13 +84,13 @@ impl Registrar {
         })
     }
 
-    /// Has the certificates of hosts name the addresses that a cluster file gives them. Hosts know each other by name; an ordinary HTTPS client
-    /// looks for the address that it connected to.
+    /// Includes each host's configured addresses in its certificate. Hosts verify each other by
+    /// name, but an ordinary HTTPS client checks the address that it connected to.
     #[must_use]
     pub fn with_addresses(mut self, config: &Config) -> Self {
         let addresses = |host: &Host| {
             let mut addresses = vec![host.api.ip(), host.peer.ip()];
-            // "All addresses" is none that anybody connects to.
+            // Clients never connect to the wildcard address.
             addresses.retain(|address| !address.is_unspecified());
             addresses.dedup();
             (host.name.to_string(), addresses)
@@ -98,10 +99,11 @@ impl Registrar {
         self
     }
 
-    /// Makes the first authority, and a certificate for each host.
+    /// Creates the first CA and a certificate for each host.
     ///
     /// # Errors
-    /// [`CertificateError::Exists`]: there is an authority, or the certificate of a host. Others if a file cannot be read or written.
+    /// [`CertificateError::Exists`] if a CA or a host's certificate already exists. Other errors if
+    /// a file cannot be read or written.
     pub fn init(&self, hosts: &[HostName], days: u32) -> Result<(), CertificateError> {
         let hosts: Vec<Identity> = hosts
             .iter()
@@ -132,10 +134,12 @@ impl Registrar {
         Ok(())
     }
 
-    /// Makes an authority, which from now on signs, and is trusted beside the older ones. Returns its name.
+    /// Creates a CA that signs all new certificates, and returns its name. The older CAs stay
+    /// trusted.
     ///
     /// # Errors
-    /// [`CertificateError::TooManyAuthorities`]. Others if a file cannot be read or written.
+    /// [`CertificateError::TooManyAuthorities`], or other errors if a file cannot be read or
+    /// written.
     pub fn add_authority(&self) -> Result<String, CertificateError> {
         let older = Authority::read_all(&self.folder)?;
         if older.len() >= AUTHORITIES_MAX {
@@ -144,16 +148,18 @@ impl Registrar {
         let new = Authority::make(&self.cluster, &self.os)?;
         let name = new.name().to_owned();
         let all: Vec<Authority> = std::iter::once(new).chain(older).collect();
-        // The key first: without a certificate it is not looked at, while an authority without a key could not sign.
+        // Write the key first. A key without a certificate is ignored, whereas a CA without a key
+        // cannot sign.
         self.write_keys(&all)?;
         self.write_authorities(&all)?;
         Ok(name)
     }
 
-    /// Issues a certificate to somebody who has none.
+    /// Issues a holder's first certificate.
     ///
     /// # Errors
-    /// [`CertificateError::Exists`], [`CertificateError::NoAuthority`], [`CertificateError::NoKey`]. Others if a file cannot be read or written.
+    /// [`CertificateError::Exists`], [`CertificateError::NoAuthority`],
+    /// [`CertificateError::NoKey`], or other errors if a file cannot be read or written.
     pub fn issue(&self, who: &Identity, days: u32) -> Result<Written, CertificateError> {
         Folder::check_name(who)?;
         let path = self.folder.certificate(who);
@@ -173,20 +179,24 @@ impl Registrar {
         self.put(who, days)
     }
 
-    /// Replaces the certificate and key of somebody, or issues the first. The old certificate stays valid until it ends or is revoked.
+    /// Replaces a holder's certificate and key, or issues the first ones. The old certificate stays
+    /// valid until it expires or is revoked.
     ///
     /// # Errors
-    /// [`CertificateError::NoAuthority`], [`CertificateError::NoKey`]. Others if a file cannot be read or written.
+    /// [`CertificateError::NoAuthority`], [`CertificateError::NoKey`], or other errors if a file
+    /// cannot be read or written.
     pub fn renew(&self, who: &Identity, days: u32) -> Result<Written, CertificateError> {
         Folder::check_name(who)?;
         self.put(who, days)
     }
 
-    /// Puts the current certificate of somebody on the list of its authority. False if it was there already.
+    /// Adds a holder's current certificate to its CA's revocation list. Returns `false` if it was
+    /// already listed.
     ///
     /// # Errors
-    /// [`CertificateError::Missing`]: there is no such certificate. [`CertificateError::NoKey`]: its authority cannot sign here.
-    /// Others if a file cannot be read or written.
+    /// [`CertificateError::Missing`] if the certificate does not exist, and
+    /// [`CertificateError::NoKey`] if its CA's key is not here. Other errors if a file cannot be
+    /// read or written.
     pub fn revoke(&self, who: &Identity) -> Result<bool, CertificateError> {
         Folder::check_name(who)?;
         let path = self.folder.certificate(who);
@@ -229,11 +239,12 @@ impl Registrar {
         Ok(true)
     }
 
-    /// Names of the authorities that [`retire`](Self::retire) would give up, if it may.
+    /// Returns the names of the CAs that [`retire`](Self::retire) would remove.
     ///
     /// # Errors
-    /// [`CertificateError::AuthorityInUse`]: a certificate of the folder that would still be taken is signed by one of them.
-    /// [`CertificateError::NothingToRetire`]. Others if a file cannot be read.
+    /// [`CertificateError::AuthorityInUse`] if one of them signed a certificate in the directory
+    /// that is still valid. [`CertificateError::NothingToRetire`], or other errors if a file cannot
+    /// be read.
     pub fn retirable(&self) -> Result<Vec<String>, CertificateError> {
         let old: Vec<String> = self
             .authorities()?
@@ -265,15 +276,17 @@ impl Registrar {
         }
     }
 
-    /// Gives up all authorities but the newest, with their keys and their lists. Returns their names.
+    /// Removes all CAs except the newest, with their keys and revocation lists, and returns their
+    /// names.
     ///
     /// # Errors
-    /// As [`retirable`](Self::retirable); others if a file cannot be written.
+    /// Same as [`retirable`](Self::retirable), or a file cannot be written.
     pub fn retire(&self) -> Result<Vec<String>, CertificateError> {
         let old = self.retirable()?;
         let mut kept = self.authorities()?;
         kept.truncate(1);
-        // Trust goes before the lists: the other way round, what was revoked would be taken again for a moment.
+        // Remove trust before the lists. In the other order, revoked certificates would briefly be
+        // accepted again.
         self.write_authorities(&kept)?;
         self.write_keys(&kept)?;
         let list_path = self.folder.revoked();
@@ -294,20 +307,20 @@ impl Registrar {
         Ok(old)
     }
 
-    /// Everybody of a role who has a certificate here.
+    /// Returns all certificate holders with this role.
     ///
     /// # Errors
-    /// The folder cannot be read.
+    /// The directory cannot be read.
     pub fn holders(&self, role: Role) -> Result<Vec<Identity>, CertificateError> {
         let names = self.folder.names(role)?;
-        // A file under a name that nobody can have is not one of ours.
+        // A file with an invalid holder name was not written by the registrar.
         let names = names.iter().filter_map(|name| name.parse().ok());
         Ok(names
             .map(|name: HostName| Identity::new(&self.cluster, &name, role))
             .collect())
     }
 
-    /// Whether certificates can be issued here.
+    /// Returns whether certificates can be issued here.
     pub(super) fn can_issue(&self) -> Result<bool, CertificateError> {
         let authorities = Authority::read_all(&self.folder)?;
         Ok(authorities.first().is_some_and(Authority::has_key))

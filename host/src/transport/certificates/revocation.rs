@@ -1,4 +1,4 @@
-//! Revocation lists: which certificates of an authority are not to be taken any more, although they have not ended.
+//! Certificate revocation lists: a CA's unexpired certificates that must be rejected.
 
 use super::pem;
 use rustls::pki_types::CertificateRevocationListDer;
@@ -7,24 +7,24 @@ use std::time::Duration;
 use x509_parser::prelude::{CertificateRevocationList, FromDer};
 use x509_parser::x509::SubjectPublicKeyInfo;
 
-/// What one authority has revoked.
+/// One CA's revocation list.
 pub(super) struct List {
     pub der: CertificateRevocationListDer<'static>,
-    /// The list as it stands in the file.
+    /// The list as stored in the file.
     pub pem: String,
-    /// The distinguished name of the authority, encoded.
+    /// The CA's encoded distinguished name.
     pub issuer: Vec<u8>,
-    /// Counts up with each list of an authority.
+    /// The list number, which increases with each list that the CA issues.
     pub number: u64,
-    /// Serial numbers, and when each was revoked, since 1970.
+    /// Serial numbers, with their revocation times since the Unix epoch.
     pub revoked: Vec<(Vec<u8>, Duration)>,
 }
 
 impl List {
-    /// The lists of a file.
+    /// Parses all lists in a file.
     ///
     /// # Errors
-    /// One cannot be read; the text says what is wrong, after the name of the file.
+    /// A list is invalid. The message is meant to follow the file name.
     pub fn read_all(content: &[u8]) -> Result<Vec<Self>, String> {
         let text = std::str::from_utf8(content).map_err(|_| "is not text".to_owned())?;
         let lists: Vec<_> = pem::blocks(text, "X509 CRL");
@@ -61,7 +61,7 @@ impl List {
         })
     }
 
-    /// Whether the list was signed with the key to this encoded public key.
+    /// Returns whether the list's signature verifies against this encoded public key.
     pub fn is_signed_by(&self, public_key: &[u8]) -> bool {
         let Ok((_, list)) = CertificateRevocationList::from_der(&self.der) else {
             return false;
@@ -70,7 +70,7 @@ impl List {
             .is_ok_and(|(_, key)| list.verify_signature(&key).is_ok())
     }
 
-    /// Whether the list has this certificate of its issuer.
+    /// Returns whether the list revokes this certificate.
     pub fn has(&self, issuer: &[u8], serial: &[u8]) -> bool {
         self.issuer == issuer && self.revoked.iter().any(|(revoked, _)| revoked == serial)
     }

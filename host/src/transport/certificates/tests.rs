@@ -1,4 +1,5 @@
-//! What the parts do together: issued files, loaded and shown in real handshakes. Below, by what happens to the files.
+//! Tests that issue files, load them and use them in real handshakes. The submodules are grouped by
+//! file operation.
 
 use super::authority::DAY;
 use super::*;
@@ -22,7 +23,7 @@ mod preparing;
 /// 2026-01-01T00:00:00Z.
 const NEW_YEAR: Duration = Duration::from_secs(1_767_225_600);
 
-/// A wall clock that stands still until a test moves it. Sleeping takes no time.
+/// A wall clock that only moves when a test advances it. Sleeps complete immediately.
 struct TestClock {
     wall_s: AtomicU64,
     monotonic_ms: Arc<AtomicU64>,
@@ -53,7 +54,7 @@ impl Clock for TestClock {
     fn sleep_until(&self, moment: Duration) -> Sleep {
         let monotonic_ms = Arc::clone(&self.monotonic_ms);
         Box::pin(async move {
-            // Others get their turn, or a loop of sleeps would keep the thread.
+            // Yield, or a sleep loop would monopolize the thread.
             task::yield_now().await;
             let moment = u64::try_from(moment.as_millis()).expect("a test is short");
             monotonic_ms.fetch_max(moment, Ordering::Relaxed);
@@ -61,7 +62,7 @@ impl Clock for TestClock {
     }
 }
 
-/// A folder of certificates of a cluster, removed at the end of the test.
+/// A cluster's certificate directory, removed when the test ends.
 struct Scene {
     folder: PathBuf,
     cluster: ClusterName,
@@ -70,7 +71,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// An empty folder; `name` is that of the test.
+    /// Creates a scene with an empty directory. `name` is the test's name.
     fn empty(name: &str) -> Self {
         #[allow(
             clippy::disallowed_methods,
@@ -93,7 +94,7 @@ impl Scene {
         }
     }
 
-    /// An authority with certificates for alpha and beta.
+    /// Creates a CA and certificates for alpha and beta.
     fn new(name: &str) -> Self {
         let scene = Self::empty(name);
         scene
@@ -148,7 +149,7 @@ impl Scene {
             .expect("written");
     }
 
-    /// An error without the name of the folder, which differs from run to run.
+    /// Formats an error without the directory path, which differs between runs.
     fn plain(&self, error: &dyn std::fmt::Display) -> String {
         error
             .to_string()
@@ -162,7 +163,7 @@ impl Drop for Scene {
             clippy::disallowed_methods,
             reason = "a test removes what it made; the host never removes a whole folder"
         )]
-        // A test that failed before there was a folder has said enough.
+        // The directory may not exist if the test failed early.
         let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
@@ -171,10 +172,10 @@ fn host(name: &str) -> HostName {
     name.parse().expect("a name")
 }
 
-/// What one side of a handshake got: whom it talks to, or why it does not.
+/// One side's handshake result: the peer's identity, or the reason for failure.
 type Seen = Result<String, String>;
 
-/// Connects two sides and says whom the server saw and whom the client saw.
+/// Runs a handshake and returns the server's and the client's results.
 async fn shake(
     client: Arc<ClientConfig>,
     name: ServerName<'static>,
@@ -200,14 +201,14 @@ async fn shake(
             .connect(name, near)
             .await
             .map_err(|error| explain(&error))?;
-        // In TLS 1.3 a client is done before the server has looked at its certificate.
+        // In TLS 1.3, the client finishes before the server has verified its certificate.
         stream.read_u8().await.map_err(|error| explain(&error))?;
         shown(stream.get_ref().1.peer_certificates())
     };
     tokio::join!(serving, connecting)
 }
 
-/// Connects one host to another: what the server says of it, and what the client says.
+/// Connects one host to another and returns the server's and the client's results.
 async fn connect(from: &Credentials, to: &Credentials, name: &str) -> (Seen, Seen) {
     shake(from.client(), from.server_name(&host(name)), to.server()).await
 }

@@ -1,7 +1,9 @@
-//! TLS configurations: version 1.3 only, both sides show a certificate, and every connection is a full handshake.
+//! TLS configurations: TLS 1.3 only, mutual authentication, and a full handshake on every
+//! connection.
 //!
-//! Sessions are never resumed. A resumed one would be let in by what was verified when it began, so a certificate revoked
-//! since would still open connections; and connections between hosts are few and long, so there is little to save.
+//! Session resumption is disabled. A resumed session relies on the original verification, so a
+//! since-revoked certificate could still open connections. Peer connections are also few and
+//! long-lived, so resumption would save little.
 
 use super::files::Usable;
 use super::verify::{Admits, Callees, Callers};
@@ -18,16 +20,16 @@ use rustls::{ClientConfig, ServerConfig};
 use std::fmt;
 use std::sync::Arc;
 
-/// HTTP/2, as it is named in handshakes.
+/// The ALPN ID of HTTP/2.
 pub(super) const HTTP_2: &[u8] = b"h2";
-/// HTTP/2 for probes alone, as it is named in handshakes: who takes connections sorts them by it.
+/// The ALPN ID of HTTP/2 connections that carry only probes. The acceptor routes connections by it.
 pub(super) const CONTROL: &[u8] = b"bookshop-control";
-/// Messages between replicas, which are not HTTP, as they are named in handshakes.
+/// The ALPN ID of the non-HTTP protocol between replicas.
 pub const REPLICA: &[u8] = b"bookshop-replica";
-/// HTTP/1.1, as it is named in handshakes.
+/// The ALPN ID of HTTP/1.1.
 pub(super) const HTTP_1: &[u8] = b"http/1.1";
 
-/// The wall clock of this host, for the dates in certificates.
+/// This host's wall clock, used to check certificate validity.
 struct Wall(Arc<dyn Clock>);
 
 impl fmt::Debug for Wall {
@@ -42,10 +44,10 @@ impl TimeProvider for Wall {
     }
 }
 
-/// For connections that others make to us.
+/// Builds a configuration for incoming connections.
 ///
 /// # Errors
-/// The cryptography refuses the files; the text says why.
+/// The TLS library rejects the files. The message gives the reason.
 pub(super) fn server(
     usable: &Usable,
     cluster: &ClusterName,
@@ -68,10 +70,10 @@ pub(super) fn server(
     Ok(Arc::new(config))
 }
 
-/// Verifies a client.
+/// Builds the verifier for client certificates.
 ///
 /// # Errors
-/// The cryptography refuses the files; the text says why.
+/// The TLS library rejects the files. The message gives the reason.
 pub(super) fn callers(
     usable: &Usable,
     cluster: &ClusterName,
@@ -81,7 +83,8 @@ pub(super) fn callers(
         Arc::clone(&usable.roots),
         Arc::clone(&usable.provider),
     );
-    // There are lists only of authorities that revoked something: a certificate of another is not on any list, and fine.
+    // Only CAs that have revoked a certificate have a list, so an unknown revocation status is
+    // acceptable.
     let webpki = builder
         .with_crls(usable.lists.iter().cloned())
         .only_check_end_entity_revocation()
@@ -95,10 +98,10 @@ pub(super) fn callers(
     }))
 }
 
-/// What a connection between hosts is for.
+/// The purpose of a peer connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
-    /// Calls, and everything else that is HTTP.
+    /// Calls and all other HTTP traffic.
     Calls,
     /// Probes.
     Control,
@@ -106,14 +109,15 @@ pub enum Purpose {
     Replica,
 }
 
-/// What a connection is for, by the first message of its handshake, of which `bytes` is the beginning; none if more of it is needed.
+/// Determines a connection's purpose from the start of its `ClientHello`. Returns `None` if more
+/// bytes are needed.
 #[must_use]
 pub fn purpose(mut bytes: &[u8]) -> Option<Purpose> {
     let mut acceptor = rustls::server::Acceptor::default();
     if acceptor.read_tls(&mut bytes).is_err() {
         return Some(Purpose::Calls);
     }
-    // What is no handshake is refused, with the reason, by whoever takes the connection.
+    // The acceptor later rejects an invalid handshake and reports the reason.
     let Ok(accepted) = acceptor.accept() else {
         return Some(Purpose::Calls);
     };
@@ -128,10 +132,10 @@ pub fn purpose(mut bytes: &[u8]) -> Option<Purpose> {
     Some(purposes.next().unwrap_or(Purpose::Calls))
 }
 
-/// For connections that we make to hosts.
+/// Builds a configuration for outgoing connections to hosts.
 ///
 /// # Errors
-/// The cryptography refuses the files; the text says why.
+/// The TLS library rejects the files. The message gives the reason.
 pub(super) fn client(
     usable: &Usable,
     cluster: &ClusterName,
@@ -158,7 +162,7 @@ pub(super) fn client(
     )
     .with_protocol_versions(&[&TLS13])
     .map_err(|error| error.to_string())?
-    // What rustls calls dangerous is a verifier of one's own; this one asks webpki everything first.
+    // Any custom verifier is "dangerous" to rustls. This one runs all webpki checks first.
     .dangerous()
     .with_custom_certificate_verifier(Arc::new(verifier))
     .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&usable.own))));

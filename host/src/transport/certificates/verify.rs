@@ -1,6 +1,8 @@
-//! Whom to believe: the checks of webpki (chain, dates, purpose, revocation, name), and on top of them cluster and role.
+//! Certificate verifiers: the webpki checks (chain, dates, purpose, revocation, name), plus cluster
+//! and role.
 //!
-//! Nothing that webpki checks is left out. What is added only refuses more, and gives reasons an operator understands.
+//! No webpki check is skipped. The additions only reject more certificates and give operators
+//! clearer reasons.
 
 use super::certificate::Facts;
 use super::identity::{Identity, Role};
@@ -14,7 +16,7 @@ use rustls::{
 };
 use std::sync::Arc;
 
-/// Why a certificate that may be genuine is refused all the same. Displays after "refused ADDRESS: ".
+/// The reason for rejecting a possibly genuine certificate. Displays after "refused ADDRESS: ".
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
     #[error("its certificate is of cluster {theirs}, not of {ours}")]
@@ -33,18 +35,18 @@ impl From<Refusal> for Error {
     }
 }
 
-/// Who may connect.
+/// The callers that a server admits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Admits {
     /// Hosts of the cluster.
     Hosts,
     /// Hosts and clients of the cluster.
     Everyone,
-    /// The same, and those who show no certificate: they have to say otherwise who they are.
+    /// Hosts, clients, and callers without a certificate, which must authenticate another way.
     Anybody,
 }
 
-/// Verifies a client.
+/// Verifies client certificates.
 #[derive(Debug)]
 pub(super) struct Callers {
     pub webpki: Arc<dyn ClientCertVerifier>,
@@ -52,15 +54,15 @@ pub(super) struct Callers {
     pub admits: Admits,
 }
 
-/// Verifies whom we connect to.
+/// Verifies server certificates.
 #[derive(Debug)]
 pub(super) struct Callees {
     pub webpki: Arc<WebPkiServerVerifier>,
     pub cluster: ClusterName,
 }
 
-/// Whom a certificate names, before anything is verified. A name is only ever used to refuse here:
-/// saying that somebody is of another cluster helps more than that their authority is unknown.
+/// Reads a certificate's identity before verification. The unverified name is used only to reject,
+/// because "wrong cluster" is a more helpful error than "unknown CA".
 fn named(certificate: &CertificateDer<'_>, ours: &ClusterName) -> Result<Option<Identity>, Error> {
     let facts = Facts::read(certificate)
         .map_err(|_| Error::InvalidCertificate(CertificateError::BadEncoding))?;
@@ -76,7 +78,8 @@ fn named(certificate: &CertificateDer<'_>, ours: &ClusterName) -> Result<Option<
 
 impl ClientCertVerifier for Callers {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        // No hints: a program with a certificate of another authority then presents it, and is told what is wrong with it.
+        // Send no hints, so that a client with a certificate from another CA presents it and gets a
+        // specific error.
         &[]
     }
 

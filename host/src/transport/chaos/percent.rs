@@ -1,16 +1,16 @@
-//! A share of messages, from none to all of them.
+//! A percentage of messages.
 
 use super::ChaosError;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// What a percentage is counted in, so that comparing and drawing need no fractions.
+/// Percentages are stored in millionths, so comparison and sampling use only integers.
 const MILLION: u32 = 1_000_000;
 /// Millionths in one percent.
 const PER_PERCENT: f64 = 10_000.0;
 
-/// 0 to 100 percent, in steps of 0.0001 percent. Text is `20%`, JSON a number.
+/// 0 to 100 percent, in steps of 0.0001 percent. Written as `20%` in text and as a number in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "f64", into = "f64")]
 pub struct Percent {
@@ -18,17 +18,17 @@ pub struct Percent {
 }
 
 impl Percent {
-    /// Nothing.
+    /// 0%.
     pub const NONE: Self = Self { millionths: 0 };
-    /// Everything.
+    /// 100%.
     pub const ALL: Self = Self {
         millionths: MILLION,
     };
 
-    /// Whether a draw, which is equally likely to be any number, falls into the share.
+    /// Returns whether a uniformly random `draw` falls within the percentage.
     #[must_use]
     pub fn contains(self, draw: u64) -> bool {
-        // Scaled instead of divided: the remainder of a division would favour small numbers.
+        // Multiply and shift to avoid modulo bias.
         (u128::from(draw) * u128::from(MILLION)) >> 64 < u128::from(self.millionths)
     }
 }
@@ -42,7 +42,7 @@ impl TryFrom<f64> for Percent {
                 "{percent}% is out of range; write a share from 0% to 100%"
             )));
         }
-        // In range, so neither sign nor size is lost.
+        // The value is in range, so the cast loses neither sign nor magnitude.
         let millionths = (percent * PER_PERCENT).round() as u32;
         if millionths == 0 && percent > 0.0 {
             return Err(ChaosError::Invalid(format!(

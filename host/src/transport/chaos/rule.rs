@@ -1,4 +1,4 @@
-//! What is wrong with one link, and what that means for one message.
+//! The faults on one link, and their effect on each message.
 
 use super::{ChaosError, DELAY_MAX, Fate, LASTS_MAX, Percent};
 use crate::config::duration;
@@ -6,14 +6,15 @@ use crate::os::Entropy;
 use std::fmt;
 use std::time::Duration;
 
-/// How long messages wait before they leave.
+/// The delay before messages are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Delay {
     mean: Duration,
     jitter: Duration,
 }
 
-/// What to inject. A kind that is left out stays as it is; no drops, or no delay, ends that kind.
+/// A fault to inject. An omitted kind stays unchanged, and a zero drop rate or delay clears that
+/// kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fault {
     drop: Option<Percent>,
@@ -21,29 +22,29 @@ pub struct Fault {
     lasts: Option<Duration>,
 }
 
-/// A value that may end by itself.
+/// A value with an optional expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timed<T> {
     /// The value.
     pub value: T,
-    /// When it ends, on the monotonic clock of its host; none: when it is healed.
+    /// The expiry time on the host's monotonic clock, or `None` to last until healed.
     pub expires: Option<Duration>,
 }
 
-/// All that is wrong with one link: at most one fault of each kind.
+/// The faults on one link, at most one of each kind.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rule {
-    /// The share of messages that vanish.
+    /// The percentage of messages to drop.
     pub drop: Option<Timed<Percent>>,
-    /// How long those that do not vanish wait.
+    /// The delay for the remaining messages.
     pub delay: Option<Timed<Delay>>,
 }
 
 impl Delay {
-    /// Each message waits `mean`, give or take up to `jitter`, every length equally likely.
+    /// Creates a delay that is uniformly distributed within `mean` ± `jitter`.
     ///
     /// # Errors
-    /// [`ChaosError::Invalid`]: together they exceed [`DELAY_MAX`], or `jitter` exceeds `mean`.
+    /// [`ChaosError::Invalid`]: their sum exceeds [`DELAY_MAX`], or `jitter` exceeds `mean`.
     pub fn new(mean: Duration, jitter: Duration) -> Result<Self, ChaosError> {
         if jitter > mean {
             return Err(ChaosError::Invalid(format!(
@@ -62,26 +63,26 @@ impl Delay {
         Ok(delay)
     }
 
-    /// The mean of all waits.
+    /// Returns the mean delay.
     #[must_use]
     pub fn mean(self) -> Duration {
         self.mean
     }
 
-    /// How much a wait may differ from the mean.
+    /// Returns the maximum deviation from the mean.
     #[must_use]
     pub fn jitter(self) -> Duration {
         self.jitter
     }
 
-    /// The wait of one message.
+    /// Samples the delay for one message.
     fn draw(self, entropy: &dyn Entropy) -> Duration {
         if self.jitter.is_zero() {
             return self.mean;
         }
         let shortest = self.mean.saturating_sub(self.jitter);
         let steps = 2 * self.jitter.as_nanos() + 1;
-        // A jitter is at most half of the longest delay, which is less than 2^64 nanoseconds by far.
+        // Jitter is at most half the maximum delay, far below 2^64 nanoseconds.
         let step = (u128::from(entropy.next()) * steps) >> 64;
         shortest.saturating_add(Duration::from_nanos(
             u64::try_from(step).unwrap_or(u64::MAX),
@@ -100,10 +101,11 @@ impl fmt::Display for Delay {
 }
 
 impl Fault {
-    /// A fault that ends by itself after `lasts`, if that is given.
+    /// Creates a fault that expires after `lasts`, if given.
     ///
     /// # Errors
-    /// [`ChaosError::Invalid`]: it says neither what to drop nor how long to delay, or `lasts` is zero or more than [`LASTS_MAX`].
+    /// Returns [`ChaosError::Invalid`] if both `drop` and `delay` are `None`, or `lasts` is zero or
+    /// exceeds [`LASTS_MAX`].
     pub fn new(
         drop: Option<Percent>,
         delay: Option<Delay>,
@@ -130,13 +132,13 @@ impl Fault {
 }
 
 impl Rule {
-    /// Whether messages leave as if there was no rule.
+    /// Returns whether the rule has no faults.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.drop.is_none() && self.delay.is_none()
     }
 
-    /// What happens to one message at `now`.
+    /// Decides the fate of one message at `now`.
     pub(super) fn fate(&self, now: Duration, entropy: &dyn Entropy) -> Fate {
         let is_dropped = |share: Percent| share == Percent::ALL || share.contains(entropy.next());
         if self
@@ -151,7 +153,7 @@ impl Rule {
         }
     }
 
-    /// Replaces the kinds that `fault` has, from `now` on.
+    /// Replaces the fault kinds that `fault` specifies, starting at `now`.
     pub(super) fn apply(&mut self, fault: Fault, now: Duration) {
         let expires = fault.lasts.map(|lasts| now.saturating_add(lasts));
         if let Some(value) = fault.drop {
@@ -162,7 +164,7 @@ impl Rule {
         }
     }
 
-    /// Takes out what has ended by `now`, and returns it.
+    /// Removes and returns the faults that have expired by `now`.
     pub(super) fn end_expired(&mut self, now: Duration) -> Self {
         Self {
             drop: self.drop.take_if(|drop| !drop.is_valid(now)),
@@ -170,14 +172,14 @@ impl Rule {
         }
     }
 
-    /// When the first of its faults ends by itself.
+    /// Returns the earliest expiry time of the faults.
     pub(super) fn expires(&self) -> Option<Duration> {
         let drop = self.drop.and_then(|drop| drop.expires);
         let delay = self.delay.and_then(|delay| delay.expires);
         drop.into_iter().chain(delay).min()
     }
 
-    /// In words for people, as of `now`: `20% are dropped for 9s, delayed by 50ms ± 20ms`.
+    /// Describes the rule as of `now`: `20% are dropped for 9s, delayed by 50ms ± 20ms`.
     #[must_use]
     pub fn describe(&self, now: Duration) -> String {
         let drop = self
@@ -194,7 +196,7 @@ impl Rule {
     }
 }
 
-/// Whole milliseconds, as people read them: rounded up, so that what is not over is never shown as nothing.
+/// Converts to milliseconds for display. Rounds up, so a non-zero duration never shows as zero.
 #[must_use]
 pub fn milliseconds(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
@@ -205,7 +207,7 @@ impl<T> Timed<T> {
         self.expires.is_none_or(|expires| now < expires)
     }
 
-    /// How much longer it lasts at `now`; none: until it is healed.
+    /// Returns the time remaining at `now`, or `None` if the fault lasts until healed.
     #[must_use]
     pub fn left(&self, now: Duration) -> Option<Duration> {
         self.expires.map(|expires| expires.saturating_sub(now))
@@ -213,13 +215,13 @@ impl<T> Timed<T> {
 
     fn rest(&self, now: Duration) -> String {
         match self.left(now) {
-            // One that has ended is spoken of in the past.
+            // An expired fault shows no remaining time.
             None | Some(Duration::ZERO) => String::new(),
             Some(left) if left < Duration::from_secs(1) => {
                 let left = Duration::from_millis(milliseconds(left));
                 format!(" for {}", duration::format(left))
             }
-            // Nobody reads "59999ms" as what was asked for a moment ago.
+            // Round up to seconds, so a duration that was just set does not show as "59999ms".
             Some(left) => {
                 let seconds = left.as_millis().div_ceil(1_000);
                 let left = Duration::from_secs(u64::try_from(seconds).unwrap_or(u64::MAX));

@@ -5,14 +5,14 @@ use crate::os::task;
 use expect_test::{Expect, expect};
 use std::path::Path;
 
-/// The index of beta, where the tests send to; gamma is another.
+/// The index of beta, the tests' usual destination. Gamma is a second peer.
 const BETA: usize = 1;
 const GAMMA: usize = 2;
 const MESSAGES: u32 = 10_000;
 /// More lines than any of these tests writes.
 const LINES_MAX: usize = 100;
 
-/// The faults of alpha, with a clock to move.
+/// Alpha's faults and a manual clock.
 struct Fixture {
     chaos: Chaos,
     clock: Arc<ManualClock>,
@@ -264,7 +264,7 @@ fn a_fault_ends_in_the_log_when_its_time_comes_and_not_when_somebody_looks() {
         let set = |fault| fixture.chaos.set(BETA, fault).expect("set");
         set(drop_share("20%", Some(seconds(10))));
         task::yield_now().await;
-        // The task waits for the first moment already, and has to learn of an earlier one.
+        // The task is already sleeping until the first expiry, and must notice an earlier one.
         set(delay(50, 0, Some(seconds(5))));
         for _ in 0..2 {
             task::yield_now().await;

@@ -1,4 +1,4 @@
-//! Components that other hosts ask for, or hand over.
+//! Serves component downloads and uploads for other hosts.
 
 use super::{Incoming, malformed};
 use crate::call::call_error::CallError;
@@ -13,7 +13,7 @@ use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming as Arriving;
 
-/// Whose answers these are, where a service is named.
+/// The service name used in errors from these requests.
 const HOST: &str = "host";
 
 impl Incoming {
@@ -22,7 +22,7 @@ impl Incoming {
         request: Request<Arriving>,
         unread: &Unread,
     ) -> Result<Response<Body>, CallError> {
-        // A cluster that keeps no state of its own has no use for them.
+        // A cluster without control state does not store components.
         let Some(depot) = &self.components else {
             return Ok(empty(StatusCode::NOT_FOUND));
         };
@@ -57,7 +57,7 @@ impl Incoming {
         let bytes = read.to_bytes();
         match depot.put(bytes).await {
             Ok(kept) if kept == digest => Ok(empty(StatusCode::OK)),
-            // What came is kept under its own digest, and goes when it is not wanted.
+            // The upload stays under its actual digest until it is removed as unused.
             Ok(kept) => Err(malformed(format!("the component {digest} came as {kept}"))),
             Err(DepotError::Full { .. }) => Ok(empty(StatusCode::INSUFFICIENT_STORAGE)),
             Err(error) => Err(unavailable(&error)),

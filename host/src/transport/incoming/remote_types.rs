@@ -1,4 +1,4 @@
-//! What other hosts tell of the types that they call functions with.
+//! Receives the types with which other hosts call functions.
 
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
 use crate::call::call_error::CallError;
@@ -11,7 +11,7 @@ use http::{Request, Response};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming as Arriving;
 
-/// The types of a function have at most a mebibyte of structure for each message; as JSON that is a few times as much.
+/// A function's types have at most 1 MiB of structure per message, and a few times that as JSON.
 const TOLD_BYTES_MAX: usize = 8 << 20;
 
 impl Incoming {

@@ -1,4 +1,4 @@
-//! Questions of other hosts about the replicas of this one.
+//! Serves other hosts' requests about this host's replicas.
 
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
 use crate::call::call_error::CallError;
@@ -14,7 +14,7 @@ use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming as Arriving;
 
 impl Incoming {
-    /// A part of a snapshot.
+    /// Serves a snapshot chunk.
     pub(super) async fn chunk(
         &self,
         request: Request<Arriving>,
@@ -35,7 +35,7 @@ impl Incoming {
         }
     }
 
-    /// What this host answers to those that have not met it yet.
+    /// Serves the hello request of a host that has not contacted this one before.
     pub(super) async fn hello(
         &self,
         peer: usize,

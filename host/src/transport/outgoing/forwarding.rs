@@ -1,4 +1,4 @@
-//! HTTP requests whose handler runs on another host, and its answers: both are passed on as they come.
+//! Forwards HTTP requests to handlers on other hosts. Requests and responses are streamed.
 
 use super::Outgoing;
 use crate::call::call_error::CallError;
@@ -18,11 +18,11 @@ use http_body_util::BodyExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An HTTP request without a body, to be sent once more.
+/// A copy of a bodyless HTTP request, for one retry.
 struct Again(Request<()>);
 
 impl Again {
-    /// None of a request with a body: what was sent of it is gone.
+    /// Returns `None` if the request has a body, because a streamed body cannot be replayed.
     fn of(request: &Request<Body>) -> Option<Self> {
         if !http_body::Body::is_end_stream(request.body()) {
             return None;
@@ -35,13 +35,13 @@ impl Again {
         Some(Self(copy))
     }
 
-    /// The request again after `error`, if no harm can come of it: the peer did not look at it, or the method changes nothing
-    /// (RFC 9110, section 9.2.1).
+    /// Returns the request if a retry after `error` is safe: the peer did not process it, or the
+    /// method is safe (RFC 9110, section 9.2.1).
     fn after(self, error: &ExchangeError) -> Option<Request<Body>> {
         let may_repeat = match error {
             ExchangeError::Refused { .. } => true,
             ExchangeError::Lost { .. } => self.0.method().is_safe(),
-            // The first is given back by itself; the others would come to the same.
+            // `NotSent` returns the request itself. The others would fail the same way again.
             ExchangeError::NotSent { .. } | ExchangeError::Reset { .. } | ExchangeError::Busy => {
                 false
             }
@@ -51,11 +51,11 @@ impl Again {
 }
 
 impl Outgoing {
-    /// Hands an HTTP request to a handler on another host. It is tried elsewhere as long as nothing of it was sent, and once more after a
-    /// connection ended if it has no body and its method says that twice is as good as once.
+    /// Forwards an HTTP request to a handler on another host. An unsent request is tried on other
+    /// hosts. After a lost connection, a bodyless request with a safe method is retried once.
     ///
     /// # Errors
-    /// As for a call.
+    /// Same as for a call.
     pub async fn serve(
         &self,
         slot: &Slot,
@@ -83,7 +83,7 @@ impl Outgoing {
                 Some(pace) => tokio::select! {
                     biased;
                     exchanged = exchange => exchanged,
-                    // The other host decides for whom its places are.
+                    // The remote host manages its own admission slots.
                     over = pace.over(|| false) => return Err(match over {
                         Over::RequestStalled => CallError::Cancelled,
                         Over::Late | Over::AnswerStalled | Over::Unfinished => late(),
@@ -105,7 +105,8 @@ impl Outgoing {
                     request: unsent,
                 }) => {
                     self.peers.get(index).probe_now();
-                    // That a host did not answer is worth more than that it cannot be reached since.
+                    // An earlier failure to respond is more informative than being unreachable
+                    // afterwards.
                     last = last.or_else(|| Some(self.unavailable(index, slot, &reason, false)));
                     request = *unsent;
                 }
@@ -114,7 +115,7 @@ impl Outgoing {
                     let failed = self.failed(index, slot, error).error;
                     request = repeated.ok_or_else(|| failed.clone())?;
                     last = Some(failed);
-                    // The host may be well: only one connection ended.
+                    // The host may be healthy, since only one connection ended.
                     tried.pop();
                 }
             }

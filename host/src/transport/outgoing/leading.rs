@@ -1,6 +1,7 @@
-//! Commands on their way to the host that leads their group.
+//! Sends commands to the host that leads their group.
 //!
-//! Makes one attempt on one host and says what may come of another; the router decides where to go.
+//! This module makes one attempt on one host and reports whether a retry is possible. The router
+//! picks the host.
 
 use super::{Failed, Outgoing};
 use crate::call::call_error::CallError;
@@ -19,23 +20,24 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wasmtime::component::Val;
 
-/// How long a leader that was replaced may still answer what it was asked before: it may have committed it, and be about to say so.
-/// One that vanished never will, and its host is known to be gone only when probes say so.
+/// How long to wait for a replaced leader's response, since it may have committed the command
+/// already. A vanished leader never responds, and only probes would detect that.
 const LAST_WORDS: Duration = Duration::from_millis(50);
-/// The same for a command without an idempotency key. It cannot be sent again, so giving up early would fail it during an ordinary transfer on a busy machine.
+/// The same grace period for a command without an idempotency key. It cannot be retried, so giving
+/// up early would fail it during a routine leadership transfer on a busy machine.
 const LAST_WORDS_UNKEYED: Duration = Duration::from_millis(500);
 
-/// A command as it is sent, however often.
+/// An encoded command, reusable across attempts.
 pub struct Prepared {
     function: Arc<Signature>,
     body: Bytes,
 }
 
 impl Prepared {
-    /// Writes the arguments of a function of `slot`.
+    /// Encodes the arguments for a function of `slot`.
     ///
     /// # Errors
-    /// [`CallError::Incompatible`]: a bug of whoever made them.
+    /// [`CallError::Incompatible`], which indicates a bug in the code that built the arguments.
     pub fn new(
         slot: &Slot,
         function: Arc<Signature>,
@@ -49,10 +51,10 @@ impl Prepared {
         })
     }
 
-    /// The arguments again, for an attempt on this host after another.
+    /// Decodes the arguments for a local attempt after a remote one.
     ///
     /// # Errors
-    /// [`CallError::Incompatible`]: a bug, since they were written here.
+    /// [`CallError::Incompatible`], which indicates a bug because this host encoded them.
     pub fn arguments(&self, slot: &Slot) -> Result<Vec<Val>, CallError> {
         let limit = slot.service.config.limits.arguments_bytes;
         let bytes_max = usize::try_from(limit).unwrap_or(usize::MAX);
@@ -68,23 +70,24 @@ fn incompatible(slot: &Slot, message: String) -> CallError {
     }
 }
 
-/// What came of one attempt.
+/// The outcome of one attempt.
 pub enum Attempted {
-    /// It was executed.
+    /// The command was executed.
     Done(Vec<Val>),
-    /// It failed, and would again.
+    /// The command failed and must not be retried.
     Failed(CallError),
-    /// It may be made again, with the next leader.
+    /// The command may be retried on the next leader.
     Again {
-        /// How it failed.
+        /// The attempt's error.
         error: CallError,
-        /// Whether it may have been executed all the same.
+        /// Whether the command may have been executed despite the error.
         maybe_executed: bool,
     },
 }
 
 impl Attempted {
-    /// Of an attempt that failed. `is_leader` is whether the host that was asked says that it leads, so that nobody else can do better.
+    /// Classifies a failed attempt. `is_leader` is true if the host reported that it leads, in
+    /// which case no other host can do better.
     #[must_use]
     pub fn failed(error: CallError, is_leader: bool, has_key: bool) -> Self {
         let (may_repeat, maybe_executed) = match &error {
@@ -93,7 +96,7 @@ impl Attempted {
                 maybe_executed: false,
                 ..
             } => (!is_leader, false),
-            // Only a key keeps it from happening twice.
+            // Only an idempotency key prevents a second execution.
             CallError::Unavailable {
                 maybe_executed: true,
                 ..
@@ -120,7 +123,7 @@ impl Attempted {
     }
 }
 
-/// Watches who leads one group: by the replica on this host, if it has one, and by what others say.
+/// Tracks one group's leader, using the local replica, if any, and reports from peers.
 #[derive(Clone)]
 pub struct Watching<'a> {
     slot: &'a Slot,
@@ -131,7 +134,7 @@ pub struct Watching<'a> {
 }
 
 impl Watching<'_> {
-    /// What is known now. Only what comes later is a change then.
+    /// Returns the current leader information and marks it as seen.
     pub fn lead(&mut self) -> Lead {
         if let Some(standing) = &mut self.standing {
             let standing = standing.borrow_and_update();
@@ -146,14 +149,14 @@ impl Watching<'_> {
         *self.lead.borrow_and_update()
     }
 
-    /// Whether the replica on this host takes commands, as far as anybody knows: not if another was elected since.
+    /// Returns whether the local replica accepts commands. False if a later term is known.
     #[must_use]
     pub fn serves_here(&self) -> bool {
         let standing = self.standing.as_ref().map(watch::Receiver::borrow);
         standing.is_some_and(|it| it.serves && it.term >= self.lead.borrow().term)
     }
 
-    /// Resolves when something changes.
+    /// Resolves on the next change.
     pub async fn changed(&mut self) {
         let standing = async {
             let changed = match &mut self.standing {
@@ -177,7 +180,7 @@ impl Watching<'_> {
 }
 
 impl Outgoing {
-    /// Watches who leads a partition of `slot`.
+    /// Starts tracking the leader of a partition of `slot`.
     #[must_use]
     pub fn watch<'a>(&'a self, slot: &'a Slot, partition: u32) -> Watching<'a> {
         Watching {
@@ -189,17 +192,19 @@ impl Outgoing {
         }
     }
 
-    /// The hosts that may be asked for the leader where it is not known, the best first.
+    /// Returns the hosts to try when the leader is unknown, best first.
     #[must_use]
     pub fn others(&self, slot: &Slot, envelope: &Envelope) -> Vec<usize> {
         self.peers.candidates(slot.service.id, envelope.trace_id)
     }
 
-    /// The leader's host, if that is another one which may be asked: one that answers, and that has shown lately that it leads, where it has to.
+    /// Returns the leader's index if it is a usable peer: it responds to probes and, where
+    /// heartbeats are expected, has sent one recently.
     #[must_use]
     pub fn reachable(&self, watching: &mut Watching<'_>) -> Option<usize> {
         let lead = watching.lead();
-        // A replica here that knows the leader's term has heard of it from nobody else.
+        // A local replica in the leader's term should be receiving messages directly from that
+        // leader.
         let is_shown = watching.standing.as_ref().is_some_and(|standing| {
             let standing = standing.borrow();
             standing.role != Role::Removed && standing.term == lead.term
@@ -212,13 +217,13 @@ impl Outgoing {
         lead.leader.filter(is_open)
     }
 
-    /// This host's own place in the configuration.
+    /// Returns this host's index in the configuration.
     #[must_use]
     pub fn own(&self) -> usize {
         self.peers.own()
     }
 
-    /// Asks one host to execute a command. A leader that is replaced meanwhile is given up soon.
+    /// Sends a command to one host. Gives up shortly after that host is replaced as leader.
     pub async fn ask_to_lead(
         &self,
         index: usize,
@@ -277,7 +282,7 @@ impl Outgoing {
         }
     }
 
-    /// No host could be found that leads the group.
+    /// Builds the error for a group whose leader could not be found.
     #[must_use]
     pub fn leaderless(
         &self,
@@ -308,7 +313,8 @@ impl Outgoing {
 mod tests {
     use super::*;
 
-    /// `expected` without and with a key: whether it may be made again, and whether it may have been executed then.
+    /// `expected` holds the outcomes without and with a key. `Some` allows a retry, and holds
+    /// whether the command may have been executed.
     #[track_caller]
     fn check(error: CallError, is_leader: bool, expected: [Option<bool>; 2]) {
         let attempted = [false, true].map(|has_key| {
@@ -330,7 +336,7 @@ mod tests {
         let redirected = CallError::Redirected { to: "beta".into() };
         check(redirected, false, [Some(false), Some(false)]);
         check(unavailable(false), false, [Some(false), Some(false)]);
-        // The leader itself will not, and nobody else may.
+        // The leader refused, and no other host may execute it.
         check(unavailable(false), true, [None, None]);
         check(unavailable(true), false, [None, Some(true)]);
         check(unavailable(true), true, [None, Some(true)]);

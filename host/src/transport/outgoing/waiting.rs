@@ -1,4 +1,4 @@
-//! Waiting for changes of a service whose state is on another host.
+//! Waits for changes to a service whose state is on another host.
 
 use super::Outgoing;
 use crate::call::call_error::CallError;
@@ -14,16 +14,18 @@ use hyper::body::Incoming;
 use serde_json::json;
 use std::time::Duration;
 
-/// Waits of one thread on other hosts at once: half of what a connection takes, so that calls always find room.
+/// Maximum concurrent remote waits per thread. This is half a connection's stream limit, which
+/// leaves capacity for calls.
 const WAITS_MAX: u32 = 1024;
-/// Bytes of an answer, which is one number.
+/// Maximum size of a response, which holds one number.
 const ANSWER_BYTES_MAX: u64 = 1 << 10;
 
 impl Outgoing {
-    /// Waits on another host. Where a host cannot be asked or leaves, another one that has the state is.
+    /// Waits on another host. If that host is unreachable or stops, retries on another host that
+    /// has the state.
     ///
     /// # Errors
-    /// As of a call. A wait changes nothing, so it may always be begun again.
+    /// Same as for a call. A wait has no effects, so it is always safe to retry.
     pub async fn wait(&self, slot: &Slot, wait: &Wait) -> Result<u64, CallError> {
         let _place = Place::take(&self.waits, WAITS_MAX).ok_or_else(|| CallError::Overloaded {
             service: wait.service.clone(),
@@ -55,7 +57,8 @@ impl Outgoing {
     ) -> Result<u64, CallError> {
         let mut sent = self.send_wait(index, wait, left).await;
         if matches!(sent, Err(ExchangeError::Refused { .. })) {
-            // The peer closed a connection for reasons of its own, such as other certificates; it is there all the same.
+            // The peer closed the connection deliberately, for example after a certificate change,
+            // but is still up.
             sent = self.send_wait(index, wait, left).await;
         }
         let response = sent.map_err(|error| self.failed(index, slot, error).error)?;

@@ -1,5 +1,5 @@
-//! Who leads the groups of replicated services, as far as this host has heard: from its own replicas, from probes, and from hosts that were
-//! asked and do not lead.
+//! The known leaders of replicated groups, learned from local replicas, from probes, and from
+//! non-leaders that refused a command.
 
 use crate::call::dispatch::ServiceId;
 use crate::replica::standing::Standing;
@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// What a host that has a replica says of its group.
+/// A replica's report of its group's leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Led {
-    /// The newest term that it knows.
+    /// The newest term that the replica knows.
     pub term: u64,
-    /// The host that leads in that term, if it knows it.
+    /// The leader in that term, if known.
     pub leader: Option<String>,
 }
 
@@ -25,24 +25,25 @@ impl From<&Standing> for Led {
     }
 }
 
-/// The newest that is known of a group.
+/// The latest known leader of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Lead {
-    /// The newest term that was heard of.
+    /// The newest reported term.
     pub term: u64,
-    /// Its leader by its place in the configuration, which may be this host; none while nobody has named one.
+    /// The leader's index in the configuration, which may be this host's. `None` until a leader is
+    /// reported.
     pub leader: Option<usize>,
-    /// When that was heard, on this host's monotonic clock.
+    /// The time of the report, on this host's monotonic clock.
     pub since: Duration,
 }
 
 impl Lead {
-    /// Whether what somebody says is news: a newer term, or the leader of this one.
+    /// Returns whether a report has new information: a newer term, or the current term's leader.
     fn is_older_than(&self, term: u64, leader: Option<usize>) -> bool {
         term > self.term || (term == self.term && self.leader.is_none() && leader.is_some())
     }
 
-    /// Takes in what somebody says. Returns whether that is news.
+    /// Applies a report and returns whether it was new.
     fn learn(&mut self, term: u64, leader: Option<usize>, now: Duration) -> bool {
         let is_news = self.is_older_than(term, leader);
         if is_news {
@@ -56,17 +57,17 @@ impl Lead {
     }
 }
 
-/// The same for all partitions of all services.
+/// The known leaders of all partitions of all services.
 pub struct Leads(Vec<Vec<watch::Sender<Lead>>>);
 
 impl Leads {
-    /// Nothing is known of any of these services, each with so many groups.
+    /// Creates the table with no known leaders. `services` yields each service's number of groups.
     pub(super) fn new(services: impl Iterator<Item = usize>) -> Self {
         let unknown = |groups| (0..groups).map(|_| watch::Sender::default()).collect();
         Self(services.map(unknown).collect())
     }
 
-    /// Takes in what somebody says of a partition of a service.
+    /// Applies a report about a service's partition.
     pub(super) fn learn(
         &self,
         service: ServiceId,
@@ -75,7 +76,7 @@ impl Leads {
         leader: Option<usize>,
         now: Duration,
     ) {
-        // Looked at first: it is said many times, and seldom news.
+        // Check under the read lock first, because reports are frequent and rarely new.
         if let Some(groups) = self.0.get(service.0 as usize)
             && let Some(lead) = groups.get(partition as usize)
             && lead.borrow().is_older_than(term, leader)
@@ -84,7 +85,7 @@ impl Leads {
         }
     }
 
-    /// What is known of a partition, and waiting for more.
+    /// Subscribes to a partition's leader.
     pub(super) fn watch(&self, service: ServiceId, partition: u32) -> watch::Receiver<Lead> {
         self.0[service.0 as usize][partition as usize].subscribe()
     }
@@ -104,10 +105,10 @@ mod tests {
         };
         check(0, None, false, (0, None));
         check(2, Some(1), true, (2, Some(1)));
-        // Who lags behind.
+        // Stale reports are ignored.
         check(1, Some(0), false, (2, Some(1)));
         check(2, None, false, (2, Some(1)));
-        // An election has begun, and has an end.
+        // An election starts and completes.
         check(3, None, true, (3, None));
         check(2, Some(1), false, (3, None));
         check(3, Some(0), true, (3, Some(0)));

@@ -1,4 +1,5 @@
-//! One other host as calls see it: whether it may be asked, and what decides when one that failed is used again.
+//! One peer's routing state: whether it may receive calls, and when it is readmitted after a
+//! failure.
 
 use super::place::Place;
 use super::view::{Health, View};
@@ -10,37 +11,38 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 
-/// One other host.
+/// Another host in the cluster.
 pub struct Peer {
-    /// Its name.
+    /// The host's name.
     pub name: HostName,
-    /// Where it is.
+    /// The host's network location.
     pub place: Place,
     pub(super) view: ArcSwap<View>,
     pub(super) record: Mutex<Record>,
     pub(super) breaks: watch::Sender<u64>,
     pub(super) wake: Notify,
-    /// When a replica there said something, in microseconds of this host's monotonic clock; 0 if none did.
+    /// The monotonic time, in microseconds, of the last replica message from this peer, or 0 if
+    /// there was none.
     pub(super) heard_us: AtomicU64,
 }
 
-/// What decides when a peer that failed is used again.
+/// The history that decides when a failed peer is readmitted.
 #[derive(Default)]
 pub(super) struct Record {
-    /// Failures that came soon after one another.
+    /// Number of failures in quick succession.
     pub(super) failures: u32,
     pub(super) failed_at: Duration,
-    /// Probes answered since the last failure.
+    /// Successful probes since the last failure.
     pub(super) proofs: u32,
     pub(super) is_reported: bool,
-    /// It said that it is shutting down, and finishes the calls that it has.
+    /// The peer announced its shutdown and is draining.
     pub(super) is_leaving: bool,
-    /// Until when it may be back, if it restarts.
+    /// If the peer is restarting, the time by which it should be back.
     pub(super) back_by: Option<Duration>,
 }
 
 impl Peer {
-    /// Nothing is known of it yet.
+    /// Creates a peer with unknown health.
     pub(super) fn new(host: &Host) -> Self {
         Self {
             name: host.name.clone(),
@@ -59,29 +61,29 @@ impl Peer {
         }
     }
 
-    /// What is known of it now.
+    /// Returns the current view of the peer.
     #[must_use]
     pub fn view(&self) -> Arc<View> {
         self.view.load_full()
     }
 
-    /// Counts up when open connections are of no more use.
+    /// Returns a counter that increases when open connections must be closed.
     #[must_use]
     pub fn breaks(&self) -> watch::Receiver<u64> {
         self.breaks.subscribe()
     }
 
-    /// Has it probed now instead of at its turn.
+    /// Requests an immediate probe.
     pub fn probe_now(&self) {
         self.wake.notify_one();
     }
 
-    /// Resolves when it should be probed before its turn.
+    /// Resolves when an immediate probe is requested.
     pub async fn probe_wanted(&self) {
         self.wake.notified().await;
     }
 
-    /// Whether calls of a service may be sent there now.
+    /// Returns whether calls to `service` may be sent to the peer now.
     #[must_use]
     pub fn may_serve(&self, service: ServiceId) -> bool {
         let view = self.view.load();
@@ -92,13 +94,13 @@ impl Peer {
         }
     }
 
-    /// The same of one that answers again after it was left out: for want of a better one.
+    /// Returns whether the peer is on probation and can serve as a last resort.
     pub(super) fn may_serve_on_probation(&self, service: ServiceId) -> bool {
         let view = self.view.load();
         view.is_on_probation && view.runs(service)
     }
 
-    /// Whether it is left out.
+    /// Returns whether the peer is excluded.
     #[must_use]
     pub fn is_down(&self) -> bool {
         matches!(self.view.load().health, Health::Down { .. })

@@ -1,4 +1,4 @@
-//! Where another host is: at an address, or wherever the name of its machine leads now.
+//! A peer's network location: a fixed address, or a DNS name resolved on each connection.
 
 use crate::config::Host;
 use crate::os::Os;
@@ -10,23 +10,24 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How long a name server may take before the last address is tried: well within the second that a connection has.
+/// The DNS timeout before falling back to the last address. Well within the one-second connect
+/// timeout.
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 
-/// The place of a host.
+/// A host's network location.
 pub struct Place {
-    /// The name of its machine; none if the configuration has an address.
+    /// The DNS name, or `None` if the configuration gives an address.
     machine: Option<String>,
-    /// Where it is, or with a name was when a connection was made last.
+    /// The address. For a DNS name, the address of the last successful connection.
     address: Mutex<SocketAddr>,
-    /// Whether its name has led to a connection.
+    /// Whether a connection by name has ever succeeded.
     was_reached: AtomicBool,
-    /// The lookup that is under way.
+    /// The lookup in flight.
     lookup: tokio::sync::Mutex<Option<Resolving>>,
 }
 
 impl Place {
-    /// As the configuration has it.
+    /// Creates the location from the configuration.
     #[must_use]
     pub fn new(host: &Host) -> Self {
         Self {
@@ -41,20 +42,22 @@ impl Place {
         self.address.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Where it is, as far as it is known.
+    /// Returns the last known address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         *self.known()
     }
 
-    /// The host says where it listens. Returns where it was before, and where it is now, if that is elsewhere.
+    /// Records the listen address that the host reported. Returns the old and new addresses if they
+    /// differ.
     pub fn moved(&self, said: SocketAddr) -> Option<(SocketAddr, SocketAddr)> {
         if self.machine.is_some() {
-            // Where a name leads is known here, and not there.
+            // Only this host knows how the name resolves from here.
             return None;
         }
         let mut known = self.known();
-        // Who listens on all addresses does not know which of them leads there from here.
+        // A host that listens on the wildcard address does not know which of its addresses is
+        // reachable from here.
         let address = if said.ip().is_unspecified() {
             SocketAddr::new(known.ip(), said.port())
         } else {
@@ -64,10 +67,10 @@ impl Place {
         (before != address).then_some((before, address))
     }
 
-    /// Connects to it. A name is looked up each time, since what it leads to may change.
+    /// Connects to the host. A DNS name is resolved each time, because its addresses may change.
     ///
     /// # Errors
-    /// Why it cannot be reached, in words.
+    /// A message that explains why the host is unreachable.
     pub async fn connect(&self, os: &Os) -> Result<(SocketAddr, TcpStream), String> {
         let known = self.address();
         let ips = match &self.machine {
@@ -99,7 +102,8 @@ impl Place {
         Err(why)
     }
 
-    /// A lookup holds a thread until it ends, whether a caller waits or not. So the next caller goes on with one that was given up.
+    /// Resolves `machine`. A lookup occupies a thread until it ends, even if abandoned, so the next
+    /// caller resumes an abandoned one.
     async fn look_up(&self, machine: &str, os: &Os) -> io::Result<Vec<IpAddr>> {
         let mut lookup = self.lookup.lock().await;
         let found = lookup
@@ -119,7 +123,7 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
-    /// The network of this machine, with other addresses for names; without any its name server is silent.
+    /// The real network with fixed DNS results. With no addresses, lookups hang.
     struct Named(Arc<dyn Network>, Vec<IpAddr>);
 
     impl Network for Named {
@@ -165,7 +169,7 @@ mod tests {
                 ..os.clone()
             }
         };
-        // Nobody listens at the first.
+        // Nothing listens on the first address.
         let (address, _) = place
             .connect(&moving(&["127.0.0.2", "127.0.0.1"]))
             .await
@@ -179,7 +183,8 @@ mod tests {
             .expect_err("nobody");
         assert!(why.contains("127.0.0.2"), "{why}");
 
-        // While a lookup hangs the last address serves, and no further one is made, which would lead to nobody.
+        // While a lookup hangs, the last address is used and no new lookup starts. A new one would
+        // return a dead address.
         for os in [moving(&[]), moving(&["127.0.0.2"])] {
             let reached = place.connect(&os).await;
             assert_eq!(reached.map(|(at, _)| at), Ok(address));

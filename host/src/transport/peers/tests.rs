@@ -67,7 +67,7 @@ fn a_leader_is_silent_from_half_a_timeout_on_until_another_must_have_been_electe
     assert!(!peers.is_silent(BETA), "it never spoke");
 }
 
-/// The hosts that any of a hundred requests prefers, and how many of them prefer the first.
+/// Returns the hosts that 100 requests prefer, and how many requests share the first one's host.
 fn preferred(peers: &Peers) -> (Vec<usize>, usize) {
     let mut first = Vec::new();
     for trace in 0..100_u128 {
@@ -145,7 +145,8 @@ fn where_no_other_host_is_left_one_that_has_to_prove_itself_is_asked() {
     peers.failed(GAMMA, "lost the connection");
     assert_eq!(peers.candidates(EVERYWHERE, 7), [BETA]);
     assert!(peers.get(BETA).is_down() && peers.may_lead(BETA, Duration::ZERO));
-    // Not where it does not run, and not once it fails to answer or says that it goes.
+    // It is not used if the service is not running there, or after it fails a probe or announces a
+    // shutdown.
     peers.answered(BETA, said("stopped"));
     assert!(peers.candidates(EVERYWHERE, 7).is_empty());
     peers.answered(BETA, said("running"));
@@ -161,7 +162,7 @@ fn a_host_that_leaves_gets_no_more_calls_and_keeps_those_it_has() {
     peers.answered(BETA, said("running"));
     peers.leaves(BETA, false);
     assert_eq!(preferred(&peers).0, [GAMMA]);
-    // It does not listen any more.
+    // It has stopped listening.
     peers.failed(BETA, "cannot be reached");
     assert_eq!(seen(), 0);
     peers.answered(BETA, said("running"));
@@ -177,7 +178,7 @@ fn a_host_that_restarts_is_awaited_for_a_while() {
     peers.leaves(BETA, true);
     assert!(peers.candidates(EVERYWHERE, 7).iter().all(|it| *it != BETA));
     assert!(peers.is_awaited(BETA));
-    // Its process is another one meanwhile.
+    // Probes fail while the process is being replaced.
     peers.failed(BETA, "cannot be reached");
     assert!(peers.is_awaited(BETA));
     peers.answered(BETA, said("running"));
@@ -199,7 +200,7 @@ fn connections_break_when_a_host_fails_or_moves() {
     assert_eq!((seen(), peers.get(BETA).place.address()), (2, address));
     peers.moved(BETA, address);
     assert_eq!(seen(), 2);
-    // Listening everywhere says nothing about the way there.
+    // A wildcard address does not change the known IP address.
     peers.moved(BETA, "0.0.0.0:4444".parse().expect("an address"));
     let expected = "127.0.0.1:4444".parse().expect("an address");
     assert_eq!(peers.get(BETA).place.address(), expected);

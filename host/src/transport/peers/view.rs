@@ -1,52 +1,55 @@
-//! What is known of one peer at a moment.
+//! A snapshot of one peer's state.
 
 use crate::call::dispatch::ServiceId;
 use std::time::Duration;
 
-/// Whether a peer answers.
+/// A peer's health.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Health {
-    /// It was not asked yet; a call may try.
+    /// Not probed yet. Calls may try it.
     Unknown,
-    /// It answered the last probe.
+    /// It responded to the last probe.
     Up,
-    /// It is left out until its probes succeed.
+    /// It is excluded until its probes succeed.
     Down {
-        /// Why.
+        /// The reason for the exclusion.
         reason: String,
-        /// Since when, on this host's monotonic clock.
+        /// The start of the exclusion, on this host's monotonic clock.
         since: Duration,
     },
 }
 
-/// What is known of one peer.
+/// The known state of one peer.
 #[derive(Debug, Clone)]
 pub struct View {
-    /// Whether it answers.
+    /// The peer's health.
     pub health: Health,
-    /// The states of its services in its own words, by our ids; none where it said nothing.
+    /// The service states that the peer reported, indexed by local service ID. `None` if not
+    /// reported.
     pub(super) services: Vec<Option<String>>,
-    /// How long its last probe took.
+    /// The round-trip time of the last probe.
     pub round_trip: Option<Duration>,
-    /// How far its wall clock is ahead of ours, in milliseconds, give or take half a round trip.
+    /// How far the peer's wall clock is ahead of this host's, in milliseconds, within half a round
+    /// trip.
     pub skew_ms: Option<i64>,
-    /// Whether it was left out and answers again, only not often enough yet to be relied upon.
+    /// Whether the peer is excluded and responding again, but has not passed enough probes yet.
     pub is_on_probation: bool,
 }
 
 impl View {
-    /// Whether a service runs there, as far as it said.
+    /// Returns whether the service is running on the peer. True if the peer reported no state for
+    /// it.
     pub(super) fn runs(&self, service: ServiceId) -> bool {
         self.service(service).is_none_or(|state| state == "running")
     }
 
-    /// Whether the peer answers, and runs a cluster file that does not place the service on it.
+    /// Returns whether the peer is up and its cluster file does not place the service on it.
     #[must_use]
     pub fn lacks(&self, service: ServiceId) -> bool {
         self.health == Health::Up && self.service(service).is_none_or(|it| it == "elsewhere")
     }
 
-    /// The state of a service there, in its own words.
+    /// Returns the state that the peer reported for a service.
     pub(super) fn service(&self, service: ServiceId) -> Option<&str> {
         self.services.get(service.0 as usize)?.as_deref()
     }

@@ -1,67 +1,69 @@
-//! What is on a connection between replicas: frames, each with its length and checksum before it.
+//! The wire format between replicas: frames prefixed with a length and a checksum.
 //!
 //! ```text
 //! frame    = length: u32 LE, crc32c of the body: u32 LE, body
-//! greeting = version: u8, lane: u8, name of the cluster        (the body of the first frame)
-//! welcome  = version: u8                                       (the body of the only frame that goes the other way)
-//! message  = length of the name: u8, name of the service, encoded message
+//! greeting = version: u8, lane: u8, cluster name    (body of the first frame)
+//! welcome  = version: u8                            (body of the receiver's only frame)
+//! message  = name length: u8, service name, encoded message
 //! ```
 //!
-//! A frame without a body says that the sender is about to come again with a new connection. TLS finds bytes that somebody changed; the
-//! checksum finds those that were wrong before they were encrypted or after, as in memory.
+//! An empty frame announces that the sender is about to reconnect. TLS detects tampering in
+//! transit. The checksum detects corruption before encryption or after decryption, such as memory
+//! errors.
 
 use crate::replica::message::MESSAGE_BYTES_MAX;
 use crate::replica::network::ReplicaLane;
 use bytes::Bytes;
 
-/// The version of all this.
+/// The protocol version.
 pub const VERSION: u8 = 1;
-/// Bytes before each body.
+/// The size of a frame header.
 pub const HEADER_BYTES: usize = 8;
-/// Longest name of a service, and of a cluster.
+/// Maximum length of a service or cluster name.
 const NAME_BYTES_MAX: usize = 255;
-/// Longest body of each lane. On the control lane there are no entries, and its messages take less than a hundredth of this.
+/// Maximum body size per lane. Control messages carry no entries and use less than a hundredth of
+/// their limit.
 pub const BODY_BYTES_MAX: [usize; 2] = [MESSAGE_BYTES_MAX + NAME_BYTES_MAX + 1, 64 << 10];
-/// Longest body of the first frame.
+/// Maximum body size of the first frame.
 pub const GREETING_BYTES_MAX: usize = 2 + NAME_BYTES_MAX;
 
-/// What is wrong with what came.
+/// An invalid frame.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// It claims to be longer than any.
+    /// The declared length exceeds the limit.
     #[error("it sends a frame of {length} bytes, at most {max} are allowed")]
     TooLong {
-        /// What it claims.
+        /// The declared length.
         length: usize,
-        /// What is allowed.
+        /// The limit.
         max: usize,
     },
-    /// The checksum is not that of the body.
+    /// The checksum does not match the body.
     #[error("it sends a frame whose checksum is wrong")]
     Damaged,
-    /// The body means nothing here.
+    /// The body cannot be parsed.
     #[error("it sends a frame that is not what is expected here")]
     Malformed,
-    /// It is of another program's.
+    /// The peer uses another protocol version.
     #[error(
         "it speaks version {0} of the protocol between replicas, this program speaks {VERSION}; run the same program on all hosts"
     )]
     OtherVersion(u8),
-    /// It is of another cluster's.
+    /// The peer belongs to another cluster.
     #[error("it says that it is of cluster {0:?}")]
     OtherCluster(String),
 }
 
-/// What is before a body.
+/// A frame header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Header {
-    /// Bytes of the body.
+    /// The body's length in bytes.
     pub length: usize,
     checksum: u32,
 }
 
 impl Header {
-    /// Reads a header of a body that may take `max` bytes.
+    /// Parses the header of a frame whose body may have up to `max` bytes.
     ///
     /// # Errors
     /// [`FrameError::TooLong`].
@@ -76,7 +78,7 @@ impl Header {
         Ok(Self { length, checksum })
     }
 
-    /// Compares the body with its checksum.
+    /// Verifies the body's checksum.
     ///
     /// # Errors
     /// [`FrameError::Damaged`].
@@ -89,13 +91,14 @@ impl Header {
     }
 }
 
-/// Bytes of the frame of a message.
+/// Returns the size of a message's frame.
 #[must_use]
 pub fn message_bytes(service: &str, message: &[u8]) -> usize {
     HEADER_BYTES + 1 + service.len() + message.len()
 }
 
-/// Appends the frame of a message. Returns false, and appends nothing, if it is longer than any that is read.
+/// Appends a message's frame. Returns `false` and appends nothing if the receiver would reject it
+/// as too long.
 #[must_use]
 pub fn put_message(out: &mut Vec<u8>, service: &str, message: &[u8], lane: ReplicaLane) -> bool {
     let Ok(name_bytes) = u8::try_from(service.len()) else {
@@ -109,7 +112,7 @@ pub fn put_message(out: &mut Vec<u8>, service: &str, message: &[u8], lane: Repli
     true
 }
 
-/// Service and encoded message of a body.
+/// Splits a body into the service name and the encoded message.
 ///
 /// # Errors
 /// [`FrameError::Malformed`].
@@ -124,7 +127,7 @@ pub fn read_message(mut body: Bytes) -> Result<(Box<str>, Bytes), FrameError> {
     Ok((name, body.split_off(1 + name_bytes)))
 }
 
-/// The first frame.
+/// Builds the first frame.
 #[must_use]
 pub fn greeting(cluster: &str, lane: ReplicaLane) -> Vec<u8> {
     let mut out = Vec::new();
@@ -133,7 +136,7 @@ pub fn greeting(cluster: &str, lane: ReplicaLane) -> Vec<u8> {
     out
 }
 
-/// The lane of a first body.
+/// Validates a greeting and returns its lane.
 ///
 /// # Errors
 /// See [`FrameError`].
@@ -152,7 +155,7 @@ pub fn read_greeting(body: &[u8], cluster: &str) -> Result<ReplicaLane, FrameErr
     found.next().ok_or(FrameError::Malformed)
 }
 
-/// What the other side says when it begins to read.
+/// Builds the frame that the receiver sends when it starts reading.
 #[must_use]
 pub fn welcome() -> Vec<u8> {
     let mut out = Vec::new();
@@ -160,7 +163,7 @@ pub fn welcome() -> Vec<u8> {
     out
 }
 
-/// The frame before a connection is replaced.
+/// Builds the frame that is sent before a connection is replaced.
 #[must_use]
 pub fn farewell() -> Vec<u8> {
     let mut out = Vec::new();
@@ -185,7 +188,7 @@ fn put(out: &mut Vec<u8>, parts: &[&[u8]]) {
 mod tests {
     use super::*;
 
-    /// The body of a frame that is whole.
+    /// Returns the body of a complete frame.
     fn body(frame: &[u8], max: usize) -> Result<Bytes, FrameError> {
         let (header, body) = frame.split_first_chunk().expect("it has a header");
         let header = Header::read(*header, max)?;

@@ -1,4 +1,4 @@
-//! Connections that other hosts made to send messages of their replicas. Only read, after one word of welcome.
+//! Incoming replica connections. After the welcome frame, they are only read.
 
 use super::frame::{self, FrameError};
 use super::presence::Way;
@@ -18,34 +18,36 @@ use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::sync::{Notify, mpsc};
 use tokio_rustls::server::TlsStream;
 
-/// Connections at once. Each peer has one of each lane that is read; the others are shaking hands.
+/// Maximum concurrent connections. Each peer has one active connection per lane, and the rest are
+/// in their handshake.
 const CONNECTIONS_MAX: usize = 256;
-/// A peer that has shown who it is has this long for its first frame.
+/// The time that an authenticated peer has to send its first frame.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
-/// A peer that said it would come again has this long until it is lost.
+/// The time that a peer has for an announced reconnect before it counts as lost.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(2);
-/// See [`end_if_silent`]: elections do not wait for this, it only gets the dead connection out of the way.
+/// See [`end_if_silent`]. This only cleans up dead connections; elections do not wait for it.
 pub const SILENCE_MAX: Duration = Duration::from_secs(5);
-/// What is taken from the system at once.
+/// The size of the socket read buffer.
 const READ_BYTES: usize = 64 << 10;
 
 type Connection = TlsStream<BufReader<TcpStream>>;
 
-/// A connection that is read.
+/// An active incoming connection.
 #[derive(Default)]
 pub struct Reader {
-    /// The peer made another one in its place.
+    /// Signals that the peer opened a replacement connection.
     superseded: Notify,
-    /// The peer said that it would.
+    /// Whether the peer announced a reconnect.
     is_leaving: AtomicBool,
 }
 
-/// Takes the connections that are handed over, until it is dropped.
+/// Serves the accepted connections until the future is dropped.
 pub async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<Accepted>) {
     let mut open: Vec<Task<()>> = Vec::new();
     while let Some(stream) = accepted.recv().await {
         open.retain(|task| !task.is_finished());
-        // The conversion only fails when the process has no file descriptors left; either way the peer sees a closed connection.
+        // The conversion fails only if the process is out of file descriptors. In either case the
+        // peer sees a closed connection.
         if open.len() < CONNECTIONS_MAX
             && let Ok(stream) = TcpStream::from_std(stream)
         {
@@ -53,7 +55,7 @@ pub async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<Accepted>) {
         }
     }
     for task in open {
-        // A connection that panicked is as closed as any other.
+        // A connection whose task panicked is closed too.
         let _ = task.await;
     }
 }
@@ -68,7 +70,8 @@ impl Inner {
         }
     }
 
-    /// Reads a connection to its end. An error is that the peer is refused, not that it is gone.
+    /// Reads a connection until it ends. An error means that the peer was refused, not that it
+    /// disconnected.
     async fn serve(&self, stream: TcpStream) -> Result<(), String> {
         let _ = stream.set_nodelay(true);
         let _ = end_if_silent(&stream, SILENCE_MAX);
@@ -88,7 +91,7 @@ impl Inner {
         );
         let greeting = match greeting.await {
             Ok(Ok(greeting)) => greeting,
-            // It changed its mind, or is gone.
+            // The peer gave up or disconnected.
             Ok(Err(StreamError::Ended(_))) => return Ok(()),
             Ok(Err(StreamError::Frame(error))) => return Err(error.to_string()),
             Err(_elapsed) => {
@@ -171,7 +174,7 @@ impl Inner {
         }
     }
 
-    /// The peer said that it comes again. Until it has it is not lost.
+    /// Waits for an announced reconnect. The peer does not count as lost during the wait.
     async fn returning(&self, reader: &Reader) -> Ended {
         reader.is_leaving.store(true, Ordering::Relaxed);
         let returned = reader.superseded.notified();
@@ -181,7 +184,7 @@ impl Inner {
         }
     }
 
-    /// A connection takes the place of the one before, if there is one.
+    /// Registers a connection, superseding any previous one.
     fn enter(&self, peer: usize, lane: ReplicaLane) -> Arc<Reader> {
         let reader = Arc::<Reader>::default();
         let before = self.readers()[peer][lane.index()].replace(Arc::clone(&reader));
@@ -209,7 +212,7 @@ impl Inner {
                 .as_ref()
                 .is_some_and(|current| Arc::ptr_eq(current, reader))
             {
-                // Another one has taken its place at the same moment.
+                // Another connection has just superseded this one.
                 return;
             }
             *place = None;
@@ -224,13 +227,13 @@ impl Inner {
     }
 }
 
-/// How a connection ended.
+/// The reason a connection ended.
 enum Ended {
-    /// Another one is in its place.
+    /// Another connection replaced it.
     Superseded,
-    /// The peer is gone.
+    /// The peer disconnected.
     Gone(String),
-    /// The peer sent what it must not, or must not send any more.
+    /// The peer sent invalid data, or is no longer trusted.
     Refused(String),
 }
 
@@ -238,7 +241,8 @@ fn refused(error: &FrameError) -> Ended {
     Ended::Refused(error.to_string())
 }
 
-/// Whether somebody who showed `chain` once may go on, by the certificates and lists that are in effect now.
+/// Checks that a previously presented `chain` is still trusted under the current CAs and revocation
+/// lists.
 pub fn still_trusted(
     credentials: &Credentials,
     chain: &[CertificateDer<'_>],

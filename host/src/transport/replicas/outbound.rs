@@ -1,4 +1,4 @@
-//! The connections that this host makes to send messages of its replicas, made again and again as long as somebody owns the task.
+//! Outgoing replica connections. They reconnect until their task is dropped.
 
 use super::frame::{self, GREETING_BYTES_MAX};
 use super::inbound::SILENCE_MAX;
@@ -18,31 +18,33 @@ use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// A peer that takes longer to take a connection is as good as gone.
+/// A peer that takes longer to accept a connection is treated as down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// Waits between attempts: short at first, since a process that restarts is there again soon, then as long as an attempt may take.
+/// Reconnect backoff. It starts short because a restarting process returns quickly, and grows to
+/// the connect timeout.
 const RETRY_MIN: Duration = Duration::from_millis(20);
 const RETRY_MAX: Duration = Duration::from_secs(1);
-/// Hosts that start together do not find each other at once; only after this time is it worth a line in the log.
+/// Hosts that start together take a moment to find each other. Failures are logged only after this
+/// time.
 const START_PATIENCE: Duration = Duration::from_secs(2);
-/// What TLS takes before it has to be sent: a batch of usual size leaves in one call of the system.
+/// The TLS send buffer size. A typical batch leaves in one system call.
 const SEND_BYTES: usize = 256 << 10;
 
-/// A connection that is ready.
+/// An established connection.
 struct Open {
     tls: TlsStream<TcpStream>,
     changes: watch::Receiver<u64>,
 }
 
-/// How a connection ended.
+/// The reason a connection ended.
 enum Ended {
-    /// This host has other certificates: it comes again with those.
+    /// This host's certificates changed, so it reconnects with the new ones.
     Replaced,
-    /// The peer is gone, or does not want this host any more.
+    /// The peer disconnected, or now rejects this host.
     Gone(String),
 }
 
-/// Connects to a peer, sends what is queued for it, and begins again.
+/// Connects to a peer, sends its queued messages, and reconnects in a loop.
 pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
     let Some(link) = &inner.links[peer] else {
         return;
@@ -62,7 +64,7 @@ pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
                 }
                 let ended = inner.carry(link, lane, open).await;
                 let now = clock.monotonic();
-                // One that breaks as soon as it is made does not do better when it is made more often.
+                // Keep backing off if connections break right after they are made.
                 if now.saturating_sub(opened) >= RETRY_MAX {
                     wait = RETRY_MIN;
                 }
@@ -79,7 +81,7 @@ pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
             inner.note(peer, Way::Out, false, &reason);
         }
         let is_old = clock.monotonic().saturating_sub(failing_since) >= START_PATIENCE;
-        // One line for both lanes, as long as they have the same fate.
+        // Log one line for both lanes when both are down.
         let is_telling = lane == ReplicaLane::Control || inner.is_up(peer, Way::Out);
         if is_old && is_telling && reported.as_ref() != Some(&reason) {
             let (lane, name) = (lane.name(), &inner.peers.get(peer).name);
@@ -97,7 +99,8 @@ pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
 
 impl Inner {
     async fn connect(&self, peer: usize, lane: ReplicaLane) -> Result<Open, String> {
-        // What is cut on purpose is not found by trying: nothing would come back.
+        // A link with injected drops must not connect, because a real partition would deliver no
+        // response.
         if self.chaos.fate(peer) == Fate::Drop {
             return Err("does not answer".into());
         }
@@ -116,7 +119,7 @@ impl Inner {
 
     async fn shake_hands(&self, peer: usize, lane: ReplicaLane) -> Result<Open, String> {
         let peer = self.peers.get(peer);
-        // Before the certificates are taken, so that none that come meanwhile are missed.
+        // Subscribe before reading the certificates, so that no change is missed.
         let changes = self.credentials.changes();
         let (address, stream) = peer.place.connect(&self.os).await?;
         let _ = end_if_silent(&stream, SILENCE_MAX);
@@ -151,7 +154,7 @@ impl Inner {
         }
     }
 
-    /// Sends what is queued until the connection ends.
+    /// Sends queued messages until the connection ends.
     async fn carry(&self, link: &Link, lane: ReplicaLane, open: Open) -> Ended {
         let Open {
             mut tls,
@@ -166,7 +169,7 @@ impl Inner {
                 if let Err(error) = write(&mut tls, &spare).await {
                     return Ended::Gone(format!("its end of the connection is gone: {error}"));
                 }
-                // A queue that is never empty must not hide that there are other certificates.
+                // A queue that never empties must not delay a certificate change.
                 if !changes.has_changed().unwrap_or(false) {
                     continue;
                 }
@@ -195,7 +198,7 @@ impl Inner {
 async fn write(tls: &mut TlsStream<TcpStream>, bytes: &[u8]) -> std::io::Result<()> {
     for (turn, part) in bytes.chunks(SEND_BYTES).enumerate() {
         if turn > 0 {
-            // Encrypting megabytes takes milliseconds, and heartbeats leave from this thread too.
+            // Encrypting megabytes takes milliseconds, and this thread also sends heartbeats.
             task::yield_now().await;
         }
         tls.write_all(part).await?;
@@ -203,7 +206,7 @@ async fn write(tls: &mut TlsStream<TcpStream>, bytes: &[u8]) -> std::io::Result<
     tls.flush().await
 }
 
-/// Resolves when the other side breaks its silence, which it does only by ending.
+/// Resolves when the peer closes the connection or unexpectedly sends data.
 async fn silence(tls: &mut TlsStream<TcpStream>) -> String {
     use tokio::io::AsyncReadExt;
     let mut byte = [0];

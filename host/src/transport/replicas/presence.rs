@@ -1,24 +1,24 @@
-//! Whether messages go both ways between this host and another, from what becomes of the connections of each way.
+//! Tracks whether a peer is connected in both directions.
 
 /// The direction of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
-    /// From this host.
+    /// From this host to the peer.
     Out,
-    /// To it.
+    /// From the peer to this host.
     In,
 }
 
-/// What there is to tell.
+/// A connectivity change to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Change {
-    /// Both connections are there.
+    /// Both connections are up.
     Connected,
-    /// One of them is not any more; that the other follows is no news.
+    /// One connection went down. The later loss of the other is not reported.
     Lost,
 }
 
-/// What is known of one peer.
+/// One peer's connection state.
 #[derive(Debug, Clone, Default)]
 pub struct Presence {
     is_out_up: bool,
@@ -27,7 +27,7 @@ pub struct Presence {
 }
 
 impl Presence {
-    /// The connection of one way is there, or not.
+    /// Records the state of one direction's connection.
     pub fn note(&mut self, way: Way, is_up: bool) -> Option<Change> {
         match way {
             Way::Out => self.is_out_up = is_up,
@@ -42,7 +42,7 @@ impl Presence {
         }
     }
 
-    /// Whether the connection of one way is there.
+    /// Returns whether one direction's connection is up.
     pub fn is_up(&self, way: Way) -> bool {
         match way {
             Way::Out => self.is_out_up,
@@ -50,7 +50,7 @@ impl Presence {
         }
     }
 
-    /// Whether both are there.
+    /// Returns whether both connections are up.
     pub fn is_present(&self) -> bool {
         self.is_present
     }

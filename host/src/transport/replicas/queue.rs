@@ -1,4 +1,4 @@
-//! What waits to be sent on one connection: frames, ready in the form in which they leave, and bounded by their bytes.
+//! The send queue of one connection. It holds encoded frames and is bounded in bytes.
 
 use super::frame;
 use crate::replica::network::ReplicaLane;
@@ -7,13 +7,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// Bytes that may wait on each lane, those under way included. A peer that is this far behind gets what is newer by being asked what it
-/// has; more would only be sent in vain. Two of the largest messages fit, or, on the control lane, tens of thousands of small ones.
+/// Maximum queued bytes per lane, including those in flight. A peer that is this far behind catches
+/// up once its progress is probed, so queueing more would be wasted. The append lane fits two of
+/// the largest messages, and the control lane fits tens of thousands of small ones.
 const WAITING_BYTES_MAX: [usize; 2] = [40 << 20, 2 << 20];
-/// A buffer that had to grow beyond this is given back after use.
+/// A buffer that grew beyond this size is freed after use.
 const SPARE_BYTES_MAX: usize = 1 << 20;
 
-/// Frames of one lane to one peer.
+/// The queued frames of one lane to one peer.
 pub struct Queue {
     lane: ReplicaLane,
     waiting: Mutex<Waiting>,
@@ -22,35 +23,35 @@ pub struct Queue {
 
 #[derive(Default)]
 struct Waiting {
-    /// Whether there is a connection. Without one nothing is kept.
+    /// Whether a connection exists. Without one, messages are dropped.
     is_open: bool,
-    /// Leaves next.
+    /// The next batch.
     ready: Vec<u8>,
     under_way_bytes: usize,
-    /// Injected delays: by the moment at which each leaves, and the order in which it came.
+    /// Frames with an injected delay, keyed by due time and arrival order.
     delayed: BTreeMap<(Duration, u64), Vec<u8>>,
     delayed_bytes: usize,
     count: u64,
     is_full_reported: bool,
 }
 
-/// A frame was not taken, since too many wait.
+/// A frame was rejected because the queue is full.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Full {
-    /// Whether it is the first since the queue was empty.
+    /// Whether this is the first rejection since the queue was last empty.
     pub is_news: bool,
 }
 
-/// What is to be sent at once.
+/// Frames to send in one write.
 pub struct Batch {
-    /// The frames; empty if there are none.
+    /// The encoded frames, possibly empty.
     pub bytes: Vec<u8>,
-    /// When the next delayed frame has to leave.
+    /// The due time of the next delayed frame.
     pub next: Option<Duration>,
 }
 
 impl Queue {
-    /// Empty, and without a connection.
+    /// Creates an empty, closed queue.
     pub fn new(lane: ReplicaLane) -> Self {
         Self {
             lane,
@@ -59,7 +60,7 @@ impl Queue {
         }
     }
 
-    /// Adds a message, to leave at once or when the time `due` has come. Without a connection it is forgotten.
+    /// Queues a message to be sent immediately, or at `due`. Drops it if there is no connection.
     pub fn push(&self, service: &str, message: &[u8], due: Option<Duration>) -> Result<(), Full> {
         let mut waiting = self.lock();
         if !waiting.is_open {
@@ -71,7 +72,8 @@ impl Queue {
             return Err(Full { is_news });
         }
         let Some(due) = due else {
-            // What would not be read is not sent; the engine that made it is told by its own bounds.
+            // Drop a message that the receiver would reject as too long. Raft's own size limits
+            // deal with that case.
             let _ = frame::put_message(&mut waiting.ready, service, message, self.lane);
             drop(waiting);
             self.more.notify_one();
@@ -89,7 +91,8 @@ impl Queue {
         Ok(())
     }
 
-    /// Takes what is to be sent at `now`, and the empty or sent buffer `spare` in exchange: what was in it is not under way any more.
+    /// Takes the frames that are due at `now`. `spare` is the previous buffer, whose contents no
+    /// longer count as in flight.
     pub fn take(&self, now: Duration, mut spare: Vec<u8>) -> Batch {
         spare.clear();
         if spare.capacity() > SPARE_BYTES_MAX {
@@ -113,17 +116,18 @@ impl Queue {
         Batch { bytes, next }
     }
 
-    /// Resolves when something was added since the last time.
+    /// Resolves when a frame has been added since the last call.
     pub async fn more(&self) {
         self.more.notified().await;
     }
 
-    /// There is a connection.
+    /// Opens the queue after a connection is made.
     pub fn open(&self) {
         self.lock().is_open = true;
     }
 
-    /// There is none any more: what waits is forgotten, since nobody knows what the peer will have missed.
+    /// Closes the queue and drops its frames, because it is unknown which messages the peer has
+    /// missed.
     pub fn close(&self) {
         *self.lock() = Waiting::default();
     }
@@ -215,7 +219,7 @@ mod tests {
         assert_eq!((count, full), (taking, Full { is_news: true }));
         let again = queue.push("orders", &message, None);
         assert_eq!(again, Err(Full { is_news: false }));
-        // What is under way still counts.
+        // Bytes in flight still count.
         let batch = queue.take(Duration::ZERO, Vec::new());
         let again = queue.push("orders", &message, None);
         assert_eq!(again, Err(Full { is_news: false }));

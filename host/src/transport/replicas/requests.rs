@@ -1,8 +1,9 @@
-//! Questions to hosts with replicas, and their answers: `POST /snapshot/SERVICE` and `POST /replica-hello`, as HTTP like everything that is
-//! asked and answered between hosts, on the lane for what is large.
+//! Request-response traffic between hosts with replicas: `POST /snapshot/SERVICE` and
+//! `POST /replica-hello`. Like all peer requests it uses HTTP, here on the bulk lane.
 //!
-//! A part of a snapshot is answered with 200 and `crc32c of the part: u32 LE, part`. A status of 410 says that there is no such snapshot any more, 404
-//! that there are no replicas; any other that something went wrong.
+//! The response to a snapshot chunk request is 200 with `crc32c of the chunk: u32 LE, chunk`.
+//! Status 410 means that the snapshot no longer exists, and 404 that the host has no replicas. Any
+//! other status is an error.
 
 use super::Replicas;
 use crate::config::HostName;
@@ -20,26 +21,26 @@ use http_body_util::{BodyExt, Limited};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Where questions for parts of snapshots go; the service's name follows.
+/// The path prefix for snapshot chunk requests. The service name follows it.
 pub const SNAPSHOT_PATH: &str = "/snapshot/";
-/// Where hosts introduce their replicas.
+/// The path at which hosts introduce their replicas.
 pub const HELLO_PATH: &str = "/replica-hello";
-/// Longest question: a key, a few numbers.
+/// Maximum request size. A request holds a key and a few numbers.
 pub const REQUEST_BYTES_MAX: usize = 16 << 10;
 
-/// The largest part over a slow link, and the time to read it from a disk.
+/// Allows for reading the largest chunk from disk and sending it over a slow link.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
-/// A host that is there answers this at once.
+/// A live host responds to a hello immediately.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(1);
-/// Bytes of the checksum before a part.
+/// Size of the checksum that precedes a chunk.
 const CHECKSUM_BYTES: usize = 4;
 
-/// What this host has for others that have replicas of its services.
+/// The data that this host serves to other hosts with replicas of its services.
 #[derive(Clone)]
 pub struct Sources {
-    /// Parts of snapshots.
+    /// Serves snapshot chunks.
     pub snapshots: Arc<dyn SnapshotSource>,
-    /// What it says of itself.
+    /// Serves hello responses.
     pub hello: Arc<dyn HelloSource>,
 }
 
@@ -121,7 +122,7 @@ impl Replicas {
     }
 }
 
-/// A part as it is sent.
+/// Prefixes a chunk with its checksum.
 #[must_use]
 pub fn seal(part: &Bytes) -> Bytes {
     let mut sealed = BytesMut::with_capacity(CHECKSUM_BYTES + part.len());
@@ -130,7 +131,7 @@ pub fn seal(part: &Bytes) -> Bytes {
     sealed.freeze()
 }
 
-/// A part that was sealed; none if it is not what it was.
+/// Verifies and strips the checksum. Returns `None` if the chunk is corrupt.
 fn open(sealed: Bytes) -> Option<Bytes> {
     let (checksum, part) = sealed.split_first_chunk::<CHECKSUM_BYTES>()?;
     let is_whole = crc32c::crc32c(part) == u32::from_le_bytes(*checksum);

@@ -1,4 +1,4 @@
-//! Reads frames from a connection, and takes no more memory for them than there is room for.
+//! Reads frames from a connection within a memory budget.
 
 use super::frame::{FrameError, HEADER_BYTES, Header};
 use crate::os::task;
@@ -7,25 +7,25 @@ use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// What is read at once: the most that TLS has in one piece.
+/// The read size, equal to the maximum TLS record payload.
 const READ_BYTES: usize = 16 << 10;
-/// Others get their turn after so many of those.
+/// Number of reads between yields to other tasks.
 const READS_PER_TURN: usize = 16;
-/// What a small message takes besides its bytes.
+/// The minimum charged per message, to cover its overhead.
 const MESSAGE_BYTES_MIN: usize = 256;
 
-/// Why there is no further frame.
+/// The reason that no further frame can be read.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StreamError {
-    /// What came means nothing here.
+    /// The received data is invalid.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// The connection is at its end.
+    /// The connection closed.
     #[error("{0}")]
     Ended(String),
 }
 
-/// Frames from a connection.
+/// A reader of frames from a connection.
 pub struct Frames<S> {
     stream: S,
     buffer: BytesMut,
@@ -33,14 +33,14 @@ pub struct Frames<S> {
     reads: usize,
 }
 
-/// A frame that is not complete.
+/// A partly read frame.
 struct Begun {
     header: Header,
     body: Vec<u8>,
     permit: Option<OwnedSemaphorePermit>,
 }
 
-/// A body with the room that it takes, which is given back with its last slice.
+/// A body and its memory permit, which is released when the last slice is dropped.
 struct Held {
     body: Vec<u8>,
     _permit: OwnedSemaphorePermit,
@@ -53,7 +53,7 @@ impl AsRef<[u8]> for Held {
 }
 
 impl<S: AsyncRead + Unpin> Frames<S> {
-    /// The frames of `stream`.
+    /// Creates a frame reader for `stream`.
     pub fn new(stream: S) -> Self {
         Self {
             stream,
@@ -63,20 +63,21 @@ impl<S: AsyncRead + Unpin> Frames<S> {
         }
     }
 
-    /// The connection, to write to it.
+    /// Returns the connection for writing.
     pub fn stream(&mut self) -> &mut S {
         &mut self.stream
     }
 
-    /// The connection, without what was read of it.
+    /// Returns the connection and discards any buffered data.
     pub fn into_stream(self) -> S {
         self.stream
     }
 
-    /// The body of the next frame, which may take `bytes_max`, once `room` has place for it. May be dropped at any time without losing anything.
+    /// Reads the next frame's body of at most `bytes_max` bytes, once `room` has capacity for it.
+    /// Cancel-safe.
     ///
     /// # Errors
-    /// See [`StreamError`]. Nothing that follows can be read then.
+    /// See [`StreamError`]. No further frames can be read after an error.
     pub async fn next(
         &mut self,
         bytes_max: usize,
@@ -90,12 +91,13 @@ impl<S: AsyncRead + Unpin> Frames<S> {
                 self.buffer.advance(there);
                 let missing = missing - there;
                 if missing >= READ_BYTES {
-                    // Without the way through the buffer.
+                    // Read directly into the body, bypassing the buffer.
                     let mut rest = (&mut begun.body).limit(missing);
                     ended(self.stream.read_buf(&mut rest).await)?;
                     self.reads += 1;
                     if self.reads.is_multiple_of(READS_PER_TURN) {
-                        // Decrypting megabytes takes milliseconds, and heartbeats come in on this thread too.
+                        // Decrypting megabytes takes milliseconds, and this thread also receives
+                        // heartbeats.
                         task::yield_now().await;
                     }
                 } else if missing > 0 {
@@ -128,7 +130,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
         }
     }
 
-    /// Reads some more.
+    /// Reads more data into the buffer.
     async fn fill(&mut self) -> Result<(), StreamError> {
         self.buffer.reserve(READ_BYTES);
         ended(self.stream.read_buf(&mut self.buffer).await)
@@ -153,7 +155,7 @@ impl Begun {
     }
 }
 
-/// The outcome of reading: nothing means that there is nothing more.
+/// Converts a read result, treating zero bytes as end of stream.
 fn ended(read: std::io::Result<usize>) -> Result<(), StreamError> {
     match read {
         Ok(0) => Err(StreamError::Ended("it closed the connection".into())),

@@ -1,4 +1,5 @@
-//! Hosts that send each other messages over real connections; below, the scene, and what strangers try.
+//! Tests of replica messages over real connections. The submodules hold the fixture and the tests
+//! of invalid peers.
 
 use super::*;
 use crate::replica::network::{
@@ -54,7 +55,7 @@ async fn a_peer_is_lost_once_and_found_again() {
     drop(beta);
     assert_eq!(alpha.next().await, Incoming::Lost(scene::host("beta")));
     assert!(!alpha.is_connected("beta"));
-    // Forgotten, not kept for later.
+    // This message is dropped, not queued for later.
     alpha.send("beta", ReplicaLane::Control, b"too late");
     let mut beta = scene.node_at("beta", address).await;
     beta.knows("alpha", alpha.address);
@@ -75,7 +76,7 @@ async fn a_partition_swallows_messages_and_closes_nothing() {
     for lane in LANES {
         alpha.send("beta", lane, b"swallowed");
     }
-    // The other direction is another link.
+    // The reverse direction is a separate link.
     beta.send("alpha", ReplicaLane::Control, b"through");
     assert_eq!(alpha.message().await.1, b"through");
     assert!(alpha.is_connected("beta") && beta.is_connected("alpha"));
@@ -108,7 +109,7 @@ async fn new_certificates_take_effect_without_a_loss() {
     for node in [&alpha, &beta] {
         let _ = node.credentials.reload().expect("usable");
     }
-    // Alpha comes again with both of its lanes.
+    // Alpha reconnects both of its lanes.
     while alpha.connections() + beta.connections() < before + 2 + 2 {
         tokio::task::yield_now().await;
     }
@@ -141,7 +142,7 @@ async fn whoever_takes_nothing_in_is_sent_no_more() {
     let (alpha, mut beta) = scene.pair().await;
     let (lane, message) = (ReplicaLane::Append, vec![7; 1 << 20]);
     let room = ROOM_BYTES[lane.index()];
-    // More than fits into everything on the way. Nobody drops what arrives.
+    // Send more than all buffers can hold, and retain everything that arrives.
     let mut held = Vec::new();
     let mut held_bytes = 0;
     for _ in 0..3 * (room >> 20) {
@@ -152,7 +153,7 @@ async fn whoever_takes_nothing_in_is_sent_no_more() {
         }
         assert!(held_bytes <= room, "{held_bytes}");
     }
-    // What is small and must not wait does not.
+    // Small control messages are not blocked.
     alpha.send("beta", ReplicaLane::Control, b"heartbeat");
     loop {
         let body = beta.body().await;
@@ -166,7 +167,7 @@ async fn whoever_takes_nothing_in_is_sent_no_more() {
     assert_eq!(beta.message().await.1, message);
 }
 
-/// Has one part of one snapshot, for one service.
+/// Serves one chunk of one snapshot for one service.
 struct Source;
 
 impl SnapshotSource for Source {

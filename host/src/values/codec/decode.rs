@@ -1,4 +1,5 @@
-//! Bytes to values. Nothing here trusts the bytes: every bound of the module is checked before memory is taken for what they claim.
+//! Decodes untrusted bytes into values. Every bound is checked before memory is allocated for a
+//! declared length.
 
 use super::input::{Fault, Input, Reason, Taken, malformed};
 use super::number::{NAN_32, NAN_64};
@@ -6,46 +7,47 @@ use super::place::Step;
 use super::plan::{Least, Plan, Record};
 use wasmtime::component::Val;
 
-/// Bytes that are not what they should be, with the place in the message and the byte from which on they are not.
+/// Invalid input, with its location in the message and its byte offset.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// They are no values of these types: the writer is broken, or meant other types.
+    /// The bytes are not values of these types. The sender is broken or uses other types.
     #[error("{place}, byte {offset}: {what}")]
     Malformed {
-        /// The place in the message, for example `argument order, field items, element 3`.
+        /// The location in the message, for example `argument order, field items, element 3`.
         place: String,
-        /// Counted from 0.
+        /// The zero-based byte offset.
         offset: usize,
-        /// What is wrong there.
+        /// A description of the problem.
         what: String,
     },
-    /// They may be values, but larger ones than the limit allows: raise the limit or send less.
+    /// The values exceed the size limit. Raise the limit or send less.
     #[error(
         "{place}, byte {offset}: the values take more than {bytes_max} bytes; send less, or raise the limit"
     )]
     TooLarge {
-        /// The place where the limit was exceeded.
+        /// The location at which the limit was exceeded.
         place: String,
-        /// Counted from 0.
+        /// The zero-based byte offset.
         offset: usize,
-        /// The limit.
+        /// The size limit.
         bytes_max: usize,
     },
-    /// They may be values within the limit, but so many small ones that they need too much memory: send less at once.
+    /// The values may be within the size limit, but are so numerous that they need too much memory.
+    /// Send fewer per call.
     #[error(
         "{place}, byte {offset}: the values need more than {memory_bytes_max} bytes of memory; send less at once"
     )]
     TooMuchMemory {
-        /// The place where the bound was exceeded.
+        /// The location at which the bound was exceeded.
         place: String,
-        /// Counted from 0.
+        /// The zero-based byte offset.
         offset: usize,
-        /// The bound.
+        /// The memory bound.
         memory_bytes_max: usize,
     },
 }
 
-/// Reads values one after the other.
+/// Decodes values in sequence.
 pub(super) struct Decoder<'bytes> {
     input: Input<'bytes>,
 }
@@ -56,7 +58,7 @@ impl<'bytes> Decoder<'bytes> {
         Self { input }
     }
 
-    /// All bytes must have been read.
+    /// Checks that all bytes have been consumed.
     pub fn finish(&self) -> Result<(), DecodeError> {
         match self.input.left() {
             0 => Ok(()),
@@ -68,7 +70,7 @@ impl<'bytes> Decoder<'bytes> {
         }
     }
 
-    /// A fault in words.
+    /// Converts a fault into a `DecodeError`.
     pub fn error(&self, fault: Fault<'_>, part: &str) -> DecodeError {
         let (place, offset) = (fault.place(part), fault.what.offset);
         match fault.what.reason {
@@ -90,7 +92,7 @@ impl<'bytes> Decoder<'bytes> {
         }
     }
 
-    /// Reads a value of the type of `plan`.
+    /// Decodes a value of the type of `plan`.
     pub fn value<'plan>(&mut self, plan: &'plan Plan) -> Taken<'plan, Val> {
         Ok(match plan {
             Plan::Bool => Val::Bool(self.choice("bool")?),
@@ -295,7 +297,7 @@ impl<'bytes> Decoder<'bytes> {
         }
     }
 
-    /// The case that the next number stands for.
+    /// Decodes a case index and returns that case.
     fn case<'plan, C>(&mut self, cases: &'plan [C]) -> Taken<'plan, &'plan C> {
         let start = self.input.offset();
         let index = self.input.unsigned(32)?;
@@ -305,7 +307,7 @@ impl<'bytes> Decoder<'bytes> {
         })
     }
 
-    /// A byte that is 0 or 1, and counts as one.
+    /// Decodes a byte that must be 0 or 1, and counts it as one byte.
     fn choice<'plan>(&mut self, kind: &str) -> Taken<'plan, bool> {
         self.input.spend(1)?;
         match self.input.byte()? {
@@ -347,7 +349,7 @@ impl<'bytes> Decoder<'bytes> {
         Ok(set)
     }
 
-    /// The format has one NaN; `bytes` were just read.
+    /// Rejects a non-canonical NaN in the last `bytes` bytes read.
     fn canonical<'plan>(&self, is_nan: bool, is_canonical: bool, bytes: usize) -> Taken<'plan, ()> {
         if is_nan && !is_canonical {
             let what = "a NaN other than the canonical one".to_owned();

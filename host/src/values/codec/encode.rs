@@ -1,17 +1,17 @@
-//! Values to bytes.
+//! Encodes values as bytes.
 
 use super::number::{NAN_32, NAN_64, write_signed, write_unsigned};
 use super::place::{At, Step};
 use super::plan::Plan;
 use wasmtime::component::Val;
 
-/// A value does not have its type. Whoever made it is wrong; nothing was sent.
+/// A value does not match its type. This is a bug in the code that built it, and nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {what}")]
 pub struct EncodeError {
-    /// The place in the message, for example `argument order, field items, element 3`.
+    /// The location in the message, for example `argument order, field items, element 3`.
     pub place: String,
-    /// What is there and what should be.
+    /// The expected and actual types.
     pub what: String,
 }
 
@@ -31,15 +31,16 @@ impl EncodeError {
     }
 }
 
-/// What is wrong with a value, and where.
+/// A type mismatch and its location.
 pub(super) type Misfit<'plan> = At<'plan, String>;
 
 type Encoded<'plan> = Result<(), Box<Misfit<'plan>>>;
 
-/// Room for the arguments of most calls: an order of the bookshop takes 450 bytes. What needs more grows by doubling.
+/// The initial buffer size, enough for most calls: a bookshop order takes 450 bytes. The buffer
+/// doubles as needed.
 const CAPACITY: usize = 1024;
 
-/// Writes values one after the other.
+/// Encodes values in sequence.
 pub(super) struct Encoder {
     pub bytes: Vec<u8>,
 }
@@ -52,7 +53,7 @@ impl Default for Encoder {
 }
 
 impl Encoder {
-    /// Appends `value`, which has the type of `plan`.
+    /// Appends `value`, which must have the type of `plan`.
     pub fn value<'plan>(&mut self, plan: &'plan Plan, value: &Val) -> Encoded<'plan> {
         match (plan, value) {
             (Plan::Bool, Val::Bool(value)) => self.bytes.push(u8::from(*value)),
@@ -166,7 +167,7 @@ impl Encoder {
         Ok(())
     }
 
-    /// The count of a list or a text.
+    /// Encodes the length of a list or string.
     fn count<'plan>(&mut self, count: usize) -> Encoded<'plan> {
         let count = u32::try_from(count)
             .map_err(|_| misfit(format!("{count} elements; a list has at most {}", u32::MAX)))?;
@@ -258,7 +259,7 @@ fn misfit<'plan>(what: String) -> Box<Misfit<'plan>> {
     At::here(what)
 }
 
-/// What a value is, as WIT calls it.
+/// Returns the WIT name of a value's kind.
 fn kind(value: &Val) -> &'static str {
     match value {
         Val::Bool(_) => "bool",

@@ -1,23 +1,25 @@
-//! A short name for the types of a message, so that reader and writer notice when theirs differ.
+//! A hash of a message's types, so that sender and receiver can detect a mismatch.
 
 use super::Shape;
 use sha2::{Digest as _, Sha256};
 use std::fmt::{self, Write as _};
 use std::str::FromStr;
 
-/// 16 bytes of SHA-256 over the canonical text of a message's types: different types have different hashes for all practical purposes.
+/// The first 16 bytes of the SHA-256 of a message's canonical type text. Collisions are negligible
+/// in practice.
 ///
-/// Names of parameters, fields, cases and flags are part of it, and their order is.
+/// The hash covers the names and order of parameters, fields, cases and flags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TypeHash([u8; BYTES]);
 
 const BYTES: usize = 16;
 
-/// Changes when the text or the format of values does, so that hosts of both kinds notice.
+/// Changes with the canonical text or the value encoding, so that old and new hosts detect the
+/// difference.
 const VERSION: &str = "component model values, 1";
 
 impl TypeHash {
-    /// The hash of these parts, in this order.
+    /// Hashes these parts in order.
     pub(super) fn of(parts: &[(String, Shape)]) -> Self {
         let mut text = String::from(VERSION);
         list(&mut text, "message", parts, |text, (part, shape)| {
@@ -30,7 +32,7 @@ impl TypeHash {
         Self(bytes)
     }
 
-    /// The hash itself, for keeping.
+    /// Returns the raw bytes, for storage.
     #[must_use]
     pub fn to_bytes(self) -> [u8; BYTES] {
         self.0
@@ -45,7 +47,7 @@ impl fmt::Display for TypeHash {
     }
 }
 
-/// A text that is not a [`TypeHash`].
+/// The string is not a valid [`TypeHash`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a type hash is 32 hexadecimal characters")]
 pub struct InvalidTypeHash;
@@ -60,8 +62,8 @@ impl FromStr for TypeHash {
     }
 }
 
-/// Writes the canonical text: a keyword, and what belongs to it in parentheses. Names have their length before them, so that no name can
-/// look like a piece of another type.
+/// Writes the canonical text: a keyword followed by its contents in parentheses. Names are
+/// length-prefixed, so a name cannot be confused with part of another type.
 fn write(text: &mut String, shape: &Shape) {
     match shape {
         Shape::Bool => text.push_str("bool"),
@@ -109,7 +111,7 @@ fn optional(text: &mut String, payload: Option<&Shape>) {
 }
 
 fn name(text: &mut String, name: &str) {
-    // Writing to a text cannot fail.
+    // Writing to a string cannot fail.
     let _ = write!(text, "{}:{name}=", name.len());
 }
 

@@ -1,17 +1,18 @@
-//! The bytes of a message, and what may still be taken for them: of the message itself, of the limit, and of memory.
+//! The decoder's input and its three budgets: remaining bytes, the size limit and memory.
 
 use super::number::{NotANumber, read_signed, read_unsigned};
 use super::place::At;
 use super::plan::{Least, allocation};
 use wasmtime::component::Val;
 
-/// Memory for the values of one message, as long as the limit on them is no more than what this is made for: a list of as many bytes
-/// as `limits.arguments` allows unless set (1 MiB) becomes 40 MiB of values.
+/// The memory budget for one message's values under ordinary limits. A byte list at the default
+/// `limits.arguments` (1 MiB) expands to 40 MiB of values.
 const MEMORY_BYTES: usize = 64 << 20;
-/// Beside the values: field names and the like, as the engine is told for the same values between two guests.
+/// An allowance for field names and similar overhead. It matches what wasmtime is given for the
+/// same values between two guests.
 const MEMORY_BYTES_BASE: usize = 1 << 20;
 
-/// Where reading stopped, and why.
+/// The offset and reason of a decoding failure.
 #[derive(Debug)]
 pub(super) struct Stop {
     pub offset: usize,
@@ -25,17 +26,17 @@ pub(super) enum Reason {
     TooMuchMemory,
 }
 
-/// What is wrong with the bytes, and where.
+/// A decoding failure and its location.
 pub(super) type Fault<'plan> = At<'plan, Stop>;
 
 pub(super) type Taken<'plan, T> = Result<T, Box<Fault<'plan>>>;
 
-/// What is left to read.
+/// The unread input and the remaining budgets.
 pub(super) struct Input<'bytes> {
     bytes: &'bytes [u8],
     rest: &'bytes [u8],
     pub bytes_max: usize,
-    /// Of `bytes_max`.
+    /// The unused part of `bytes_max`.
     counted_left: usize,
     pub memory_bytes_max: usize,
     memory_left: usize,
@@ -57,22 +58,22 @@ impl<'bytes> Input<'bytes> {
         }
     }
 
-    /// How many bytes were read.
+    /// Returns the number of bytes read.
     pub fn offset(&self) -> usize {
         self.bytes.len() - self.rest.len()
     }
 
-    /// How many bytes were not.
+    /// Returns the number of unread bytes.
     pub fn left(&self) -> usize {
         self.rest.len()
     }
 
-    /// What was read from `start` on.
+    /// Returns the bytes read since `start`.
     pub fn since(&self, start: usize) -> &'bytes [u8] {
         &self.bytes[start..self.offset()]
     }
 
-    /// A count of elements that are at least `least` each, all of which can still follow.
+    /// Reads an element count, and checks that this many elements of size `least` can still follow.
     pub fn count<'plan>(&mut self, least: Least) -> Taken<'plan, usize> {
         let start = self.offset();
         let count = self.unsigned(32)? as usize;
@@ -80,7 +81,7 @@ impl<'bytes> Input<'bytes> {
         Ok(count)
     }
 
-    /// Checks that `count` times `least` is left.
+    /// Checks that the input and the size limit have space for `count` times `least`.
     pub fn demand<'plan>(&self, count: usize, least: Least, offset: usize) -> Taken<'plan, ()> {
         let left = self.rest.len();
         if least.encoded.saturating_mul(count) > left {
@@ -158,7 +159,7 @@ impl<'bytes> Input<'bytes> {
         Ok(())
     }
 
-    /// Counts an allocation that comes next.
+    /// Charges an upcoming allocation to the memory budget.
     pub fn allocate<'plan>(&mut self, bytes: usize) -> Taken<'plan, ()> {
         let left = self.memory_left.checked_sub(allocation(bytes));
         self.memory_left = left.ok_or_else(|| self.stop(Reason::TooMuchMemory))?;

@@ -1,22 +1,23 @@
-//! Whole numbers as LEB128, by the rules of the WebAssembly core specification, section 5.2.2: `uN` and `sN`. And the NaNs of the format.
+//! LEB128 integers (`uN` and `sN` in the WebAssembly core specification, section 5.2.2) and the
+//! format's canonical NaNs.
 
-/// The only NaN of 32 bits: the sign is clear and of the payload only the highest bit is set.
+/// The canonical 32-bit NaN: the sign bit is clear, and only the highest payload bit is set.
 pub(super) const NAN_32: u32 = 0x7fc0_0000;
-/// The only NaN of 64 bits.
+/// The canonical 64-bit NaN.
 pub(super) const NAN_64: u64 = 0x7ff8_0000_0000_0000;
 
-/// Why bytes are not a number.
+/// The reason that an integer cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NotANumber {
-    /// There are no more bytes.
+    /// The input ended.
     Ended,
-    /// It has more bytes than a number of this width can need.
+    /// The encoding is longer than the width allows.
     TooLong,
-    /// It does not fit into its width.
+    /// The value overflows the width.
     TooBig,
 }
 
-/// Appends a `uN`, as short as it can be.
+/// Appends a `uN` in its shortest encoding.
 pub(super) fn write_unsigned(bytes: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         bytes.push((value as u8) | 0x80);
@@ -25,9 +26,9 @@ pub(super) fn write_unsigned(bytes: &mut Vec<u8>, mut value: u64) {
     bytes.push(value as u8);
 }
 
-/// Appends an `sN`, as short as it can be.
+/// Appends an `sN` in its shortest encoding.
 pub(super) fn write_signed(bytes: &mut Vec<u8>, mut value: i64) {
-    // One byte has six bits besides the sign.
+    // The final byte holds six bits plus the sign.
     while !(-0x40..0x40).contains(&value) {
         bytes.push((value as u8) | 0x80);
         value >>= 7;
@@ -35,7 +36,7 @@ pub(super) fn write_signed(bytes: &mut Vec<u8>, mut value: i64) {
     bytes.push((value as u8) & 0x7f);
 }
 
-/// Reads a `uN` of `bits` (16, 32 or 64): the number, and how many bytes it has.
+/// Reads a `uN` of `bits` (16, 32 or 64) and returns the value and its encoded length.
 pub(super) fn read_unsigned(bytes: &[u8], bits: u32) -> Result<(u64, usize), NotANumber> {
     let (mut value, mut shift) = (0_u64, 0);
     for (index, &byte) in bytes.iter().enumerate() {
@@ -52,11 +53,11 @@ pub(super) fn read_unsigned(bytes: &[u8], bits: u32) -> Result<(u64, usize), Not
     Err(NotANumber::Ended)
 }
 
-/// Reads an `sN` of `bits` (16, 32 or 64): the number, and how many bytes it has.
+/// Reads an `sN` of `bits` (16, 32 or 64) and returns the value and its encoded length.
 pub(super) fn read_signed(bytes: &[u8], bits: u32) -> Result<(i64, usize), NotANumber> {
     let (mut value, mut shift) = (0_i64, 0);
     for (index, &byte) in bytes.iter().enumerate() {
-        // Seven bits, the highest of them a sign.
+        // Sign-extend the seven payload bits.
         let payload = i64::from(((byte << 1) as i8) >> 1);
         if shift + 7 > bits {
             end_of_last(byte, matches!(payload >> (bits - shift - 1), 0 | -1))?;
@@ -70,7 +71,7 @@ pub(super) fn read_signed(bytes: &[u8], bits: u32) -> Result<(i64, usize), NotAN
     Err(NotANumber::Ended)
 }
 
-/// The last byte that a number of its width can have must be the last that it has, and hold no more than is left to hold.
+/// Checks the last byte that the width allows: it must end the number and must not overflow.
 fn end_of_last(byte: u8, is_fitting: bool) -> Result<(), NotANumber> {
     if byte >= 0x80 {
         Err(NotANumber::TooLong)

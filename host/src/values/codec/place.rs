@@ -1,17 +1,18 @@
-//! Where in a message something is: collected on the way out of an error, so that nothing is kept on the way in.
+//! Locations within a message. They are built while an error propagates, so the success path tracks
+//! nothing.
 
 use super::RESULT;
 use std::fmt;
 
-/// One step from a value to a value inside it.
+/// One step from a value to a nested value.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Step<'plan> {
     Field(&'plan str),
     Case(&'plan str),
     Element(usize),
-    /// The key of an entry of a map.
+    /// The key of a map entry.
     Key(usize),
-    /// The value of an entry of a map.
+    /// The value of a map entry.
     Value(usize),
     Some,
     Ok,
@@ -33,30 +34,31 @@ impl fmt::Display for Step<'_> {
     }
 }
 
-/// Something that is wrong, and the steps to it.
+/// An error and the path to it.
 #[derive(Debug)]
 pub(super) struct At<'plan, W> {
     pub what: W,
-    /// The innermost first.
+    /// Innermost first.
     steps: Vec<Step<'plan>>,
 }
 
 impl<'plan, W> At<'plan, W> {
-    /// Here. Boxed, so that the results of functions that seldom fail stay small.
+    /// Creates an error at the current value. It is boxed to keep the results of rarely failing
+    /// functions small.
     #[cold]
     pub fn here(what: W) -> Box<Self> {
         let steps = Vec::new();
         Box::new(Self { what, steps })
     }
 
-    /// The same as seen from one value further out.
+    /// Adds the step from the enclosing value.
     #[cold]
     pub fn within(mut self: Box<Self>, step: Step<'plan>) -> Box<Self> {
         self.steps.push(step);
         self
     }
 
-    /// The place in words, for example `argument order, field items, element 3`.
+    /// Formats the location, for example `argument order, field items, element 3`.
     pub fn place(&self, part: &str) -> String {
         let mut place = name_of(part);
         for step in self.steps.iter().rev() {
@@ -67,7 +69,7 @@ impl<'plan, W> At<'plan, W> {
     }
 }
 
-/// A part of a message in words.
+/// Formats the name of a message part.
 pub(super) fn name_of(part: &str) -> String {
     if part == RESULT {
         "result".to_owned()

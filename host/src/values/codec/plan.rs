@@ -1,9 +1,10 @@
-//! A [`Shape`] made ready for reading: what a decoder would ask again for every element is worked out once.
+//! A [`Shape`] prepared for decoding. Properties that the decoder needs for every element are
+//! precomputed.
 
 use super::Shape;
 use wasmtime::component::Val;
 
-/// What to do for a value of a type.
+/// The encoding and decoding plan for a type.
 #[derive(Debug, Clone)]
 pub(super) enum Plan {
     Bool,
@@ -19,7 +20,7 @@ pub(super) enum Plan {
     F64,
     Char,
     String,
-    /// `list<u8>`, which is what files and pictures are.
+    /// `list<u8>`, the usual type of files and images.
     Bytes,
     List(Box<Element>),
     FixedList(Box<Element>, u32),
@@ -33,14 +34,14 @@ pub(super) enum Plan {
     Flags(Vec<String>),
 }
 
-/// What a list holds.
+/// The plan and minimum size of a list element.
 #[derive(Debug, Clone)]
 pub(super) struct Element {
     pub plan: Plan,
     pub least: Least,
 }
 
-/// What a map holds.
+/// The plans and minimum size of a map entry.
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
     pub key: Plan,
@@ -48,19 +49,19 @@ pub(super) struct Entry {
     pub least: Least,
 }
 
-/// Fields, and the memory that they take in every value, their names included.
+/// A record's fields, and the memory that they use per value, including their names.
 #[derive(Debug, Clone)]
 pub(super) struct Record {
     pub fields: Vec<(String, Plan)>,
     pub memory_bytes: usize,
 }
 
-/// The least that a value of a type can take.
+/// The minimum size of a value of a type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Least {
-    /// Bytes in a message.
+    /// Encoded bytes.
     pub encoded: usize,
-    /// Bytes by the count of `payload::value_bytes`.
+    /// Bytes as counted by `payload::value_bytes`.
     pub counted: usize,
 }
 
@@ -94,7 +95,7 @@ impl Least {
     }
 }
 
-/// What an allocation of `bytes` takes, about: allocators hand out multiples.
+/// Approximates the real size of an allocation, which allocators round up.
 pub(super) const fn allocation(bytes: usize) -> usize {
     bytes.next_multiple_of(16)
 }
@@ -104,7 +105,7 @@ impl Plan {
         plan(shape).0
     }
 
-    /// The type's kind as WIT calls it, for messages.
+    /// Returns the WIT name of the type's kind, for error messages.
     pub fn kind(&self) -> &'static str {
         match self {
             Plan::Bool => "bool",
@@ -134,7 +135,7 @@ impl Plan {
     }
 }
 
-/// The plan for a shape, and the least that its values can take.
+/// Returns the plan for a shape and the minimum size of its values.
 fn plan(shape: &Shape) -> (Plan, Least) {
     match shape {
         Shape::Bool => (Plan::Bool, Least::of(1, 1)),

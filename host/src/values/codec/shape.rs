@@ -1,4 +1,4 @@
-//! A type's structure without the engine's handles: it can be compared, sent and kept.
+//! A type's structure without wasmtime handles, so that it can be compared, sent and stored.
 
 use super::place::name_of;
 use serde::{Deserialize, Serialize};
@@ -6,8 +6,10 @@ use wasmtime::component::types::Type;
 
 /// A type's structure.
 ///
-/// As JSON, so that a client can be told it: `"u8"`, `{"list": "u8"}`, `{"fixed-list": ["u8", 4]}`, `{"map": ["string", "u8"]}`,
-/// `{"record": [["id", "string"]]}`, `{"variant": [["none", null], ["some", "u8"]]}`, `{"enum": ["red"]}`, `{"result": ["u8", null]}`.
+/// Clients receive it as JSON: `"u8"`, `{"list": "u8"}`, `{"fixed-list": ["u8", 4]}`,
+/// `{"map": ["string", "u8"]}`, `{"record": [["id", "string"]]}`,
+/// `{"variant": [["none", null], ["some", "u8"]]}`, `{"enum": ["red"]}`,
+/// `{"result": ["u8", null]}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[allow(missing_docs, reason = "each is called as it is in WIT")]
@@ -28,20 +30,20 @@ pub enum Shape {
     List(Box<Shape>),
     /// `list<t, n>`.
     FixedList(Box<Shape>, u32),
-    /// Key and value.
+    /// The key and value types.
     Map(Box<Shape>, Box<Shape>),
     Record(Vec<(String, Shape)>),
     Tuple(Vec<Shape>),
     Variant(Vec<(String, Option<Shape>)>),
     Enum(Vec<String>),
     Option(Box<Shape>),
-    /// Payload of ok, payload of error.
+    /// The ok and error payload types.
     Result(Option<Box<Shape>>, Option<Box<Shape>>),
     Flags(Vec<String>),
 }
 
 impl Shape {
-    /// The structure of `ty`.
+    /// Returns the structure of `ty`.
     ///
     /// # Errors
     /// See [`NotAValue`].
@@ -52,31 +54,32 @@ impl Shape {
     }
 }
 
-/// Why values of a type cannot be written as bytes.
+/// The reason that a type's values cannot be encoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAValue {
-    /// It contains what means something only inside one instance.
+    /// The type contains a handle, which is valid only within one instance.
     #[error("{place}: {what} means nothing outside its instance; only plain values can be sent")]
     Handle {
-        /// The place in the type, for example `argument request, field body`.
+        /// The location in the type, for example `argument request, field body`.
         place: String,
-        /// What is there, for example `a resource`.
+        /// The kind of handle, for example `a resource`.
         what: &'static str,
     },
-    /// It has more structure than a host wants to keep.
+    /// The type's structure exceeds the host's size limit.
     #[error(
         "{place}: the types of one message have more than {BYTES_MAX} bytes of structure; make them smaller"
     )]
     TooLarge {
-        /// Where the bound was reached.
+        /// The location at which the limit was reached.
         place: String,
     },
 }
 
-/// What the structure of one message may take: its names, and [`NODE_BYTES`] for each type, field and case. A record of a hundred fields
-/// takes 10 kB; but a type that names another twice, ten times over, has a thousand parts, and a component may have such types in every function.
+/// Maximum size of one message's type structure: its names, plus [`NODE_BYTES`] per type, field and
+/// case. A record with 100 fields takes 10 kB. However, ten nested types that each use the previous
+/// one twice expand to 1,000 parts, and a component may use such types in every function.
 const BYTES_MAX: usize = 1 << 20;
-/// About what a part of a type takes in memory besides its name.
+/// Approximate memory per type node, excluding its name.
 const NODE_BYTES: usize = 64;
 
 /// Reads the types of one message.
@@ -91,9 +94,10 @@ impl Default for Reader {
     }
 }
 
-/// What is wrong with a type, and the steps to it, the innermost first. Never on a hot path, so the steps are text.
+/// A type error and the path to it, innermost first. The steps are strings because this is never on
+/// a hot path.
 pub(super) struct Fault {
-    /// A handle, or too much.
+    /// The kind of handle, or `None` if the type is too large.
     handle: Option<&'static str>,
     steps: Vec<String>,
 }
@@ -104,7 +108,7 @@ impl Fault {
         self
     }
 
-    /// The error in a part of a message.
+    /// Converts the fault into an error located in the given message part.
     pub fn in_part(self, part: &str) -> NotAValue {
         self.in_value(&name_of(part))
     }
@@ -121,7 +125,7 @@ impl Fault {
 }
 
 impl Reader {
-    /// The structure of `ty`.
+    /// Returns the structure of `ty`.
     pub fn read(&mut self, ty: &Type) -> Result<Shape, Fault> {
         self.spend(0)?;
         Ok(match ty {

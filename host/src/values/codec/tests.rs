@@ -1,4 +1,4 @@
-//! Types come from the text of a component that contains no code, so nothing is compiled.
+//! The test types come from WAT components without code, so nothing is compiled.
 
 mod bounds;
 mod hashes;
@@ -11,7 +11,7 @@ use wasmtime::component::Component;
 use wasmtime::component::types::{ComponentItem, Type};
 use wasmtime::{Config, Engine};
 
-/// Types that need a name in a component; the tests use them by it.
+/// Types that a component must declare by name. Tests refer to them by these names.
 const NAMED: &str = r#"
     (type $item' (record (field "book-id" string) (field "quantity" u8) (field "note" (option string))))
     (import "item" (type $item (eq $item')))
@@ -26,12 +26,12 @@ const NAMED: &str = r#"
     (import "file" (type $file (sub resource)))
 "#;
 
-/// The function that the text of a component declares as `(func … )`; `SIGNATURE` is what is in the parentheses.
+/// Returns the function type that a component declares as `(func SIGNATURE)`.
 fn function(signature: &str) -> ComponentFunc {
     function_with(NAMED, signature)
 }
 
-/// The same where `types` are the types that have names.
+/// Like `function`, with `types` as the named types.
 fn function_with(types: &str, signature: &str) -> ComponentFunc {
     let text = format!(r#"(component {types} (import "f" (func {signature})))"#);
     let mut config = Config::new();
@@ -50,7 +50,7 @@ fn function_with(types: &str, signature: &str) -> ComponentFunc {
     function
 }
 
-/// A message of one argument that is called `value`.
+/// Returns a message type with one argument named `value`.
 fn message(ty: &str) -> (MessageType, Type) {
     let function = function(&format!(r#"(param "value" {ty})"#));
     let message = MessageType::arguments(&function).expect("plain values");
@@ -58,7 +58,8 @@ fn message(ty: &str) -> (MessageType, Type) {
     (message, ty)
 }
 
-/// Writes a value, given as WAVE, and demands that reading it gives the same, within the limit that a local call would keep and not below.
+/// Encodes a value given as WAVE and checks that it round-trips. Decoding must succeed at exactly
+/// the size that a local call would count, and fail below it.
 #[track_caller]
 fn check(ty: &str, wave: &str, expected: Expect) {
     let (message, ty) = message(ty);

@@ -1,4 +1,5 @@
-//! A type as WIT would write it, with the structure of its types in place of their names, which compiled code does not have.
+//! Formats a type in WIT syntax. Named types are expanded, because compiled code does not retain
+//! their names.
 
 use super::Shape;
 use std::fmt::{self, Display, Formatter};

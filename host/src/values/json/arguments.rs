@@ -1,6 +1,7 @@
-//! The arguments of a function from the text of a JSON array in their order, or of an object by their names.
+//! Parses a function's arguments from a JSON array (by position) or object (by name).
 //!
-//! The text is looked through once before anything is made of it: what is no JSON is refused as that, wherever it is, and nothing was taken for it.
+//! A first pass validates the syntax without building values. Invalid JSON anywhere in the input is
+//! therefore reported as such, before any memory is allocated for values.
 
 use super::JsonError;
 use super::read::Path;
@@ -12,29 +13,31 @@ use serde::de::{
 use std::fmt;
 use wasmtime::component::Val;
 
-/// Why a text has no arguments.
+/// The reason that the arguments cannot be parsed.
 #[derive(Debug)]
 pub enum ArgumentsError {
-    /// It is not JSON.
+    /// The input is not JSON.
     NotJson(serde_json::Error),
-    /// It is JSON, but neither an array nor an object.
+    /// The JSON is neither an array nor an object.
     NoArguments,
-    /// The array has so many elements.
+    /// The array has the wrong number of elements, given here.
     Count(usize),
-    /// The object has a member that is no parameter.
+    /// The object has a member that is not a parameter.
     Unknown(String),
-    /// The object lacks the parameter at this place.
+    /// The object lacks the parameter at this index.
     Missing(usize),
-    /// The argument at this place is of another type.
+    /// The argument at this index has the wrong type.
     Wrong(usize, JsonError),
-    /// All of them take so many bytes, as [`value_bytes`](crate::values::payload::value_bytes) counts.
+    /// The arguments exceed the limit. Holds their size as counted by
+    /// [`value_bytes`](crate::values::payload::value_bytes).
     TooLarge(usize),
 }
 
-/// Reads one argument for each of `parameters`, which may take `bytes_max` bytes together. No text at all stands for no arguments.
+/// Parses one argument per parameter, up to `bytes_max` bytes in total. Empty input means no
+/// arguments.
 ///
 /// # Errors
-/// See [`ArgumentsError`]. What is beyond the limit is counted, not kept.
+/// See [`ArgumentsError`]. Values beyond the limit are counted but not stored.
 pub fn arguments(
     text: &[u8],
     parameters: &[(String, Shape)],
@@ -75,18 +78,18 @@ pub fn arguments(
     let given = read.into_iter().zip(parameters).enumerate();
     let given = given.map(|(place, (value, (_, shape)))| match (value, shape) {
         (Some(value), _) => Ok(value),
-        // As a missing field of a record.
+        // Treated like a missing record field.
         (None, Shape::Option(_)) => Ok(Val::Option(None)),
         (None, _) => Err(ArgumentsError::Missing(place)),
     });
     given.collect()
 }
 
-/// What a text is on the whole.
+/// The top-level structure of the input.
 enum Outline {
-    /// With so many elements.
+    /// An array with this many elements.
     Array(usize),
-    /// With the first member that is no parameter.
+    /// An object, with its first member that is not a parameter.
     Object(Option<String>),
     Scalar,
 }
@@ -101,7 +104,7 @@ impl<'de> DeserializeSeed<'de> for Outlined<'_> {
     }
 }
 
-/// The visits of what has no parts.
+/// Implements the visitor methods for scalars.
 macro_rules! scalars {
     ($value:expr) => {
         fn visit_unit<E: Error>(self) -> Result<Self::Value, E> {
@@ -152,7 +155,7 @@ impl<'de> Visitor<'de> for Outlined<'_> {
     }
 }
 
-/// Any JSON, read as deep as the parser goes and thrown away.
+/// Any JSON value, parsed up to the parser's depth limit and discarded.
 struct Skipped;
 
 impl<'de> Deserialize<'de> for Skipped {
@@ -181,11 +184,11 @@ impl<'de> Visitor<'de> for Skipped {
     }
 }
 
-/// Reads the arguments of a text whose outline is right.
+/// Reads the arguments from input with a valid outline.
 struct Arguments<'a> {
     parameters: &'a [(String, Shape)],
     reading: &'a Reading,
-    /// Of the argument that is being read.
+    /// The index of the argument being read.
     place: usize,
 }
 

@@ -1,9 +1,10 @@
-//! Fields that a type does not have, taken out of JSON that was written when it had them.
+//! Removes obsolete fields from JSON that was written for an older version of a type.
 
 use crate::values::codec::Shape;
 use serde_json::Value;
 
-/// Drops all fields that records of this shape do not have. What does not have the shape otherwise stays, and is refused when it is read.
+/// Drops all record fields that `shape` does not have. Other mismatches are left in place, to be
+/// rejected when the JSON is read.
 pub fn keep_known_fields(json: &mut Value, shape: &Shape) {
     match (shape, json) {
         (Shape::Record(fields), Value::Object(object)) => {

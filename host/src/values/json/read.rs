@@ -1,5 +1,5 @@
-//! JSON to values, by their shape: nothing is kept of the JSON itself, so what it takes is what its values take. Every refusal names the place
-//! and what belongs there.
+//! Converts JSON to values, guided by their shape. The JSON itself is not retained, so only the
+//! values use memory. Every error gives the location and the expected type.
 
 use super::reading::{Place, Reading};
 use crate::values::codec::Shape;
@@ -8,20 +8,20 @@ use serde_json::Value;
 use wasmtime::component::Val;
 use wasmtime::component::types::Type;
 
-/// A JSON value does not have the type it should have.
+/// A JSON value does not match its type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{path}: {message}")]
 pub struct JsonError {
-    /// The place: `$` is the whole, `$.items[0].quantity` a part.
+    /// The location: `$` is the root, and `$.items[0].quantity` is a nested value.
     pub path: String,
-    /// What is wrong there and what was expected.
+    /// The problem and the expected value.
     pub message: String,
 }
 
-/// `json` as a value of type `ty`.
+/// Converts `json` to a value of type `ty`.
 ///
 /// # Errors
-/// The first place where `json` is not of that type.
+/// The first location at which `json` does not match the type.
 pub fn from_json(json: &Value, ty: &Type) -> Result<Val, JsonError> {
     let whole = |message: String| JsonError {
         path: Path::Root.to_string(),
@@ -34,7 +34,7 @@ pub fn from_json(json: &Value, ty: &Type) -> Result<Val, JsonError> {
     read.map_err(|error| reading.wrong().unwrap_or_else(|| whole(error.to_string())))
 }
 
-/// The way from the whole to a part; text only once there is something to say about it.
+/// The path from the root to a nested value. It is formatted only for an error.
 pub(super) enum Path<'a> {
     Root,
     Name(&'a Path<'a>, &'a str),
@@ -46,7 +46,7 @@ impl std::fmt::Display for Path<'_> {
         match self {
             Self::Root => formatter.write_str("$"),
             Self::Name(parent, name) => {
-                // A field of WIT has dashes, and what people type may be anything.
+                // WIT field names contain dashes, and user input may contain anything.
                 let is_plain = name.chars().all(|character| {
                     character.is_ascii_alphanumeric() || matches!(character, '-' | '_')
                 });

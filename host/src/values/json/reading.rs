@@ -1,4 +1,4 @@
-//! One value of a shape, read from whatever speaks JSON to `serde`, with all that is in it.
+//! Recursively reads one value of a given shape from any `serde` JSON deserializer.
 
 use super::JsonError;
 use super::read::Path;
@@ -15,7 +15,7 @@ use wasmtime::component::Val;
 
 const ENTRY_FORM: &str = "[key, value]";
 
-/// What all parts of one reading share: what they take together, and the first thing that was wrong.
+/// State shared across one parse: the total size and the first error.
 pub(super) struct Reading {
     bytes: Cell<usize>,
     bytes_max: usize,
@@ -23,7 +23,8 @@ pub(super) struct Reading {
 }
 
 impl Reading {
-    /// Keeps no more than `bytes_max` bytes of values, as [`value_bytes`] counts them.
+    /// Creates a parse that stores at most `bytes_max` bytes of values, as counted by
+    /// [`value_bytes`].
     pub fn new(bytes_max: usize) -> Self {
         Self {
             bytes: Cell::new(0),
@@ -32,17 +33,17 @@ impl Reading {
         }
     }
 
-    /// What the values take.
+    /// Returns the size of the values so far.
     pub fn bytes(&self) -> usize {
         self.bytes.get()
     }
 
-    /// Whether that is too much: what comes then is only counted.
+    /// Returns whether the limit is exceeded. Further values are then only counted.
     pub fn is_over(&self) -> bool {
         self.bytes() > self.bytes_max
     }
 
-    /// What was wrong. `serde` would not keep the place.
+    /// Takes the first error. It is stored here because `serde` would lose its location.
     pub fn wrong(&self) -> Option<JsonError> {
         self.wrong.borrow_mut().take()
     }
@@ -52,13 +53,13 @@ impl Reading {
     }
 }
 
-/// A value that is to come: what it has to be, and where it is.
+/// The expected shape and location of the next value.
 #[derive(Clone, Copy)]
 pub(super) struct Place<'a> {
     shape: &'a Shape,
     path: &'a Path<'a>,
     reading: &'a Reading,
-    /// How it is written, where the shape does not say that.
+    /// Overrides the description of the expected form that the shape would give.
     form: Option<&'static str>,
 }
 
@@ -95,7 +96,7 @@ impl<'a> Place<'a> {
         self.wrong(format!("expected {form}, found {found}"))
     }
 
-    /// A value that is written without parts.
+    /// Converts a JSON scalar.
     fn whole<E: Error>(&self, found: &Found<'_>) -> Result<Val, E> {
         let value = match (self.shape, found) {
             (Shape::Bool, Found::Bool(value)) => Some(Val::Bool(*value)),
@@ -109,7 +110,7 @@ impl<'a> Place<'a> {
             (Shape::U64, Found::Number(number)) => whole(number).map(Val::U64),
             (Shape::S64, Found::Text(text)) => digits(text).map(Val::S64),
             (Shape::U64, Found::Text(text)) => digits(text).map(Val::U64),
-            // The nearest f32 of a decimal number is what was meant.
+            // Rounding to the nearest f32 is intended.
             (Shape::F32, found) => float(found).map(|value| Val::Float32(value as f32)),
             (Shape::F64, found) => float(found).map(Val::Float64),
             (Shape::Char, Found::Text(text)) => one_character(text).map(Val::Char),
@@ -145,14 +146,15 @@ impl<'a> Place<'a> {
         }
     }
 
-    /// The value of a `list<u8>`.
+    /// Builds a `list<u8>` value.
     fn bytes(&self, bytes: &[u8]) -> Val {
         self.reading.count(8 + bytes.len());
         let kept = if self.reading.is_over() { &[] } else { bytes };
         Val::List(kept.iter().copied().map(Val::U8).collect())
     }
 
-    /// Elements of one shape; no more than `count_max`, what follows them is only counted. Returns how many there were.
+    /// Reads up to `count_max` elements of one shape and only counts the rest. Returns the elements
+    /// and the total count.
     fn items<'de, A: SeqAccess<'de>>(
         &self,
         shape: &Shape,
@@ -258,7 +260,8 @@ impl<'de> Visitor<'de> for Place<'_> {
 
     fn visit_some<D: Deserializer<'de>>(self, json: D) -> Result<Val, D::Error> {
         match self.shape {
-            // What is there is the value itself, except where that could be mistaken for none.
+            // The value is unwrapped, except in a nested option, where it could be mistaken for
+            // `none`.
             Shape::Option(inner) if !matches!(**inner, Shape::Option(_)) => {
                 self.reading.count(1);
                 let value = self.of(inner, self.path).deserialize(json)?;
@@ -287,7 +290,7 @@ impl<'de> Visitor<'de> for Place<'_> {
     fn visit_f64<E: Error>(self, value: f64) -> Result<Val, E> {
         match Number::from_f64(value) {
             Some(number) => self.whole(&Found::Number(number)),
-            // JSON has no such number.
+            // JSON has no non-finite numbers.
             None => self.whole(&Found::Null),
         }
     }
@@ -357,7 +360,7 @@ impl<'de> Visitor<'de> for Place<'_> {
                     _ => None,
                 };
                 let flags = Val::Flags(flags.into_iter().filter_map(flag).collect());
-                // Together they take less than each of them would.
+                // A flag set counts as less than its flags would as separate enum values.
                 self.reading.bytes.set(before);
                 self.reading.count(value_bytes(&flags));
                 Ok(flags)
@@ -371,7 +374,7 @@ impl<'de> Visitor<'de> for Place<'_> {
             Shape::Record(fields) => return self.fields(fields, &mut members),
             Shape::Map(key, value) if **key == Shape::String => {
                 self.reading.count(8);
-                // In the order of their names, and the last of equal ones.
+                // Sort by key. The last duplicate wins.
                 let mut entries = BTreeMap::new();
                 while let Some(name) = members.next_key::<String>()? {
                     self.reading.count(8 + name.len());
@@ -421,7 +424,7 @@ impl<'de> Visitor<'de> for Place<'_> {
             }
             _ => return self.expected(&Found::Object),
         };
-        // One member says what it is; with another one it could be two things.
+        // A single member selects the case. A second one would be ambiguous.
         match members.next_key::<IgnoredAny>()? {
             None => Ok(value),
             Some(_) => self.expected(&Found::Object),
@@ -429,7 +432,7 @@ impl<'de> Visitor<'de> for Place<'_> {
     }
 }
 
-/// A name among those of fields or cases: its place, or the name itself if it is none of them.
+/// Looks up a field or case name. Yields its index, or the name itself if it is unknown.
 pub(super) struct Name<'a, S>(pub &'a [(String, S)]);
 
 impl<'de, S> DeserializeSeed<'de> for Name<'_, S> {
@@ -453,7 +456,7 @@ impl<S> Visitor<'_> for Name<'_, S> {
     }
 }
 
-/// Elements that are left, looked at no further.
+/// Skips and counts the remaining elements.
 fn rest<'de, A: SeqAccess<'de>>(items: &mut A) -> Result<usize, A::Error> {
     let mut count = 0;
     while items.next_element::<IgnoredAny>()?.is_some() {
@@ -462,7 +465,8 @@ fn rest<'de, A: SeqAccess<'de>>(items: &mut A) -> Result<usize, A::Error> {
     Ok(count)
 }
 
-/// A whole number, however it is written: `2`, `2.0` or `2e0`. Beyond 2^53 only digits say which one is meant.
+/// Converts an integer written in any form: `2`, `2.0` or `2e0`. Above 2^53, only the plain digit
+/// form is exact.
 fn whole<T: TryFrom<i128>>(number: &Number) -> Option<T> {
     let value = number.as_i128().or_else(|| {
         let value = number.as_f64()?;
@@ -472,7 +476,7 @@ fn whole<T: TryFrom<i128>>(number: &Number) -> Option<T> {
     T::try_from(value?).ok()
 }
 
-/// The same as text, for those who would lose digits.
+/// Parses an integer from a string, for clients whose JSON numbers would lose digits.
 fn digits<T: TryFrom<i128>>(text: &str) -> Option<T> {
     T::try_from(text.parse().ok()?).ok()
 }

@@ -1,4 +1,4 @@
-//! Types come from the text of a component that contains no code, so nothing is compiled.
+//! The test types come from WAT components without code, so nothing is compiled.
 
 use super::*;
 use crate::values::codec::Shape;
@@ -9,7 +9,7 @@ use wasmtime::component::types::{ComponentItem, Type};
 use wasmtime::component::{Component, Val};
 use wasmtime::{Config, Engine};
 
-/// Types that need a name in a component; `check` uses them by it.
+/// Types that a component must declare by name. `check` refers to them by these names.
 const NAMED: &[(&str, &str)] = &[
     (
         "item",
@@ -23,7 +23,7 @@ const NAMED: &[(&str, &str)] = &[
     ("rights", r#"(flags "read" "write" "run-it")"#),
 ];
 
-/// The type that the text of a component calls `ty`.
+/// Returns the type that `ty` denotes in WAT.
 fn type_of(ty: &str) -> Type {
     let named: String = NAMED
         .iter()
@@ -51,7 +51,8 @@ fn type_of(ty: &str) -> Type {
     function.params().next().expect("a parameter").1
 }
 
-/// Reads JSON, shows it as WAVE, and demands that writing it gives the same JSON again. An error is shown instead.
+/// Parses JSON, checks that it round-trips, and compares its WAVE form, or the error, with
+/// `expected`.
 #[track_caller]
 fn check(ty: &str, json: &str, expected: Expect) {
     let ty = type_of(ty);
@@ -129,7 +130,7 @@ fn whole_numbers_may_be_written_with_a_point_or_an_exponent() {
     assert_eq!(read("s16", "-2e2"), Some(Val::S16(-200)));
     assert_eq!(read("u32", "-0.0"), Some(Val::U32(0)));
     assert_eq!(read("u64", "9007199254740992.0"), Some(Val::U64(1 << 53)));
-    // Which number is meant nobody knows there.
+    // Above 2^53, a float does not identify an integer exactly.
     assert_eq!(read("u64", "9007199254740994.0"), None);
     assert_eq!(read("u8", "256.0"), None);
     assert_eq!(read("s32", "1.5"), None);
@@ -142,7 +143,7 @@ fn bytes_are_numbers_a_text_or_base64() {
     assert_eq!(read(json!([97, 255])), bytes(&[97, 255]));
     assert_eq!(read(json!("aé")), bytes("aé".as_bytes()));
     assert_eq!(read(json!("")), bytes(b""));
-    // A text is never taken for base64.
+    // A plain string is never decoded as base64.
     assert_eq!(read(json!("Yf8=")), bytes(b"Yf8="));
     assert_eq!(read(json!({ "base64": "Yf8=" })), bytes(&[97, 255]));
     assert_eq!(read(json!({ "base64": "" })), bytes(b""));
@@ -263,7 +264,7 @@ fn maps_are_objects_if_their_keys_are_text() {
         let ty = type_of(ty);
         assert_eq!(to_json(&from_json(&json, &ty).expect("read"), &ty), json);
     };
-    // There is no WAVE for maps.
+    // WAVE has no syntax for maps.
     check("(map string u8)", json!({ "a": 1, "b": 2 }));
     check("(map u8 string)", json!([[1, "a"], [2, "b"]]));
     refuse(
@@ -340,7 +341,7 @@ fn options_are_null_or_the_value() {
     check("(option u8)", "null", expect!["none"]);
     check("(option u8)", "1", expect!["some(1)"]);
     check("(option (option u8))", "null", expect!["none"]);
-    // The wrapper keeps these apart from the one above.
+    // The wrapper distinguishes these from the case above.
     check(
         "(option (option u8))",
         r#"{"some": null}"#,

@@ -1,4 +1,4 @@
-//! What is found in JSON and what is expected there, in words.
+//! Descriptions of found and expected JSON values, for error messages.
 
 use super::{INFINITY, NEGATIVE_INFINITY, NOT_A_NUMBER};
 use crate::values::codec::Shape;
@@ -7,10 +7,10 @@ use std::fmt;
 
 const RESULT_FORM: &str = r#"{"ok": …} or {"err": …}"#;
 const WRAPPED_FORM: &str = r#"null or {"some": …}"#;
-/// The name under which bytes are given in base64.
+/// The member name for base64-encoded bytes.
 pub(super) const BASE64: &str = "base64";
 
-/// What was found instead, or is to be made a value of.
+/// A JSON value to convert, or to describe in an error.
 pub(super) enum Found<'a> {
     Null,
     Bool(bool),
@@ -46,7 +46,7 @@ fn one_of<'a>(names: impl Iterator<Item = &'a String>) -> String {
     names.join(" or ")
 }
 
-/// What a value of a shape looks like in JSON.
+/// Describes the JSON form of a shape's values.
 pub(super) fn expectation(shape: &Shape) -> String {
     let whole = |ty: &str| format!("a whole number ({ty})");
     let wide = |ty: &str| format!("a whole number ({ty}), as a number or as text");

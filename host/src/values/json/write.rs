@@ -1,4 +1,5 @@
-//! Values to JSON, by their shape: straight into whatever `serde` writes, or as a tree for those who go on with it.
+//! Converts values to JSON, guided by their shape. Writes directly to a `serde` serializer, or
+//! builds a tree for further processing.
 
 use super::{EXACT_MAX, INFINITY, NEGATIVE_INFINITY, NOT_A_NUMBER};
 use crate::values::codec::Shape;
@@ -8,30 +9,31 @@ use std::collections::BTreeMap;
 use wasmtime::component::Val;
 use wasmtime::component::types::Type;
 
-/// `value`, which is of type `ty`, as JSON.
+/// Converts `value`, which has type `ty`, to JSON.
 #[must_use]
 pub fn to_json(value: &Val, ty: &Type) -> Value {
-    // A component with a function that has resources or streams is refused when it is loaded, so there is nobody who could have sent one.
+    // Components whose functions use resources or streams are rejected at load time, so no such
+    // value can occur.
     let shape = Shape::of(ty).ok();
     let written = shape.map(|shape| serde_json::to_value(Written::new(value, &shape)));
     written.and_then(Result::ok).unwrap_or_default()
 }
 
-/// A value with its shape, to be written.
+/// A serializable value with its shape.
 pub struct Written<'a> {
     value: &'a Val,
     shape: &'a Shape,
 }
 
 impl<'a> Written<'a> {
-    /// `value` has to be of `shape`.
+    /// Pairs `value` with `shape`, which must be its shape.
     #[must_use]
     pub fn new(value: &'a Val, shape: &'a Shape) -> Self {
         Self { value, shape }
     }
 }
 
-/// The engine made value and type from the same declaration.
+/// Wasmtime derives both the value and the type from the same declaration.
 const MATCHES: &str = "a value has the type it was made with";
 
 impl Serialize for Written<'_> {
@@ -48,7 +50,8 @@ impl Serialize for Written<'_> {
             (Val::S64(value), _) => to.serialize_i64(*value),
             (Val::U64(value), _) if *value > EXACT_MAX => to.collect_str(value),
             (Val::U64(value), _) => to.serialize_u64(*value),
-            // An `f32` of 0.1 is 0.10000000149011612 as an `f64`; its own shortest text has only the digits that matter.
+            // An `f32` of 0.1 widens to 0.10000000149011612. Going through its shortest decimal
+            // form keeps only the significant digits.
             (Val::Float32(value), _) => {
                 let shortest = value.to_string().parse().unwrap_or((*value).into());
                 float(shortest, to)
@@ -81,7 +84,7 @@ impl Serialize for Written<'_> {
                     .zip(shapes)
                     .map(|((name, value), (_, shape))| (name, Written::new(value, shape)))
                     .collect();
-                // As in a tree, whose members are in the order of their names.
+                // Sort by name, to match the member order of a JSON tree.
                 fields.sort_unstable_by_key(|(name, _)| *name);
                 to.collect_map(fields)
             }

@@ -6,7 +6,7 @@ fn shape(json: &str) -> Shape {
     serde_json::from_str(json).expect("a shape")
 }
 
-/// All values of a type, as people write them.
+/// Checks all vectors of a type in WAVE syntax.
 #[track_caller]
 fn check(json: &str, expected: Expect) {
     let values = vectors(&shape(json));

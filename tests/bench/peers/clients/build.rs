@@ -1,4 +1,4 @@
-//! Makes Rust of the messages.
+//! Generates Rust code from the protobuf definitions.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=proto");

@@ -1,4 +1,5 @@
-//! A bounded, seeded run of every function of this crate: what cargo-fuzz does for hours, for seconds.
+//! A bounded, seeded run of every fuzz function in this crate. Takes seconds, whereas cargo-fuzz
+//! runs for hours.
 
 mod random;
 mod values;
@@ -10,21 +11,21 @@ use fuzz::message::{TYPE_BYTES, of_input};
 use random::Random;
 use std::path::Path;
 
-/// Multiplies how many inputs each test tries.
+/// Environment variable that multiplies the number of inputs per test.
 const FACTOR: &str = "FUZZ_FACTOR";
-/// Begins another sequence of inputs.
+/// Environment variable that selects a different input sequence.
 const SEED: &str = "FUZZ_SEED";
 
-/// How much of the machine's memory this process may ever have had: what one message may take, several times.
+/// Limit on this process's peak memory: several times the limit for one message.
 const PEAK_MEMORY_KB_MAX: u64 = 400 << 10;
 
-/// What the environment says, or `default`.
+/// Returns the value of an environment variable, or `default`.
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).ok();
     text.map_or(default, |text| text.parse().expect("a whole number"))
 }
 
-/// Calls `try_one` with as many seeded sequences as `count`, and says how many that were.
+/// Calls `try_one` with `count` seeded generators and prints the number of executions.
 fn run(name: &str, count: u64, mut try_one: impl FnMut(&mut Random)) {
     let (count, seed) = (count * setting(FACTOR, 1), setting(SEED, 1));
     println!("{name}: {count} executions, seed {seed}");
@@ -200,7 +201,7 @@ fn whatever_a_file_begins_with_it_is_no_component_unless_it_says_so() {
     });
 }
 
-/// The most memory that this process ever had, where the system says so.
+/// Returns this process's peak memory, if the OS reports it.
 fn peak_memory_kb() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let peak = status

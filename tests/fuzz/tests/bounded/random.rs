@@ -1,9 +1,10 @@
-//! Random numbers that are the same on every machine (SplitMix64), and what they do to bytes.
+//! A portable deterministic random number generator (SplitMix64), and byte mutations.
 
-/// A sequence of random numbers, made by its seed.
+/// A seeded random number generator.
 pub struct Random(u64);
 
-/// Bytes that mean something in the formats that are read here: the ends of ranges, continuations of numbers, quotes and brackets.
+/// Byte sequences that are significant in the fuzzed formats: boundary values, varint
+/// continuations, quotes and brackets.
 const TELLING: [&[u8]; 14] = [
     &[0x00],
     &[0x01],
@@ -22,13 +23,13 @@ const TELLING: [&[u8]; 14] = [
 ];
 
 impl Random {
-    /// The sequence of one execution.
+    /// Creates the generator for one execution.
     pub fn new(seed: u64, execution: u64) -> Self {
         let mut random = Self(seed);
         Self(random.next() ^ execution.wrapping_mul(0xd134_2543_de82_ef95))
     }
 
-    /// Any number.
+    /// Returns the next random number.
     pub fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -37,22 +38,22 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below `count`, which is not 0.
+    /// Returns a number below `count`, which must not be 0.
     pub fn below(&mut self, count: usize) -> usize {
         (self.next() % count as u64) as usize
     }
 
-    /// One of these.
+    /// Returns a random element of `list`.
     pub fn pick<'list, T>(&mut self, list: &'list [T]) -> &'list T {
         &list[self.below(list.len())]
     }
 
-    /// As many as `count`.
+    /// Returns `count` random bytes.
     pub fn bytes(&mut self, count: usize) -> Vec<u8> {
         (0..count).map(|_| self.next() as u8).collect()
     }
 
-    /// Changes bytes in one of the ways in which bytes go wrong.
+    /// Applies one random corruption to `bytes`.
     pub fn mutate(&mut self, bytes: &mut Vec<u8>) {
         let at = self.below(bytes.len() + 1);
         let end = at + self.below(bytes.len() - at + 1);

@@ -4,7 +4,7 @@ use crate::random::Random;
 use bookshop_host::values::codec::{MessageType, Shape};
 use wasmtime::component::Val;
 
-/// Elements of a list, for a type with a few levels of lists to stay small.
+/// Maximum list length, which keeps values with nested lists small.
 const ELEMENTS_MAX: usize = 4;
 
 const TEXTS: [&str; 6] = [
@@ -17,7 +17,7 @@ const TEXTS: [&str; 6] = [
 ];
 const CHARACTERS: [char; 6] = ['\0', 'a', 'õ', '€', '🐛', char::MAX];
 
-/// A value for each part; none if a part has no value, or none that fits into a test.
+/// Returns a value for each part, or `None` if a part is uninhabited or too large for a test.
 pub fn of_message(ty: &MessageType, random: &mut Random) -> Option<Vec<Val>> {
     let parts = ty.parts().iter();
     parts.map(|(_, shape)| value(shape, random)).collect()
@@ -94,7 +94,7 @@ fn value(shape: &Shape, random: &mut Random) -> Option<Val> {
     })
 }
 
-/// Small and large ones alike: every length of a number occurs.
+/// Returns a number of random bit length, so that every encoded length occurs.
 fn number(random: &mut Random) -> u64 {
     let shift = random.below(64);
     let number = random.next() >> shift;
@@ -109,7 +109,8 @@ fn elements(shape: &Shape, count: usize, random: &mut Random) -> Option<Vec<Val>
     (0..count).map(|_| value(shape, random)).collect()
 }
 
-/// A payload if the case has one; the outer none if that has no value.
+/// Returns the case's payload, if it has one. The outer `None` means that no value can be
+/// generated.
 #[allow(
     clippy::option_option,
     reason = "one says that there is no payload, the other that there can be none"

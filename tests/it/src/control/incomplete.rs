@@ -1,4 +1,5 @@
-//! Clusters that lack something: a store, a host, a component or a first revision. What serves stays ready, and `status` says what waits.
+//! Clusters that lack a store, a host, a component or a first revision. Serving hosts stay ready,
+//! and `status` reports what is pending.
 
 use crate::between_cluster::placed;
 use crate::cluster::until;
@@ -37,7 +38,7 @@ fn edit(hosts: &Hosts, change: impl FnOnce(String) -> String) {
     std::fs::write(&hosts.file, change(text)).expect("it can be written");
 }
 
-/// Runs a command at alpha, and returns its exit code and all its output.
+/// Runs a command against alpha, and returns its exit code and all its output.
 async fn command(hosts: &Hosts, arguments: &[&str]) -> (i32, String) {
     let admin = hosts.address("alpha").admin.to_string();
     let (code, stdout, stderr) = run(&[arguments, &["--admin", &admin]].concat()).await;
@@ -71,7 +72,7 @@ async fn a_running_cluster_gets_its_first_store_and_reports_a_file_that_nobody_r
     let (code, said) = command(&hosts, &["store", "set", "carts", "a", "1"]).await;
     assert_eq!(code, 0, "{said}");
 
-    // It imports a service that the file does not have.
+    // This component imports a service that is not in the file.
     edit(&hosts, |text| {
         text + &placed("caller", "fixture-caller", alpha, "")
     });
@@ -113,7 +114,7 @@ async fn without_a_revision_nothing_removes_a_store_unless_the_loss_is_accepted(
 async fn apply_delivers_a_component_that_was_missing_at_the_start() {
     let alpha = &HOSTS[..1];
     let hosts = start(alpha, "\n[service.gone]\nwasm = \"missing.wasm\"\n").await;
-    // The same text in another folder, where the component exists.
+    // The same cluster file in another directory, where the component exists.
     let folder = hosts.file.with_file_name("elsewhere");
     std::fs::create_dir(&folder).expect("it is new");
     std::fs::copy(

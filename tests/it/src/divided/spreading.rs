@@ -1,4 +1,4 @@
-//! The leaders of undivided services spread over the hosts, as those of partitions do.
+//! The leaders of unpartitioned services spread across the hosts, like those of partitions.
 
 use super::{account, booking, ledger};
 use crate::cluster::until;
@@ -7,7 +7,7 @@ use crate::groups_scene::{HOSTS, operate, run};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-/// The last one would move first.
+/// The last service would be the first to move.
 const SERVICES: [&str; 3] = ["one", "two", "wanted"];
 
 async fn leaders(hosts: &Hosts) -> Option<BTreeMap<String, String>> {
@@ -33,7 +33,8 @@ async fn leaders_spread_without_a_failed_call_and_an_operators_choice_stays() {
         })
         .await;
     };
-    // When alpha dies, the other two share three groups, in terms that no operator chose.
+    // When alpha dies, the other two hosts share three groups, in terms that no operator transfer
+    // started.
     for service in SERVICES {
         transfer(&hosts, service, "alpha").await;
     }

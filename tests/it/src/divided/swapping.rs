@@ -1,4 +1,4 @@
-//! A service whose partitions are led by several hosts gets a new version while it is called.
+//! Swaps a service under load while its partitions have leaders on several hosts.
 
 use super::{PARTITIONS, account, booking, ledger};
 use crate::cluster::until;
@@ -40,7 +40,7 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
             .then_some(())
     })
     .await;
-    // An empty custom section makes it another version.
+    // An empty custom section makes this a different version.
     let bytes = std::fs::read(paths::guest("fixture-ledger")).expect("it was built");
     let next = hosts.file.with_file_name("next.wasm");
     std::fs::write(&next, [bytes.as_slice(), &[0, 2, 1, b'x']].concat())
@@ -72,7 +72,7 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
         let log = hosts.log(host);
         assert!(!log.contains("does not wait any longer"), "{log}");
         for number in 0..ACCOUNTS {
-            // The former version answers queries until the leader has migrated the slice.
+            // The previous version serves queries until the leader has migrated the slice.
             let migrations = until("the account is migrated", async || {
                 let balance = call(host, "ledger.balance", json!([account(number)])).await;
                 (balance >= BONUS).then_some(balance / BONUS)

@@ -157,7 +157,7 @@ async fn a_wait_for_a_change_returns_the_old_position_after_a_minute() {
 #[tokio::test]
 async fn a_host_without_address_space_for_its_pool_says_so_and_serves() {
     let (file, addresses) = write_config_with(&["alpha"], KEYS, &neighbour());
-    // 64 GiB, in KiB: enough for a few calls, and not for 128.
+    // 64 GiB, in KiB: enough for a few calls, but not for 128.
     let limited = "ulimit -v 67108864; exec \"$0\" run \"$1\" --host alpha";
     let mut shell = Command::new("sh");
     shell.args(["-c", limited]).arg(paths::program()).arg(&file);

@@ -1,4 +1,4 @@
-//! Three hosts, one of which has a wrong clock and leads.
+//! Three hosts whose leader has a wrong clock.
 
 use super::replicated_bounds;
 use crate::cluster::until;
@@ -12,7 +12,7 @@ fn now_ms() -> u64 {
     now.expect("it is after 1970").as_millis() as u64
 }
 
-/// Makes gamma lead both groups, and checks their time through the hosts that are `up`.
+/// Makes gamma the leader of both groups, and checks their time through the hosts that are `up`.
 async fn check_with_gamma_leading(hosts: &Hosts, up: &[&str]) {
     let admin = hosts.address("gamma").admin.to_string();
     for group in ["bounds", "carts"] {
@@ -64,7 +64,7 @@ async fn a_leader_with_a_wrong_clock_does_not_move_the_time_of_its_groups() {
     .await;
     operate(&hosts, "gamma", &["store", "set", "carts", "ann", "1"]).await;
     check_with_gamma_leading(&hosts, &HOSTS).await;
-    // Gamma starts anew, and only one other clock can contradict it.
+    // Gamma restarts, and only one other clock can contradict it.
     hosts.kill("beta").await;
     hosts.kill("gamma").await;
     hosts.launch_with("gamma", &["--clock-ahead", "2h"]);

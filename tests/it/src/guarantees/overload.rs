@@ -1,4 +1,5 @@
-//! More calls than a service can take: which are refused, and what the refusal says of their effect.
+//! More calls than a service can handle: which are refused, and whether the error reports that they
+//! may have been executed.
 
 use super::replicated_bounds;
 use crate::durable_hosts::{Hosts, KEYS};
@@ -78,7 +79,7 @@ async fn the_call_after_4096_that_wait_for_a_leader_is_refused() {
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     let mut calls = JoinSet::new();
-    // One connection carries 1,024 calls at most.
+    // One connection carries at most 1,024 calls.
     for count in [1_000, 1_000, 1_000, 1_000, 97] {
         let client = Client::connect(hosts.address("alpha").api, &hosts.os).await;
         let client = client.expect("the host listens");

@@ -1,4 +1,4 @@
-//! Outgoing requests of guests keep to their grants when connections are reused and when a proxy is set.
+//! Grants still apply to guests' outgoing requests when connections are reused or a proxy is set.
 
 use crate::cluster::{Cluster, write_config};
 use crate::hostile_host::assert_parts;

@@ -1,4 +1,4 @@
-//! Empty disks, stale cluster files and data of earlier versions, in clusters without `control`.
+//! Empty disks, stale cluster files and data from earlier versions, in clusters without `control`.
 
 use super::operator::{Layout, Operator, on, until};
 use crate::groups_scene::{HOSTS, run};
@@ -109,7 +109,7 @@ async fn a_group_of_an_earlier_version_gets_one_identity_on_all_hosts() {
             .expect("it has room");
         log.sync().expect("it is written");
     }
-    // Gamma misses the migration, and must be taken for the same group afterwards.
+    // Gamma misses the migration, and must still be recognized as part of the same group.
     operator.launch("alpha", &layout);
     operator.launch("beta", &layout);
     operator.write("alpha", "carts", "kept").await;

@@ -1,4 +1,4 @@
-//! An operator's view of three hosts: the cluster files that were written, the commands, and what the hosts then answer.
+//! An operator's view of three hosts: cluster files, commands, and the hosts' responses.
 
 use crate::cluster::{self, PATIENCE};
 use crate::divided::booking;
@@ -21,9 +21,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Section {
     pub hosts: Vec<&'static str>,
-    /// Of the ledger only.
+    /// Partition count. Only applies to the ledger.
     pub partitions: usize,
-    /// Of the ledger's component.
+    /// Version of the ledger's component.
     pub version: u8,
 }
 
@@ -38,7 +38,7 @@ pub fn on(hosts: &[&'static str]) -> Section {
     }
 }
 
-/// The groups of a section.
+/// Returns the groups of a section.
 pub fn groups(name: &str, section: &Section) -> Vec<String> {
     match name {
         LEDGER => (1..=section.partitions)
@@ -55,7 +55,7 @@ pub struct Operator {
 }
 
 impl Operator {
-    /// Prepares hosts that keep the cluster's own state, or not. None of them runs yet.
+    /// Prepares hosts with or without the control service, but does not start them.
     pub fn prepare(has_control: bool) -> Self {
         let hosts = Hosts::prepare(&HOSTS, &format!("{KEYS}control = {has_control}\n"), "");
         let head = std::fs::read_to_string(&hosts.file).expect("it was written");
@@ -77,7 +77,7 @@ impl Operator {
         self.until_complete(layout).await;
     }
 
-    /// Starts a host with a cluster file of its own.
+    /// Starts a host with its own cluster file.
     pub fn launch(&mut self, host: &'static str, layout: &Layout) {
         self.hosts.file = self.file(layout, "");
         self.hosts.launch(host);
@@ -103,7 +103,7 @@ impl Operator {
         file
     }
 
-    /// A version of the ledger: the same code with another custom section.
+    /// Returns a version of the ledger: the same code with a different custom section.
     pub fn component(&self, version: u8) -> PathBuf {
         let file = self.path(&format!("ledger-{version}.wasm"));
         if !file.exists() {
@@ -118,7 +118,7 @@ impl Operator {
         self.hosts.file.with_file_name(name)
     }
 
-    /// The hosts that run.
+    /// Returns the running hosts.
     pub fn up(&self) -> Vec<&'static str> {
         HOSTS
             .into_iter()
@@ -132,14 +132,14 @@ impl Operator {
         std::fs::remove_dir_all(self.hosts.folder(host)).expect("the host had a directory");
     }
 
-    /// Runs a command against the first host that runs. Returns the exit code and the output.
+    /// Runs a command against the first running host. Returns the exit code and the output.
     pub async fn command(&self, words: &[&str]) -> (i32, String) {
         let admin = self.hosts.address(self.up()[0]).admin.to_string();
         let (code, stdout, stderr) = run(&[words, &["--admin", &admin]].concat()).await;
         (code, stdout + &stderr)
     }
 
-    /// Runs a command that puts a revision in force, and waits until all hosts that are up run it.
+    /// Runs a command that activates a revision, and waits until all hosts that are up run it.
     pub async fn roll_out(&self, words: &[&str]) -> (i32, String) {
         let waiting = if self.up() == HOSTS {
             "--wait=170s"
@@ -166,7 +166,7 @@ impl Operator {
         said
     }
 
-    /// A successful answer of a host's admin interface.
+    /// Sends a request to a host's admin interface. Returns `None` unless it succeeds.
     pub async fn admin(&self, host: &str, path: &str, body: Option<&Value>) -> Option<Value> {
         let address = self.hosts.address(host).admin;
         let answer = client::request(&self.hosts.os, address, path, body, PATIENCE).await;
@@ -252,7 +252,7 @@ impl Operator {
         .await;
     }
 
-    /// All keys, as a host reads them.
+    /// Reads all keys through a host.
     pub async fn keys(&self, host: &str, name: &str) -> BTreeSet<String> {
         until(&format!("{host} reads {name}"), async || {
             if name == LEDGER {
@@ -293,7 +293,7 @@ impl Operator {
         }
     }
 
-    /// The founding of each group that has started on a host.
+    /// Returns the founding of each group that has started on a host.
     pub async fn foundings(&self, host: &str) -> BTreeMap<String, String> {
         let status = until(&format!("{host} answers"), async || {
             self.hosts.status(host).await
@@ -318,7 +318,7 @@ impl Operator {
         .await;
     }
 
-    /// Waits until exactly one host says that it leads `group`, and returns that host.
+    /// Waits until exactly one host reports that it leads `group`, and returns that host.
     pub async fn until_one_leader(&self, group: &str) -> &'static str {
         until(&format!("{group} has one leader"), async || {
             let mut leaders = Vec::new();
@@ -334,7 +334,8 @@ impl Operator {
     }
 }
 
-/// Like [`cluster::until`], but it looks less often: many clusters run at once, and each look is a request.
+/// Like [`cluster::until`], but polls less often: many clusters run concurrently, and each poll is
+/// a request.
 pub async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
     cluster::until(what, async || {
         let found = look().await;

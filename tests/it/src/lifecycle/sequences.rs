@@ -1,7 +1,8 @@
 //! Seeded sequences of operator actions on real hosts, checked against a model after every action.
 //!
-//! The model demands one founding and one leader per group, every acknowledged write, and no key or replica of anything that was removed.
-//! `BOOKSHOP_SEQUENCE_SEEDS=17..18` repeats a seed. A seed fixes the actions; the timing varies.
+//! The model demands one founding and one leader per group, every acknowledged write, and no key or
+//! replica of anything that was removed. `BOOKSHOP_SEQUENCE_SEEDS=17..18` repeats a seed. A seed
+//! fixes the actions; the timing varies.
 
 use super::operator::{LEDGER, Layout, Operator, groups, on, until};
 use crate::cluster::is_everything_tried;
@@ -18,16 +19,16 @@ mod actions;
 const NAMES: [&str; 3] = ["carts", "users", LEDGER];
 const ACTIONS: usize = 8;
 const PARTITIONS_MAX: usize = 4;
-/// Seeds that run at once. They mostly wait for restarts and elections.
+/// Number of seeds that run concurrently. They mostly wait for restarts and elections.
 const WORKERS: usize = 6;
 
-/// What the model knows of a store or of the ledger.
+/// The model's view of a store or of the ledger.
 #[derive(Debug, Clone, Default)]
 struct Contents {
     acknowledged: BTreeSet<String>,
-    /// Writes without an answer. They may take effect or not.
+    /// Unacknowledged writes, which may or may not have taken effect.
     unanswered: BTreeSet<String>,
-    /// Whether it needs the host that is down to be founded, or to finish a move.
+    /// Whether founding it, or finishing a move, needs the host that is down.
     is_suspended: bool,
 }
 
@@ -43,7 +44,7 @@ struct Sequence {
     operator: Operator,
     layout: Layout,
     contents: BTreeMap<&'static str, Contents>,
-    /// Every layout so far: the stale files.
+    /// Every layout so far, for use as stale cluster files.
     history: Vec<Layout>,
     backup: Option<Backup>,
     down: Option<&'static str>,
@@ -136,7 +137,7 @@ impl Sequence {
         among[self.random.below(among.len() as u64) as usize].clone()
     }
 
-    /// One host or all three: the number of replicas is odd.
+    /// Picks one host or all three, because the number of replicas must be odd.
     fn some_hosts(&mut self) -> Vec<&'static str> {
         let one = vec![self.pick(&HOSTS)];
         self.pick(&[one, HOSTS.to_vec()])
@@ -156,7 +157,7 @@ impl Sequence {
         self.down.is_some_and(|host| hosts.contains(&host))
     }
 
-    /// The stores and services that must serve now.
+    /// Returns the stores and services that must be available now.
     fn available(&self) -> Vec<&'static str> {
         let serves = |name: &&str| {
             let hosts = &self.layout[name].hosts;

@@ -1,4 +1,4 @@
-//! An HTTP/1.1 server on loopback whose answers the test scripts. It stands in for registries, proxies and collectors.
+//! A scripted HTTP/1.1 server on loopback. It stands in for registries, proxies and collectors.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// A request that the server received.
 #[derive(Debug, Clone)]
 pub struct Asked {
-    /// Counts the server's connections from 0.
+    /// Index of the connection, starting at 0.
     pub connection: usize,
     pub method: String,
     pub path: String,
@@ -17,7 +17,7 @@ pub struct Asked {
 }
 
 impl Asked {
-    /// Empty if the request does not have it.
+    /// Returns a header's value, or an empty string if the request lacks it.
     pub fn header(&self, name: &str) -> &str {
         let mut headers = self.headers.iter();
         let found = headers.find(|(key, _)| key.eq_ignore_ascii_case(name));
@@ -25,19 +25,20 @@ impl Asked {
     }
 }
 
-/// A status, header lines that end in CRLF, and a body. Status [`HANG_UP`] and [`ENDLESS`] are special.
+/// A status, header lines that end in CRLF, and a body. Status [`HANG_UP`] and [`ENDLESS`] are
+/// special.
 pub type Answer = (u16, String, Vec<u8>);
 /// Closes the connection without a response.
 pub const HANG_UP: u16 = 0;
 /// Sends status 200 and a body that never ends.
 pub const ENDLESS: u16 = 1;
 
-/// An answer with nothing but a status.
+/// Returns a response with only a status.
 pub fn status(status: u16) -> Answer {
     (status, String::new(), Vec::new())
 }
 
-/// See the module. It ends with the runtime of its test.
+/// The scripted server. It stops with its test's runtime.
 pub struct Server {
     pub address: SocketAddr,
     asked: Arc<Mutex<Vec<Asked>>>,
@@ -64,7 +65,7 @@ impl Server {
         Self { address, asked }
     }
 
-    /// All requests so far.
+    /// Returns all requests so far.
     pub fn asked(&self) -> Vec<Asked> {
         self.asked.lock().expect("nobody panicked").clone()
     }

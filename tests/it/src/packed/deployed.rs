@@ -1,4 +1,5 @@
-//! A host as systemd and Kubernetes start it: with a socket that it did not open, and with a port for probes and metrics.
+//! A host as systemd and Kubernetes start it: with socket activation, and with a separate port for
+//! probes and metrics.
 
 use crate::admin_door::get;
 use crate::cluster::{free_ports, until, write_config_with};
@@ -10,7 +11,7 @@ use std::os::fd::OwnedFd;
 use std::path::Path;
 use tokio::process::Command;
 
-/// Runs the host `alpha` with `socket` as a service manager passes it.
+/// Builds a command that runs the host `alpha` and passes `socket` the way a service manager does.
 fn activated(file: &Path, socket: TcpListener) -> Command {
     let script = r#"LISTEN_PID=$$ LISTEN_FDS=1 exec "$0" run "$1" --host alpha 3<&0 </dev/null"#;
     let mut shell = Command::new("sh");

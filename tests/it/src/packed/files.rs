@@ -1,4 +1,4 @@
-//! What of a service's `files` gets into a packed application, and what never does.
+//! Which of a service's `files` are included in a packed application, and which never are.
 
 use super::{folder, pack};
 use crate::cluster::{Cluster, until, write_config_with};

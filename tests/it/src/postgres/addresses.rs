@@ -1,4 +1,5 @@
-//! What an address can say: several servers, failover, logins and TLS; and what `check` makes of it.
+//! Database address features (multiple servers, failover, authentication and TLS), and how `check`
+//! validates them.
 
 use super::{assert_says, on_both_routes, query, start, uses, value};
 use crate::cluster::{Cluster, free_ports, write_config};
@@ -9,7 +10,8 @@ use serde_json::json;
 use std::path::Path;
 use tokio::process::Command;
 
-/// The section of a service whose databases `db0`, `db1` and so on have these addresses, with grants for `ports`.
+/// Returns the section of a service whose databases `db0`, `db1` and so on have these addresses,
+/// with grants for `ports`.
 fn with_addresses(server: &Postgres, addresses: &[&str], ports: &[u16]) -> String {
     let entry = |(index, address)| format!("db{index} = {{ file = {:?} }}", server.file(address));
     let entries: Vec<String> = addresses.iter().copied().enumerate().map(entry).collect();
@@ -22,7 +24,8 @@ fn with_addresses(server: &Postgres, addresses: &[&str], ports: &[u16]) -> Strin
     service("sql", &guest("fixture-postgres"), &more)
 }
 
-/// Runs `statement` at each address, and expects an answer that contains the text beside it. Returns the service's log.
+/// Runs `statement` against each address, and asserts that the result contains the paired string.
+/// Returns the service's log.
 async fn assert_answers(
     server: &Postgres,
     ports: &[u16],
@@ -205,7 +208,7 @@ async fn certificates_are_verified_as_libpq_does() {
             "req -new -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout {name}.key -subj /CN={subject}"
         )
     };
-    // The second authority has the name of the first, and another key.
+    // The second CA has the same name as the first, but a different key.
     for (name, subject) in [
         ("root", "root"),
         ("impostor", "root"),

@@ -1,4 +1,4 @@
-//! No call sees the session of another, and each error tells the truth about what took effect.
+//! No call sees another call's session state, and each error reports accurately what took effect.
 
 use super::{assert_says, on_both_routes, query, start, value};
 use crate::handlers::join_all;
@@ -7,7 +7,7 @@ use serde_json::json;
 
 const ONE_CONNECTION: &str = "limits = { postgres-connections = 1 }\n";
 
-/// Runs statements in one transaction, which ends as `end` says.
+/// Runs statements in one transaction. `end` selects how the transaction ends.
 async fn transact(host: &TestHost, statements: &[&str], end: &str) -> String {
     let steps: Vec<String> = statements
         .iter()

@@ -1,4 +1,4 @@
-//! What real registries answer and real login files contain, beyond the plain case.
+//! Less common responses of real registries, and formats of real login files.
 
 use super::{LOGIN, Registry, bytes};
 use crate::cluster::{Cluster, write_config};
@@ -11,7 +11,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// A registry that has the greeter as `team/greeter:1`, and its pinned reference.
+/// Starts a registry with the greeter as `team/greeter:1`, and returns it with the pinned
+/// reference.
 async fn with_greeter() -> (Registry, String) {
     let registry = Registry::start().await;
     let file = paths::guest("greeter").display().to_string();
@@ -141,7 +142,7 @@ async fn a_redirect_to_another_server_carries_no_token() {
     let store = Server::start(move |_| (200, String::new(), wasm.clone())).await;
     let location = format!("location: http://{}/blob\r\n", store.address);
     registry.intercept(move |asked| {
-        // Longer than the smallest blobs.
+        // A redirect body that is longer than the smallest blobs.
         let page = "<html>moved</html>".repeat(1 << 16).into();
         asked
             .path

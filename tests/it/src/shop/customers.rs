@@ -1,4 +1,4 @@
-//! What others can do to a customer who has an account, and what a customer behind a proxy gets.
+//! Protection of a customer's account and orders from other users, and behaviour behind a proxy.
 
 use super::shipped::{form, place, register, rejected_order, send};
 use super::started;
@@ -41,7 +41,7 @@ async fn others_reach_neither_the_orders_nor_the_account_of_a_customer() {
             .status,
         200
     );
-    // The executor of this cluster cancels nothing, but it is asked.
+    // The request reaches the executor, which in this cluster cancels nothing.
     let cancelled = send(shop, &format!("POST /orders/{id}/cancel"), &ann, None).await;
     assert_eq!(cancelled.status, 409, "{cancelled:?}");
 

@@ -1,4 +1,5 @@
-//! The shop with storage limits that a few orders fill: every order is charged once, and what is charged is shipped.
+//! The shop with storage limits that a few orders fill: every order is charged once, and what is
+//! charged is shipped.
 
 use super::shipped::{place, ready, register, rejected_order, sections, send, start};
 use crate::between_cluster::command;
@@ -8,7 +9,7 @@ use crate::groups_scene::run;
 use crate::processes::good_order;
 use serde_json::{Value, json};
 
-/// More than `payment` and `fulfilment` have room for.
+/// More orders than `payment` and `fulfilment` can store.
 const ORDERS: u64 = 24;
 
 async fn totals(hosts: &Hosts) -> Option<Value> {
@@ -39,7 +40,7 @@ async fn a_full_shop_charges_once_and_ships_what_it_has_charged() {
     let admin = hosts.address("alpha").admin.to_string();
     let ann = register(shop, "ann", "correct horse").await;
 
-    // Workers die with orders that are charged and not shipped.
+    // Kill the workers while they hold orders that are charged but not shipped.
     command(&["stop", "fulfilment", "--admin", &admin]).await;
     let (key, order) = ("Idempotency-Key: first\r\n", good_order());
     let mut ids = vec![place(shop, key, &order).await];
@@ -63,7 +64,8 @@ async fn a_full_shop_charges_once_and_ships_what_it_has_charged() {
         .await;
     }
 
-    // One customer's rejected orders push finished ones out, but not the one with a key.
+    // One customer's rejected orders evict finished orders, but not the one with an idempotency
+    // key.
     for _ in 0..120 {
         place(shop, &ann, &rejected_order()).await;
     }

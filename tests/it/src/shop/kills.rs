@@ -11,7 +11,8 @@ async fn no_checkout_fails_on_a_surviving_host_while_others_are_killed() {
     let mut hosts = start("", &sections(&[])).await;
     let shop = hosts.address("alpha").http;
     let (answered, is_over, failed) = (Cell::new(0), Cell::new(false), RefCell::new(Vec::new()));
-    // With a key the host repeats calls too; without one only the orchestrator does.
+    // With an idempotency key, the host also retries calls. Without one, only the orchestrator
+    // does.
     let customer = async |name: &str, has_keys: bool| {
         while !is_over.get() {
             let key = format!("Idempotency-Key: {name}-{}\r\n", answered.get());

@@ -10,7 +10,8 @@ use tokio::net::TcpStream;
 
 pub const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
 
-/// The services of `config/cluster.toml`, with time for a busy machine. `storage` has other limits for some of them.
+/// Returns the services of `config/cluster.toml`, with time limits for a busy machine. `storage`
+/// overrides the storage limits of some services.
 pub fn sections(storage: &[(&str, &str)]) -> String {
     let file = paths::repository().join("config/cluster.toml");
     let text = std::fs::read_to_string(file).expect("the file is shipped");
@@ -74,13 +75,13 @@ pub async fn ready(hosts: &Hosts) {
     }
 }
 
-/// The answer to an HTTP request.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     pub status: u16,
     /// Status line and headers, in lowercase.
     pub head: String,
-    /// Null unless it is JSON.
+    /// The JSON body, or null if the body is not JSON.
     pub body: Value,
 }
 
@@ -88,7 +89,7 @@ pub struct Answer {
 pub async fn send(to: SocketAddr, request: &str, headers: &str, body: Option<&Value>) -> Answer {
     let body = body.map(Value::to_string).unwrap_or_default();
     let length = body.len();
-    // HTTP/1.0 has no chunks to decode.
+    // HTTP/1.0 avoids chunked encoding.
     let request = format!(
         "{request} HTTP/1.0\r\nHost: {to}\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
     );
@@ -109,7 +110,7 @@ pub async fn send(to: SocketAddr, request: &str, headers: &str, body: Option<&Va
     }
 }
 
-/// Registers a customer, and returns the header that proves the session.
+/// Registers a customer, and returns the session's authorization header.
 pub async fn register(shop: SocketAddr, name: &str, password: &str) -> String {
     let answer = send(shop, "POST /users", "", Some(&form(name, password))).await;
     let token = answer.body["token"].as_str();
@@ -117,19 +118,19 @@ pub async fn register(shop: SocketAddr, name: &str, password: &str) -> String {
     format!("Authorization: Bearer {token}\r\n")
 }
 
-/// What a customer types to register or log in.
+/// Returns the form for registering or logging in.
 pub fn form(name: &str, password: &str) -> Value {
     serde_json::json!({ "name": name, "contact": format!("{name}@example.com"), "password": password })
 }
 
-/// Checks an order out, and returns its identity.
+/// Checks out an order and returns its ID.
 pub async fn place(shop: SocketAddr, headers: &str, order: &Value) -> String {
     let answer = send(shop, "POST /checkout", headers, Some(order)).await;
     let id = answer.body["orderId"].as_str();
     id.unwrap_or_else(|| panic!("{answer:?}")).to_owned()
 }
 
-/// An order that is rejected.
+/// Returns an order that the shop rejects.
 pub fn rejected_order() -> Value {
     let mut order = crate::processes::good_order();
     order["termsAccepted"] = false.into();

@@ -1,4 +1,4 @@
-//! Stores under repeated requests, failing handlers, outages and operators' commands.
+//! Stores under retried requests, failing handlers, outages and operator commands.
 
 use super::{ask, counting, done, leader};
 use crate::cluster::{is_everything_tried, until};
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-/// Posts with further header lines.
+/// Sends a POST with extra header lines.
 async fn post(at: SocketAddr, path: &str, headers: &str) -> Reply {
     let mut stream = TcpStream::connect(at).await.expect("the host listens");
     let request = format!("POST {path} HTTP/1.0\r\nHost: test\r\n{headers}\r\n\r\n");
@@ -90,7 +90,7 @@ async fn no_read_returns_a_value_that_expired_during_an_outage() {
 #[tokio::test]
 async fn what_a_handler_did_stays_when_it_traps() {
     let host = TestHost::start(&counting(1, "")).await;
-    // It sets the key 00000, and traps because it does not find 00001.
+    // The handler sets the key 00000, then traps because 00001 is missing.
     let failed = ask(host.host.http, "fill", "", b"1").await;
     assert_eq!(failed.map(|(status, _)| status), Some(500));
     assert_eq!(done(host.host.http, "get", "00000", b"").await, "0");
@@ -173,7 +173,7 @@ async fn a_repeated_call_repeats_only_operations_that_differ() {
     host.stop().await;
 }
 
-/// It takes all cores for seconds, and would disturb the elections of other tests.
+/// Saturates all cores for seconds, which would disturb the elections of other tests.
 #[tokio::test]
 async fn many_writers_of_large_values_cost_no_election() {
     if !is_everything_tried() {

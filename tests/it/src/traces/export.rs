@@ -1,4 +1,4 @@
-//! A host that the environment alone points at a collector.
+//! A host whose collector is configured only through environment variables.
 
 use super::TRACE;
 use crate::cluster::{Cluster, write_config};

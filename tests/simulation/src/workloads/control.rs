@@ -1,4 +1,5 @@
-//! The cluster's own state: hosts apply files, take turns with them and say what came of it; somebody who is no host tries to, too.
+//! Workload for the cluster's control state. Hosts apply files, take turns switching to them and
+//! report the outcome. A caller that is not a host tries the same.
 
 use super::control_files::File;
 use super::control_model::{Caller, ControlModel};
@@ -9,38 +10,40 @@ use serde_json::{Value, json};
 const SERVICE: &str = "control";
 const INTERFACE: &str = "bookshop:control/registry";
 
-/// How a host is called, and somebody else.
+/// Caller names of a host and of a non-host.
 const HOST: &str = "control:host";
 const STRANGER: &str = "orders";
 
-/// The client that is no host.
+/// Index of the client that is not a host.
 const STRANGERS_NUMBER: usize = 3;
 
-/// Calls of a mood: 10 to so many more.
+/// A mood lasts 10 calls plus up to this many more.
 const MOOD_CALLS: u64 = 20;
 
-/// Times in a run that everybody falls silent, at most.
+/// Maximum number of periods per run in which all clients are idle.
 const SILENCES_MAX: u32 = 2;
 
-/// How often each client then has nothing to do: it is asked every 25 ms, so for 100 s to 160 s. Turns that nobody gives back run out in that time, or not.
+/// Length of an idle period, in polls. Each client is polled every 25 ms, so a period lasts 100 s
+/// to 160 s. An unreleased turn may or may not expire in that time.
 const SILENT_MIN: u64 = 4_000;
 const SILENT_MORE: u64 = 2_400;
 
-/// What most calls are for. There are more revisions than are kept only if many are applied, and turns come to anything only if few are.
+/// The dominant kind of call. Old revisions are only evicted if many are applied, and turns only
+/// complete if few are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Mood {
     Applying,
     TakingUp,
 }
 
-/// What a client believes.
+/// A client's view of the state.
 #[derive(Debug, Clone, Copy, Default)]
 struct Belief {
-    /// The revision in force.
+    /// The active revision.
     revision: u64,
-    /// The revision that it has the turn for.
+    /// The revision for which the client holds the turn.
     turn: Option<u64>,
-    /// How often it has nothing to do.
+    /// Remaining polls for which the client is idle.
     silent: u64,
 }
 
@@ -57,7 +60,7 @@ pub struct Control {
 }
 
 impl Control {
-    /// Nothing has happened.
+    /// Creates the workload in its initial state.
     pub fn new(clients: usize) -> Self {
         Self {
             model: ControlModel::default(),
@@ -83,7 +86,7 @@ impl Control {
         };
     }
 
-    /// Now and then everybody is silent, while somebody has the turn.
+    /// Occasionally makes all clients idle while a host holds the turn.
     fn falls_silent(&mut self, random: &mut Random) {
         if self.mood == Mood::TakingUp
             && self.silences < SILENCES_MAX
@@ -98,7 +101,8 @@ impl Control {
         }
     }
 
-    /// A revision that a client takes for the one in force: mostly that is it, otherwise what it heard of last, or any.
+    /// Picks the revision that a client assumes is active: usually the right one, otherwise the
+    /// last one it saw or a random one.
     fn revision(&self, client: usize, random: &mut Random) -> u64 {
         match random.below(100) {
             0..80 => self.model.revision(),
@@ -113,7 +117,7 @@ impl Control {
                 self.next_file += 1;
                 self.next_file
             }
-            // Once more what was perhaps just applied, or any before it.
+            // Repeat the file that may just have been applied, or any earlier one.
             75..88 => self.next_file,
             _ => random.below(self.next_file + 1),
         };
@@ -124,7 +128,8 @@ impl Control {
         file.arguments(self.revision(client, random))
     }
 
-    /// A file that a host applies, since what is in force is worse: a part of all that are applied.
+    /// Returns an `apply` call or, some of the time, a `withdraw` call that replaces a worse
+    /// revision.
     fn put_in_force(&mut self, client: usize, random: &mut Random) -> (&'static str, Value) {
         let mut arguments = self.apply(client, random);
         if !random.chance(200) {
@@ -142,7 +147,7 @@ impl Control {
         ("withdraw", arguments)
     }
 
-    /// The name by which a client speaks of itself, or now and then of somebody else.
+    /// Returns the client's own host name, or occasionally another client's.
     fn host(&self, client: usize, random: &mut Random) -> String {
         let number = match random.below(100) {
             0..96 => client,
@@ -167,7 +172,7 @@ impl Control {
             0..40 => json!("running"),
             40..75 => json!("ready"),
             75..97 => json!({ "failed": format!("{host} has no room") }),
-            // Cut off in the middle of a character.
+            // The registry truncates this in the middle of a character.
             _ => json!({ "failed": format!("!{}", "é".repeat(600)) }),
         };
         json!([host, revision, outcome])
@@ -189,7 +194,8 @@ impl Control {
     }
 }
 
-/// What a command should return, with the words of the component where there have to be some.
+/// Copies the component's `invalid` message into the expected result. The message only has to be
+/// non-empty.
 fn with_words(mut expected: Value, actual: &Value) -> Value {
     let words = &actual["err"]["invalid"];
     if let Some(expected) = expected.pointer_mut("/err/invalid")

@@ -1,16 +1,17 @@
-//! Cluster files that clients of the registry apply: it reads none of them, so a number in a few words is one.
+//! Cluster files for clients of the registry to apply. The registry does not parse them, so a
+//! number in a comment is enough.
 
 use bookshop_host::simulation::Random;
 use serde_json::{Value, json};
 
-/// Of so many files one is longer than what is kept beside its key.
+/// One file in this many is too large to be stored inline with its key.
 const LONG_EVERY: u64 = 7;
 const LONG_BYTES: usize = 3_000;
 
-/// Services, of which each file has some.
+/// Each file has a subset of these services.
 const SERVICES: [&str; 4] = ["orders", "database", "order-queue", "suggestions"];
 
-/// A file with the code that it names, in any order.
+/// A cluster file and its components, in any order.
 pub struct File {
     config: String,
     components: Vec<Value>,
@@ -22,7 +23,7 @@ fn component(service: &str, digest: String) -> Value {
     json!({ "service": service, "digest": digest, "bytes": 1_000 + service.len(), "canary": null })
 }
 
-/// The same with another component that gets a share of the calls.
+/// Adds a canary to a component.
 fn with_canary(mut component: Value, number: u64) -> Value {
     component["canary"] = json!({
         "digest": format!("{:064x}", number + 1),
@@ -35,9 +36,10 @@ fn with_canary(mut component: Value, number: u64) -> Value {
 }
 
 impl File {
-    /// The file of a number, which is always the same one, applied by `by`.
+    /// Creates the file with this number, applied by `by`. The same number always gives the same
+    /// file.
     pub fn new(number: u64, by: String, random: &mut Random) -> Self {
-        // Two files in a row may differ in their code alone.
+        // Two consecutive files may differ only in their components.
         let mut config = format!("# {}\n", number / 2);
         if (number / 2).is_multiple_of(LONG_EVERY) {
             config.push_str(&"#".repeat(LONG_BYTES));
@@ -61,7 +63,7 @@ impl File {
         }
     }
 
-    /// The same file with something that is never accepted.
+    /// Makes the file invalid in a random way.
     pub fn spoiled(mut self, random: &mut Random) -> Self {
         let digest = "0".repeat(64);
         match random.below(9) {
@@ -85,7 +87,7 @@ impl File {
         self
     }
 
-    /// The arguments of `apply`.
+    /// Returns the arguments of `apply`.
     pub fn arguments(&self, base: u64) -> Value {
         json!([base, self.config, self.components, self.by, self.summary])
     }

@@ -1,10 +1,11 @@
-//! What `bookshop:control/registry` promises of cluster files: all that were ever applied, and which part of that is still shown.
+//! Model of the cluster files in `bookshop:control/registry`: all files ever applied, and which of
+//! them are still visible.
 
 use super::control_turns_model::TurnsModel;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// As the interface says.
+/// Limits from the interface's documentation.
 const ENTRIES_MAX: usize = 50;
 const FILES_MAX: usize = 16;
 const CONFIG_BYTES_MAX: usize = 256 << 10;
@@ -18,25 +19,27 @@ const DIGEST_DIGITS: usize = 64;
 #[derive(Debug, Clone, PartialEq)]
 struct Revision {
     config: String,
-    /// By their services.
+    /// Keyed by service.
     components: BTreeMap<String, Value>,
     by: String,
     summary: String,
     at_ms: u64,
-    /// What it withdrew, or null.
+    /// The withdrawal that this revision made, or null.
     withdrawal: Value,
 }
 
-/// The registry.
+/// The model of the registry.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct ControlModel {
-    /// The first has revision 1. None is ever taken out: what is forgotten is left out of answers.
+    /// The first element is revision 1. The model never removes one, and omits evicted revisions
+    /// from results instead.
     revisions: Vec<Revision>,
     turns: TurnsModel,
 }
 
 impl ControlModel {
-    /// A command of a caller takes effect, and should return this. An `invalid` has no words here: those are for people.
+    /// Applies a command and returns the expected result. An `invalid` error has an empty message
+    /// here, because the message is only for humans.
     pub fn command(
         &mut self,
         function: &str,
@@ -73,7 +76,7 @@ impl ControlModel {
         })
     }
 
-    /// What a query should return at this time.
+    /// Returns the expected result of a query at `now_ms`.
     pub fn query(&self, function: &str, arguments: &Value, now_ms: u64) -> Result<Value, String> {
         let number = arguments[0].as_u64().unwrap_or_default();
         Ok(match function {
@@ -91,12 +94,12 @@ impl ControlModel {
         })
     }
 
-    /// The revision in force; 0 if there is none.
+    /// Returns the active revision, or 0 if there is none.
     pub fn revision(&self) -> u64 {
         self.revisions.len() as u64
     }
 
-    /// Whether somebody was given the turn and has not given it back.
+    /// Returns whether a host was granted the turn and has not released it.
     pub fn is_taking_up(&self) -> bool {
         self.turns.is_out()
     }
@@ -139,7 +142,7 @@ impl ControlModel {
         Ok(self.revision())
     }
 
-    /// The newest revisions, with their numbers, the newest first.
+    /// Returns the newest revisions with their numbers, newest first.
     fn newest(&self, most: usize) -> impl Iterator<Item = (usize, &Revision)> {
         let numbered = self.revisions.iter().enumerate();
         let numbered = numbered.map(|(place, revision)| (place + 1, revision));
@@ -185,12 +188,12 @@ impl ControlModel {
     }
 }
 
-/// Who calls, as far as that matters.
+/// The caller, as far as the registry distinguishes callers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Caller {
     /// A host.
     Host,
-    /// Somebody else, of this name.
+    /// Any other caller, with its name.
     Other(&'static str),
 }
 
@@ -213,7 +216,7 @@ fn is_well_formed(component: &Value) -> bool {
         && (component["canary"].is_null() || grows(&component["canary"]))
 }
 
-/// Whether the shares of a canary grow.
+/// Returns whether a canary's shares are strictly increasing.
 fn grows(canary: &Value) -> bool {
     let then = canary["then"].as_array().into_iter().flatten();
     let shares = std::iter::once(&canary["percent"]).chain(then);

@@ -1,25 +1,27 @@
-//! What `bookshop:control/registry` promises of hosts: which of them has the turn, and what each last said.
+//! Model of the hosts in `bookshop:control/registry`: which host holds the turn, and each host's
+//! last report.
 
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// As the interface says. It remembers 256 hosts, too, which are more than a simulation has.
+/// Limits from the interface's documentation. Its limit of 256 hosts is not modelled, because
+/// simulations have fewer.
 const TURN_MS: u64 = 120_000;
 const HOST_BYTES: std::ops::RangeInclusive<usize> = 1..=63;
 const REASON_BYTES_MAX: usize = 1 << 10;
 
-/// What a host said last.
+/// A host's last report.
 #[derive(Debug, Clone, PartialEq)]
 struct Standing {
     revision: u64,
-    /// Why it could not run that; none if it does, or is about to.
+    /// Why the host could not run the revision. `None` if it runs it or is about to.
     failure: Option<String>,
-    /// Whether it is about to.
+    /// Whether the host is about to run the revision.
     is_ready: bool,
     at_ms: u64,
 }
 
-/// Who was given the turn. It is one host's, so nothing else can be known of a second one.
+/// The holder of the turn. Only one host can hold it at a time.
 #[derive(Debug, Clone, PartialEq)]
 struct Turn {
     host: String,
@@ -41,7 +43,7 @@ impl Turn {
 }
 
 impl TurnsModel {
-    /// A host asks for the turn; `current` is the revision in force.
+    /// Applies a host's request for the turn. `current` is the active revision.
     pub fn take(
         &mut self,
         host: &str,
@@ -72,7 +74,7 @@ impl TurnsModel {
         Ok(())
     }
 
-    /// A host says what came of a revision; whether that is noted.
+    /// Applies a host's report on a revision. Returns whether it was recorded.
     pub fn report(&mut self, host: &str, revision: u64, outcome: &Value, now_ms: u64) -> bool {
         if !HOST_BYTES.contains(&host.len()) {
             return false;
@@ -88,7 +90,7 @@ impl TurnsModel {
         true
     }
 
-    /// What hosts said last.
+    /// Returns each host's last report.
     pub fn standings(&self) -> Value {
         let standing = |(host, standing): (&String, &Standing)| {
             let outcome = match &standing.failure {
@@ -106,7 +108,7 @@ impl TurnsModel {
         self.standings.iter().map(standing).collect()
     }
 
-    /// Who has the turn.
+    /// Returns the current holder of the turn.
     pub fn current(&self, now_ms: u64) -> Value {
         self.held(now_ms).map_or(Value::Null, |turn| {
             json!({
@@ -118,7 +120,7 @@ impl TurnsModel {
         })
     }
 
-    /// Whether somebody was given the turn and has not given it back.
+    /// Returns whether a host was granted the turn and has not released it.
     pub fn is_out(&self) -> bool {
         self.turn.is_some()
     }
@@ -128,7 +130,7 @@ impl TurnsModel {
     }
 }
 
-/// The longest beginning of a reason that is kept, of whole characters.
+/// Truncates a reason to the stored length, at a character boundary.
 fn cut(reason: &str) -> String {
     let mut kept = String::new();
     for character in reason.chars() {

@@ -1,4 +1,5 @@
-//! Two services that count: when they are called, when a timer goes off, and when the other one sends them a message. Also while others take their place.
+//! Two services that increment counters on calls, on timers and on each other's messages,
+//! optionally while they are being upgraded.
 
 use super::{choose, same};
 use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
@@ -8,16 +9,16 @@ use std::collections::BTreeMap;
 const SERVICES: [&str; 2] = ["counter", "keeper"];
 const INTERFACE: &str = "fixture:hostile/keeper";
 
-/// Keys that are counted, of each service.
+/// Number of counter keys per service.
 const KEYS: u64 = 6;
 
-/// What one of them has.
+/// The state of one service.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Counts {
     counts: BTreeMap<String, u64>,
-    /// Timers that are set, and when they go off.
+    /// Pending timers and their due times.
     timers: BTreeMap<String, u64>,
-    /// Messages that it sent, by their keys, of which the other one got none yet.
+    /// Number of sent messages per key that the other service has not yet received.
     sent: BTreeMap<String, u64>,
 }
 
@@ -31,7 +32,7 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// With other versions that take the place of both.
+    /// Creates the workload with upgrades of both services.
     pub fn upgraded() -> Self {
         Self {
             is_upgraded: true,
@@ -191,7 +192,7 @@ impl Workload for Counter {
                 )
             }
             (None, Some(key), _) => counts.timer(key, committed.time_ms),
-            // It has no handler for answers.
+            // The service has no reply handler.
             (None, None, Some(_)) => Ok(()),
             (None, None, None) => Err("an entry was made of nothing".into()),
         }

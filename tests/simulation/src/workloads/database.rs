@@ -1,6 +1,8 @@
-//! Clients write and read a few keys, alone and in transactions. Each answer is that of the model at its place in the order of commands.
+//! Clients read and write a few keys, individually and in transactions. Each result must match the
+//! model at its position in the command order.
 //!
-//! Some keys are only used alone, and what clients hear of those is also checked without any knowledge of that order: it has to be linearizable.
+//! Some keys are only used in single-key calls. Their client-observed history is also checked for
+//! linearizability, without using the command order.
 
 use super::database_model::DatabaseModel;
 use super::{choose, request, same};
@@ -12,27 +14,31 @@ use std::collections::BTreeMap;
 const SERVICE: &str = "database";
 const INTERFACE: &str = "bookshop:shop/database";
 
-/// Keys that are used. Few, so that clients meet.
+/// Number of keys. Small, so that clients contend.
 const KEYS: u64 = 12;
-/// Keys that are used alone. Fewer still: an order is hard to find if many calls of one key are under way.
+/// Number of keys for single-key calls. Even smaller: the linearizability search is slow with many
+/// concurrent calls on one key.
 const REGISTERS: u64 = 3;
-/// Of a thousand calls, so many overwrite large values, where that is done; how many values each, and how long they are. In one run a hundred times of what is kept.
+/// For the overwriting workload: the per-mille share of calls that overwrite large values, the
+/// values per call, and their size. One run writes about a hundred times the stored size.
 const OVERWRITES: u32 = 700;
 const OVERWRITTEN: u64 = 12;
 const OVERWRITTEN_BYTES: usize = 3_000;
 
-/// Of a thousand seeds, so many load further keys, and of a thousand calls so many do that, until all are there.
+/// Per-mille share of seeds that load extra keys, and of calls that load them until all exist.
 const LOADING: u32 = 500;
 const LOADS: u32 = 300;
-/// Of the number of such keys the logarithm, at most; and what all of them may take, about.
+/// Upper bound on the base-2 logarithm of the number of loaded keys, and their approximate total
+/// size.
 const LOADED_DOUBLINGS: u64 = 11;
 const LOADED_BYTES: u64 = 60_000;
-/// What their values take in some seed.
+/// Value sizes, one of which each seed uses.
 const LOADED_VALUES: [u64; 4] = [0, 3, 40, 900];
-/// What one call may load, about: the logs of simulated hosts take no long entries.
+/// Approximate limit for one `load` call. The logs of simulated hosts do not accept large entries.
 const LOAD_BYTES: u64 = 8_000;
 
-/// Keys that nobody else uses, so that states are of all sizes: nearly nothing, many tiny keys, or a few large values.
+/// Loads otherwise unused keys, so that states vary in size: almost empty, many tiny keys, or a few
+/// large values.
 struct Loading {
     next: u64,
     keys: u64,
@@ -40,7 +46,7 @@ struct Loading {
 }
 
 impl Loading {
-    /// Of a seed.
+    /// Draws the parameters for one seed.
     fn draw(random: &mut Random) -> Self {
         let value_bytes = choose(random, &LOADED_VALUES).copied().unwrap_or(0);
         let keys = 1 << random.below(LOADED_DOUBLINGS);
@@ -52,7 +58,7 @@ impl Loading {
         }
     }
 
-    /// The next pairs; none if all are there, or some are left for later.
+    /// Returns the next pairs to load, or `None` if all are loaded or the rest is deferred.
     fn next(&mut self, random: &mut Random) -> Option<Value> {
         if self.next >= self.keys || !random.chance(LOADS) {
             return None;
@@ -75,7 +81,7 @@ pub struct Database {
     model: DatabaseModel,
     next_key: u64,
     registers: Registers,
-    /// What clients do with such keys.
+    /// Each client's in-flight call on a register key.
     begun: BTreeMap<usize, Begun>,
     is_overwriting: bool,
 }
@@ -89,7 +95,7 @@ fn key(random: &mut Random) -> String {
 
 fn value(random: &mut Random) -> Value {
     if random.chance(15) {
-        // Longer than what is kept beside its key.
+        // Too large to be stored inline with its key.
         let byte = random.below(256);
         return json!(vec![byte; 1_100]);
     }
@@ -101,7 +107,7 @@ fn value(random: &mut Random) -> Value {
 }
 
 impl Database {
-    /// One that mostly overwrites a few large values, beside a service that nobody calls.
+    /// Creates a workload that mostly overwrites a few large values, next to an idle service.
     pub fn overwriting() -> Self {
         Self {
             is_overwriting: true,
@@ -118,7 +124,7 @@ impl Database {
         json!([[], operations, []])
     }
 
-    /// A call of a key that is used alone.
+    /// Returns a single-key call on a register key.
     fn register(&self, random: &mut Random) -> (&'static str, Value) {
         let key = format!("register/{}", random.below(REGISTERS));
         match random.below(100) {
@@ -134,7 +140,7 @@ impl Database {
         }
     }
 
-    /// A revision that a client may believe in.
+    /// Picks a revision that a client might expect.
     fn revision(&self, random: &mut Random, key: &str) -> Option<u64> {
         if random.chance(700) {
             return self.model.revision_of(key);
@@ -263,7 +269,8 @@ impl Workload for Database {
             match heard {
                 Heard::Result(result) => self.registers.end(&begun, result),
                 Heard::Error(_) if request.key.is_none() => self.registers.forget(&begun),
-                // It took effect so long ago that its answer is forgotten, or may take effect at any time.
+                // The call may take effect at any time, or took effect so long ago that its stored
+                // result has expired.
                 Heard::Error(_) | Heard::Nothing => {}
             }
         }

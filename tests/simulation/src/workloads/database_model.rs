@@ -1,4 +1,4 @@
-//! What `bookshop:shop/database` promises, in a map.
+//! A map-based model of `bookshop:shop/database`.
 
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -14,16 +14,16 @@ struct Stored {
     version: u64,
 }
 
-/// The database.
+/// The model of the database.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct DatabaseModel {
     keys: BTreeMap<String, Stored>,
     revision: u64,
-    /// What each revision changed, the oldest first: whether a key was deleted.
+    /// The keys that each revision changed, oldest first. `true` marks a deletion.
     changes: VecDeque<BTreeMap<String, bool>>,
 }
 
-/// What a call is about to do.
+/// The uncommitted changes of a call.
 struct Draft {
     now: BTreeMap<String, Stored>,
     touched: BTreeSet<String>,
@@ -123,7 +123,7 @@ impl Draft {
             });
         };
         self.set(key, &json!(sum.to_le_bytes()));
-        // Beyond that numbers are texts, since not all readers of JSON have them exactly.
+        // Larger numbers are strings, because not all JSON parsers represent them exactly.
         Ok(json!({ "added": if sum > 1 << 53 { json!(sum.to_string()) } else { json!(sum) } }))
     }
 }
@@ -137,7 +137,7 @@ impl DatabaseModel {
         }
     }
 
-    /// Takes over what a call did, and returns the revision afterwards.
+    /// Commits a call's changes and returns the resulting revision.
     fn commit(&mut self, draft: Draft) -> u64 {
         let changed = draft.touched.into_iter().filter_map(|key| {
             let is_there = draft.now.contains_key(&key);
@@ -158,12 +158,12 @@ impl DatabaseModel {
         self.revision
     }
 
-    /// The first revision whose changes are known.
+    /// Returns the oldest revision whose changes are retained.
     fn first(&self) -> u64 {
         self.revision + 1 - self.changes.len() as u64
     }
 
-    /// A command takes effect, and should return this.
+    /// Applies a command and returns the expected result.
     pub fn command(&mut self, function: &str, arguments: &Value) -> Result<Value, String> {
         let key = text(&arguments[0]);
         let mut draft = self.draft();
@@ -231,7 +231,7 @@ impl DatabaseModel {
         Ok(json!({ "held": held, "results": results, "revision": self.commit(draft) }))
     }
 
-    /// What a query should return.
+    /// Returns the expected result of a query.
     pub fn query(&self, function: &str, arguments: &Value) -> Result<Value, String> {
         Ok(match function {
             "get" => {
@@ -324,18 +324,18 @@ impl DatabaseModel {
         json!({ "ok": { "changes": changes, "upto": upto, "revision": self.revision } })
     }
 
-    /// The revision of the database.
+    /// Returns the database's revision.
     pub fn revision(&self) -> u64 {
         self.revision
     }
 
-    /// Whether any key begins so.
+    /// Returns whether any key starts with `prefix`.
     pub fn has_below(&self, prefix: &str) -> bool {
         let mut keys = self.keys.range(prefix.to_owned()..);
         keys.next().is_some_and(|(key, _)| key.starts_with(prefix))
     }
 
-    /// The revision of a key.
+    /// Returns a key's revision.
     pub fn revision_of(&self, key: &str) -> Option<u64> {
         self.keys.get(key).map(|stored| stored.revision)
     }

@@ -1,5 +1,5 @@
-//! One client plays the demonstration of the first day again and again, with one seed, on nodes that are the simulated service. Whatever happens to the
-//! hosts, it has to tell the same story each time.
+//! One client repeatedly runs the first-day demo with a fixed seed, using the simulated service as
+//! its nodes. The demo's output must be the same every time, whatever happens to the hosts.
 
 use super::same;
 use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
@@ -10,19 +10,20 @@ use serde_json::{Value, json};
 const SERVICE: &str = "nodes";
 const INTERFACE: &str = "bookshop:day1/nodes";
 
-/// What [`SEED_7`] was played with.
+/// The parameters that produced [`SEED_7`].
 const NODES: u32 = 3;
 const SEED: u64 = 7;
 
-/// The client that plays. Two would have the same nodes.
+/// The client that runs the demo. A second one would share its nodes.
 const PLAYER: usize = 0;
 
 /// The workload.
 pub struct Day1 {
     steps: Steps,
-    /// What the last call returned; none before the first.
+    /// The result of the last call, or `None` before the first.
     returned: Option<Value>,
-    /// The call after that. None once one has failed: it may still be on its way, and would change what a later demonstration finds.
+    /// The next call. `None` after a failed call, which may still be in flight and would affect a
+    /// later demo.
     call: Option<(&'static str, Value)>,
     next_key: u64,
 }
@@ -41,7 +42,8 @@ impl Default for Day1 {
 }
 
 impl Day1 {
-    /// The next call, of another demonstration if this one is over and told what it should. Time need not pass between them.
+    /// Returns the next call. If the demo has finished, checks its output and starts another. Waits
+    /// between calls are skipped.
     fn steps_to_call(&mut self) -> Result<(&'static str, Value), String> {
         loop {
             match self.steps.next(self.returned.take()) {
@@ -64,11 +66,11 @@ impl Workload for Day1 {
     }
 
     fn next(&mut self, client: usize, _random: &mut Random) -> Option<Request> {
-        // Others look, and so does the player when it has to stop.
+        // The other clients only query, as does the player once it has to stop.
         let looks = || ("status", json!([]));
         let call = self.call.clone().filter(|_| client == PLAYER);
         let (function, arguments) = call.unwrap_or_else(looks);
-        // Without a key an answer that is lost would end the play.
+        // Without an idempotency key, a lost response would end the demo.
         self.next_key += 1;
         Some(Request {
             service: SERVICE.to_owned(),

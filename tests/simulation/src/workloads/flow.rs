@@ -1,7 +1,9 @@
-//! The whole way of an order: customers order and cancel, workers carry out what the queue has, and any of them may die between any two calls.
+//! The whole order flow: customers order and cancel, workers execute queued orders, and any of them
+//! may die between any two calls.
 //!
-//! Workers are the shipped coordinator, `order-execution`, driven from here; `orders`, `order-queue`, `database`, `payment` and `fulfilment` are the simulated
-//! services; inventory's own code makes its calls of the database from here, too.
+//! The workers are the shipped coordinator, `order-execution`, driven by this module. `orders`,
+//! `order-queue`, `database`, `payment` and `fulfilment` are simulated services. This module also
+//! makes inventory's calls to the database.
 
 mod ledger;
 mod limits;
@@ -25,51 +27,53 @@ use std::collections::BTreeMap;
 use stock::StockCall;
 use worker::{Turn, Worker};
 
-/// Books that there are few of, and how many.
+/// Books with little stock, and their number of copies.
 const SCARCE: [(&str, &str, u64); 3] = [
     ("emma", "Emma", 9),
     ("dracula", "Dracula", 4),
     ("ulysses", "Ulysses", 12),
 ];
 
-/// Of a thousand steps of a worker, so many are its last, and so many are followed by a pause, which may be longer than a lease.
+/// Per-mille share of worker steps that end in a crash, and that are followed by a pause. A pause
+/// may outlast a lease.
 const CRASHES: u32 = 15;
 const PAUSES: u32 = 15;
 const PAUSE_MS: u64 = 2_500;
-/// The longest time that an order takes, and how many of a thousand fail.
+/// Maximum processing time of an order, and the per-mille share of orders that fail.
 const WORK_MS: u64 = 400;
 const WORK_FAILS: u32 = 100;
-/// How long it takes, on the mean, until a client that has nothing to do is asked again.
+/// Mean interval at which an idle client is polled.
 const ASKED_EVERY_MS: u64 = 25;
-/// Orders that the queue has room for, less those that may be on their way, as in `shop.toml`.
+/// The queue's capacity from `shop.toml`, minus the orders that may be in flight.
 const OPEN_MAX: u64 = 30;
 
-/// What a client is doing.
+/// A client's current activity.
 enum Activity {
     Nothing,
-    /// It gives some books few copies.
+    /// Sets the stock of the scarce books.
     Stocks,
-    /// It hands in a decision.
+    /// Submits a decision.
     Orders,
-    /// It asks for a lease.
+    /// Requests a lease.
     Leases,
-    /// It looks for records that nobody cares for.
+    /// Scans for abandoned execution records.
     Looks,
-    /// It carries out an order, or clears up.
+    /// Executes an order, or cleans up after one.
     Works(Box<Worker>),
-    /// It does not want an order any more.
+    /// Cancels an order.
     Cancels(Order, Cancellation, Option<Call>),
-    /// A call of inventory that nobody waits for any more.
+    /// Continues an inventory call that its caller has abandoned.
     Haunts(StockCall),
 }
 
 struct Client {
     activity: Activity,
-    /// Until then it does nothing.
+    /// The client is idle until this time.
     waits_until_ms: u64,
-    /// Records that it has found.
+    /// Execution records that the client has found.
     found: Vec<(String, Entry)>,
-    /// What time it is for it: what services said last, and what has passed since, as far as it knows.
+    /// The client's clock: the latest time that a service reported, plus the time that the client
+    /// has waited since.
     now_ms: u64,
 }
 
@@ -77,15 +81,15 @@ struct Client {
 pub struct Flow {
     mutant: Option<Mutant>,
     clients: Vec<Client>,
-    /// Calls of inventory that nobody waits for.
+    /// Inventory calls that their callers have abandoned.
     lost: Vec<StockCall>,
-    /// The latest time that a service told.
+    /// The latest time that a service reported.
     now_ms: u64,
-    /// Calls until nothing new begins: the rest is for what has begun.
+    /// Calls left until no new work starts. The remaining calls finish the work in progress.
     calls_until_end: u64,
-    /// None as long as nobody has given the scarce books their numbers; then whether that is done.
+    /// `None` until a client starts stocking the scarce books, then whether that has finished.
     has_stock: Option<bool>,
-    /// `limits.storage` where it is not that of the configuration.
+    /// Overrides of the configured `limits.storage`.
     limits: BTreeMap<&'static str, u64>,
     next_order: u64,
     next_key: u64,
@@ -95,7 +99,7 @@ pub struct Flow {
 }
 
 impl Flow {
-    /// Nothing has happened.
+    /// Creates the workload in its initial state.
     pub fn new(clients: usize, calls: u64, mutant: Option<Mutant>) -> Self {
         let client = |_| Client {
             activity: Activity::Nothing,
@@ -141,7 +145,7 @@ impl Flow {
         self.clients.iter().all(is_idle) && !self.is_open()
     }
 
-    /// Whether there is something to do but for new orders.
+    /// Returns whether any work remains, not counting new orders.
     fn is_open(&self) -> bool {
         let is_queued = |order: &Order| self.queue.had(&order.id);
         !self.lost.is_empty()
@@ -150,7 +154,7 @@ impl Flow {
             || self.database.has_below(KEY_PREFIX)
     }
 
-    /// A client that does nothing begins something.
+    /// Starts a new activity for an idle client.
     fn begin(&mut self, client: usize, random: &mut Random) -> Option<Request> {
         if self.has_stock == Some(false) {
             return None;
@@ -204,14 +208,14 @@ impl Flow {
         }
     }
 
-    /// A client goes on with what it does.
+    /// Continues a client's current activity.
     fn go_on(&mut self, client: usize, random: &mut Random) -> Option<Request> {
         let now_ms = self.clock(client);
         let (service, function, arguments) = match &mut self.clients[client].activity {
             Activity::Works(worker) => match worker.next(now_ms, random, &mut self.lost) {
                 Turn::Calls(call) => call,
                 Turn::Waits(time_ms) => {
-                    // At least one, so that it is seen that it waited.
+                    // Wait at least 1 ms, so that the wait is detected.
                     self.clients[client].waits_until_ms = now_ms + time_ms.max(1);
                     return None;
                 }
@@ -233,7 +237,7 @@ impl Flow {
                 stock::Turn::Asks((function, arguments)) => ("database", function, arguments),
                 stock::Turn::Done(_) => return self.rest(client),
             },
-            // These are one call each, whose answer was heard.
+            // These activities are a single call, which has completed.
             Activity::Nothing
             | Activity::Stocks
             | Activity::Orders
@@ -250,7 +254,8 @@ impl Flow {
         None
     }
 
-    /// A call; with a key, and so with an answer, if it must have one, and two of three others.
+    /// Builds a call. It has an idempotency key, and so gets a response, if `must` is set, and
+    /// otherwise two times in three.
     fn request(
         &mut self,
         service: &str,
@@ -271,14 +276,14 @@ impl Flow {
         self.calls_until_end == 0
     }
 
-    /// What time it is for a client.
+    /// Returns a client's current time.
     fn clock(&mut self, client: usize) -> u64 {
         let state = &mut self.clients[client];
         state.now_ms = state.now_ms.max(self.now_ms);
         state.now_ms
     }
 
-    /// A worker dies, or takes a long breath. What it had asked inventory for goes on.
+    /// Randomly crashes or pauses a worker. Its pending inventory call continues.
     fn suffer(&mut self, client: usize, random: &mut Random) {
         let state = &mut self.clients[client];
         if random.chance(CRASHES) {
@@ -327,7 +332,7 @@ impl Flow {
     }
 }
 
-/// A call that changes nothing.
+/// Returns a call that changes nothing.
 fn request_of_nothing(random: &mut Random, next_key: &mut u64) -> Request {
     request(random, "order-queue", "depth", json!([]), next_key)
 }
@@ -362,7 +367,7 @@ impl Workload for Flow {
             return request;
         }
         self.clients[client].now_ms += ASKED_EVERY_MS;
-        // The rest of the calls has to be made for the faults to end.
+        // The faults only end once the remaining calls have been made.
         let is_over = self.is_finishing() && self.is_finished();
         is_over.then(|| request_of_nothing(random, &mut self.next_key))
     }
@@ -393,12 +398,12 @@ impl Workload for Flow {
                 state.found = entries.filter_map(found).collect();
             }
             Activity::Stocks => {
-                // It has a key, so it is done whatever is heard.
+                // The call has an idempotency key, so it took effect whatever the outcome.
                 self.has_stock = Some(true);
                 state.activity = Activity::Nothing;
             }
             Activity::Orders => state.activity = Activity::Nothing,
-            // It died while it waited.
+            // The worker died while waiting.
             Activity::Nothing => {}
         }
         Ok(())
@@ -445,13 +450,14 @@ impl Workload for Flow {
 
     fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
         self.now_ms = self.now_ms.max(looked.time_ms);
-        // What single answers have to be is for the workloads of the services themselves.
+        // Each service's own workload checks individual results.
         Ok(())
     }
 
     fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
         self.ledger.check_charges(look)?;
-        // With many faults the calls may have been too few; what was checked with each entry counts all the same.
+        // With many faults, there may have been too few calls to finish. The per-entry checks still
+        // apply.
         if !self.is_finished() {
             return Ok(());
         }

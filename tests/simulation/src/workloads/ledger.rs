@@ -1,4 +1,5 @@
-//! A divided service that gets more partitions while it books, closes accounts, sets timers and sends messages. The model knows of no partitions.
+//! A partitioned service that gains partitions while it books, closes accounts, sets timers and
+//! sends messages. The model is unaware of partitions.
 
 use super::{choose, request, same};
 use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
@@ -7,16 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const SERVICE: &str = "ledger";
 const INTERFACE: &str = "fixture:partitions/ledger";
-/// Few, so that calls meet the slice that is moving.
+/// Number of accounts. Small, so that calls hit the slice that is moving.
 const ACCOUNTS: u64 = 16;
 
 #[derive(Default)]
 struct Account {
     balance: u64,
     timer_due_ms: Option<u64>,
-    /// Messages to it that have not arrived.
+    /// Messages to this account that have not arrived.
     incoming: u64,
-    /// Messages of its own whose answers were not handled.
+    /// Messages from this account whose replies have not been handled.
     unanswered: u64,
     time_ms: u64,
 }
@@ -29,7 +30,7 @@ pub struct Ledger {
     used_keys: BTreeSet<String>,
 }
 
-/// The account that a call is for.
+/// Returns the account that a call is for.
 fn named(arguments: &Value) -> &str {
     let first = &arguments[0];
     first
@@ -106,7 +107,7 @@ impl Workload for Ledger {
             ("book-later", json!([name, random.below(1_500)])),
             ("pass-on", json!([name, other])),
         ];
-        // Here only commands migrate a slice, and no query reads it before.
+        // In a simulation only commands migrate a slice, so no query may read it before then.
         if self.accounts.get(&name).is_some_and(|it| it.time_ms > 0) {
             calls.extend([("balance", json!([name])), ("close", json!([name]))]);
         }

@@ -1,4 +1,5 @@
-//! What clients do, and models of what the services promise: written from their interfaces, and knowing nothing of how they work.
+//! Client workloads, and models of the services' guarantees. The models are based only on the
+//! interfaces, not on the implementations.
 
 mod control;
 mod control_files;
@@ -26,37 +27,38 @@ use serde_json::Value;
 /// The workloads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
-    /// Orders come into the queue, and workers carry them out or not.
+    /// Orders are enqueued, and workers may or may not execute them.
     Queue,
     /// Keys and values.
     Database,
-    /// The same, and a few large values that are overwritten again and again, beside a queue that nobody uses.
+    /// Like `database`, plus a few large values that are overwritten repeatedly, next to an idle
+    /// queue.
     Overwrites,
-    /// Decisions are recorded, and approved orders go on to the queue, where nobody takes them.
+    /// Decisions are recorded, and approved orders are enqueued but never dequeued.
     Orders,
-    /// The same, with workers.
+    /// Like `orders`, with workers.
     Shop,
-    /// Orders are carried out, from the decision to the parcel, or cancelled.
+    /// Orders are executed from decision to shipment, or cancelled.
     Flow,
-    /// The same, with a deliberate bug of the coordinator.
+    /// Like `flow`, with a deliberate coordinator bug.
     #[value(skip)]
     Mistaken(Mutant),
     /// Two counters with timers and messages.
     Counter,
-    /// The cluster's own state: files, and hosts that take turns with them.
+    /// The cluster's control state: cluster files, and hosts that take turns switching to them.
     Control,
     /// Keys and values that expire.
     Store,
-    /// The demonstration of the first day of a course, again and again.
+    /// The first-day course demo, run repeatedly.
     Day1,
-    /// The two counters, which other versions take the place of that keep counts in another form.
+    /// The two counters, upgraded to versions that store counts in a different format.
     Upgrade,
-    /// A divided service that gets more partitions.
+    /// A partitioned service that gains partitions.
     Partitions,
 }
 
 impl Kind {
-    /// Those that seeds take turns with.
+    /// The workloads that the seeds cycle through.
     pub const TURNS: [Self; 6] = [
         Self::Queue,
         Self::Database,
@@ -66,11 +68,11 @@ impl Kind {
         Self::Control,
     ];
 
-    /// The one that a seed runs if nothing else is asked for.
+    /// Returns a seed's default workload.
     pub fn of_seed(seed: u64) -> Self {
         let turns = Self::TURNS.len() as u64;
         match Self::TURNS[(seed % turns) as usize] {
-            // In three of eight turns, with another number of hosts each.
+            // In three of eight cycles, each with a different number of hosts.
             Self::Counter if matches!(seed / turns % 8, 1..=3) => Self::Upgrade,
             // With one host, and with three.
             Self::Database if matches!(seed / turns % 8, 1 | 6) => Self::Overwrites,
@@ -80,7 +82,7 @@ impl Kind {
         }
     }
 
-    /// Its name on the command line.
+    /// Returns the workload's command-line name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Queue => "queue",
@@ -98,18 +100,18 @@ impl Kind {
         }
     }
 
-    /// How many calls it takes until much has happened.
+    /// Returns the number of calls that this workload needs to exercise enough behaviour.
     pub fn calls(self) -> u64 {
         match self {
-            // An order takes about 25.
+            // An order takes about 25 calls.
             Self::Flow | Self::Mistaken(_) => 800,
-            // A demonstration takes about thirty, all of one client.
+            // A demo takes about thirty calls, all from one client.
             Self::Day1 => 600,
             _ => 200,
         }
     }
 
-    /// A new one, of which nothing has happened yet.
+    /// Creates the workload in its initial state.
     pub fn begin(self, clients: usize, calls: u64) -> Box<dyn Workload> {
         match self {
             Self::Queue => Box::new(queue::Queue::new(clients)),
@@ -129,7 +131,7 @@ impl Kind {
     }
 }
 
-/// A call; two of three have an idempotency key.
+/// Builds a call. Two in three have an idempotency key.
 fn request(
     random: &mut Random,
     service: &str,
@@ -150,12 +152,12 @@ fn request(
     }
 }
 
-/// One of some things.
+/// Picks a random element.
 fn choose<'a, T>(random: &mut Random, things: &'a [T]) -> Option<&'a T> {
     things.get(random.below(things.len() as u64) as usize)
 }
 
-/// Nothing, if both are the same.
+/// Returns an error if `actual` differs from `expected`.
 fn same(what: impl FnOnce() -> String, actual: &Value, expected: &Value) -> Result<(), String> {
     if actual == expected {
         return Ok(());

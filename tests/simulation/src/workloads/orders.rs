@@ -1,15 +1,15 @@
-//! Decisions about orders, some of them told twice, and what is asked about them.
+//! Order decisions, some of them submitted twice, and queries about them.
 
 use super::orders_model::OrdersModel;
 use super::{choose, request, same};
 use bookshop_host::simulation::{Committed, Look, Looked, Random, Request};
 use serde_json::{Value, json};
 
-/// The service.
+/// The service's name.
 pub const SERVICE: &str = "orders";
 const INTERFACE: &str = "bookshop:shop/orders";
 
-/// Who decides, and what is known of it.
+/// The clients that decide orders, and their model.
 #[derive(Default)]
 pub struct Deciders {
     /// The model.
@@ -42,7 +42,7 @@ fn decision(random: &mut Random, number: u64) -> Value {
 }
 
 impl Deciders {
-    /// What a client calls next.
+    /// Returns a client's next call.
     pub fn next(&mut self, random: &mut Random, next_key: &mut u64) -> Request {
         let known = random.below(self.next_order + 2);
         match random.below(100) {
@@ -66,7 +66,7 @@ impl Deciders {
                 request(random, SERVICE, "claim", arguments, next_key)
             }
             75..85 => {
-                // Only what the queue has had is carried out.
+                // Only orders that have been queued are executed.
                 let queued = self.model.approved().filter_map(|(id, answer)| {
                     answer
                         .is_some_and(|it| it.get("ok").is_some())
@@ -94,13 +94,13 @@ impl Deciders {
         }
     }
 
-    /// An entry of orders.
+    /// Checks a committed entry of orders.
     pub fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
         if let Some(tag) = committed.reply {
             return self.model.answered(tag, committed.time_ms);
         }
         if committed.timer.is_some() {
-            // Orders that wait are offered; what comes of that is an answer of the queue.
+            // The timer offers pending orders to the queue. The outcome arrives as a reply.
             return Ok(());
         }
         let Some((_, request)) = committed.request else {
@@ -119,7 +119,7 @@ impl Deciders {
         )
     }
 
-    /// A look at orders.
+    /// Checks a call to orders that changed nothing.
     pub fn looked(&self, looked: &Looked<'_>) -> Result<(), String> {
         let Request {
             function,
@@ -141,7 +141,7 @@ impl Deciders {
         same(what, looked.result, &expected)
     }
 
-    /// Everything is over; `has_room` says whether the queue has room for more.
+    /// Checks the final state. `has_room` is whether the queue has spare capacity.
     pub fn settled(&self, look: &mut dyn Look, has_room: bool) -> Result<(), String> {
         let model = &self.model;
         for id in model.ids() {

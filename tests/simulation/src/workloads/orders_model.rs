@@ -1,32 +1,32 @@
-//! What `bookshop:shop/orders` promises, in a few maps.
+//! A map-based model of `bookshop:shop/orders`.
 
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// As the interface says.
+/// From the interface's documentation.
 const KEY_AGE_MS: u64 = 24 * 3_600_000;
 
-/// The book of orders.
+/// The model of the orders service.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct OrdersModel {
-    /// Records, by identity, with their place in the order in which they came.
+    /// Records by order ID, each with its arrival index.
     records: BTreeMap<String, (usize, Value)>,
-    /// Keys: fingerprint, identity, and when.
+    /// Claimed keys, each with its fingerprint, order ID and claim time.
     keys: BTreeMap<String, (String, String, u64)>,
-    /// What the queue said about each approved order; none as long as it has not.
+    /// The queue's reply for each approved order, or `None` until there is one.
     handed: BTreeMap<String, Option<Value>>,
-    /// The latest attempt at each order that was heard of.
+    /// The latest known attempt at each order.
     attempts: BTreeMap<String, u64>,
 }
 
-/// What the history of an order says that the queue has no room for.
+/// The reason in an order's history while the queue is full.
 const WAITS: &str = "the queue is full; the order waits for room";
 
 fn is_full(answer: &Value) -> bool {
     answer["err"].get("full").is_some()
 }
 
-/// Whether it says what became of the order once the queue had it.
+/// Returns whether a history entry is about the order's execution, after it was queued.
 fn is_of_execution(change: &Value) -> bool {
     change["status"] == "processing" || has_ended(change)
 }
@@ -50,7 +50,7 @@ fn change(
 }
 
 impl OrdersModel {
-    /// A command takes effect, and should return this.
+    /// Applies a command and returns the expected result.
     pub fn command(
         &mut self,
         function: &str,
@@ -109,7 +109,8 @@ impl OrdersModel {
         }
     }
 
-    /// An attempt at an order says how far it is. It has nothing new to say once it is over, or another has begun.
+    /// Applies an attempt's progress report. The report is ignored if the attempt has finished or a
+    /// later one has started.
     fn advance(&mut self, arguments: &Value, time_ms: u64) -> Value {
         let (id, status) = (text(&arguments[0]), text(&arguments[1]));
         let (attempt, reason) = (arguments[2].as_u64().unwrap_or_default(), &arguments[3]);
@@ -129,7 +130,7 @@ impl OrdersModel {
             return json!({ "ok": true });
         }
         self.attempts.insert(id.to_owned(), attempt);
-        // A later attempt that ends an order as it has ended already adds nothing.
+        // A later attempt that reports the same final status adds no entry.
         if !has_ended(last) || (&last["status"], &last["reason"]) != (&arguments[1], reason) {
             history.push(change(
                 status,
@@ -142,10 +143,11 @@ impl OrdersModel {
         json!({ "ok": true })
     }
 
-    /// The queue executes the message about an order, and answers so. One that it had no room for comes again.
+    /// Records that the queue executed an order's message, and its reply. An order that found the
+    /// queue full is sent again.
     ///
     /// # Errors
-    /// The queue has it already, or it was never sent.
+    /// The order is already queued, or was never sent.
     pub fn handed(&mut self, id: &str, answer: &Value) -> Result<(), String> {
         match self.handed.get_mut(id) {
             Some(known) if known.as_ref().is_none_or(is_full) => *known = Some(answer.clone()),
@@ -159,10 +161,10 @@ impl OrdersModel {
         Ok(())
     }
 
-    /// The queue's answer about an order is handled.
+    /// Applies the handling of the queue's reply for an order.
     ///
     /// # Errors
-    /// There was none.
+    /// There was no such reply.
     pub fn answered(&mut self, id: &str, time_ms: u64) -> Result<(), String> {
         let Some(Some(answer)) = self.handed.get(id) else {
             return Err(format!(
@@ -186,9 +188,9 @@ impl OrdersModel {
             reason,
         );
         if let Some(history) = record["history"].as_array_mut() {
-            // That it waits is said once, however often it is offered.
+            // The wait is recorded once, however often the order is offered.
             let says_so = history.last().is_some_and(|last| last["reason"] == WAITS);
-            // Whoever carries the order out may be heard of before.
+            // The executor's report may arrive before the queue's reply.
             let first = history.iter().position(is_of_execution);
             match first.filter(|_| is_queued) {
                 Some(first) => {
@@ -202,7 +204,7 @@ impl OrdersModel {
         Ok(())
     }
 
-    /// What a query should return.
+    /// Returns the expected result of a query.
     ///
     /// # Errors
     /// There is no such query.
@@ -216,10 +218,10 @@ impl OrdersModel {
         }
     }
 
-    /// Whether a part of the list is the newest orders, as many as it has.
+    /// Checks that a page of the list contains the newest orders, newest first.
     ///
     /// # Errors
-    /// It is not.
+    /// The page differs from the model.
     pub fn check_newest(&self, result: &Value) -> Result<(), String> {
         let mut newest: Vec<&(usize, Value)> = self.records.values().collect();
         newest.sort_unstable_by_key(|(place, _)| std::cmp::Reverse(*place));
@@ -239,19 +241,19 @@ impl OrdersModel {
         Ok(())
     }
 
-    /// Identities of all orders.
+    /// Returns all order IDs.
     pub fn ids(&self) -> impl Iterator<Item = &str> {
         self.records.keys().map(String::as_str)
     }
 
-    /// Approved orders, and what the queue said about them.
+    /// Returns the approved orders and the queue's reply for each.
     pub fn approved(&self) -> impl Iterator<Item = (&str, Option<&Value>)> {
         self.handed
             .iter()
             .map(|(id, answer)| (id.as_str(), answer.as_ref()))
     }
 
-    /// How often an order's history says that the queue has it.
+    /// Returns the number of `queued` entries in an order's history.
     pub fn queued(&self, id: &str) -> usize {
         let record = self.records.get(id);
         let history = record.and_then(|(_, record)| record["history"].as_array());

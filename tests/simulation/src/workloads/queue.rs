@@ -1,4 +1,5 @@
-//! Orders come into the queue, some of them twice; workers take them, and carry them out, or fail, or come too late.
+//! Orders are enqueued, some of them twice. Workers dequeue them and then succeed, fail, or finish
+//! too late.
 
 use super::queue_model::QueueModel;
 use super::{choose, request, same};
@@ -9,19 +10,19 @@ use serde_json::{Value, json};
 pub const SERVICE: &str = "order-queue";
 const INTERFACE: &str = "bookshop:shop/order-queue";
 
-/// Parts of lists at the end; small, so that there are several.
+/// Page size for the final checks. Small, so that there are several pages.
 const PAGE: u64 = 7;
 
-/// What workers do, and what is known of the queue.
+/// The workers' behaviour, and the model of the queue.
 pub struct Workers {
     /// The model.
     pub model: QueueModel,
-    /// Tokens that clients have heard of, and not done with.
+    /// Each client's outstanding lease tokens.
     tokens: Vec<Vec<u64>>,
 }
 
 impl Workers {
-    /// Nobody has done anything.
+    /// Creates the workers in their initial state.
     pub fn new(clients: usize) -> Self {
         Self {
             model: QueueModel::default(),
@@ -29,10 +30,10 @@ impl Workers {
         }
     }
 
-    /// What a worker calls next.
+    /// Returns a worker's next call.
     pub fn next(&mut self, client: usize, random: &mut Random, next_key: &mut u64) -> Request {
         let token = match random.below(20) {
-            // Somebody else's, or one that never was.
+            // Another worker's token, or one that was never issued.
             0 => json!(random.below(200)),
             1 => {
                 let other = choose(random, &self.tokens).and_then(|tokens| tokens.last());
@@ -64,7 +65,7 @@ impl Workers {
         request(random, SERVICE, function, arguments, next_key)
     }
 
-    /// A worker hears of a lease, or that it has none any more.
+    /// Tracks a worker's leases from the result of its call.
     pub fn heard(&mut self, client: usize, request: &Request, heard: &Heard) {
         let Heard::Result(result) = heard else { return };
         let token = match request.function.as_str() {
@@ -78,7 +79,7 @@ impl Workers {
         self.tokens[client].extend(token);
     }
 
-    /// An entry of the queue.
+    /// Checks a committed entry of the queue.
     pub fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
         if let Some(key) = committed.timer {
             return self.model.timer(key, committed.time_ms);
@@ -100,7 +101,7 @@ impl Workers {
         )
     }
 
-    /// A look at the queue.
+    /// Checks a call to the queue that changed nothing.
     pub fn looked(&self, looked: &Looked<'_>) -> Result<(), String> {
         let Request {
             function,
@@ -122,7 +123,7 @@ impl Workers {
         same(what, looked.result, &expected)
     }
 
-    /// Everything is over.
+    /// Checks the final state.
     pub fn settled(&self, look: &mut dyn Look) -> Result<(), String> {
         let model = &self.model;
         if model.came() != model.left() + model.depth() {
@@ -172,7 +173,7 @@ pub struct Queue {
 }
 
 impl Queue {
-    /// Nothing has happened.
+    /// Creates the workload in its initial state.
     pub fn new(clients: usize) -> Self {
         Self {
             workers: Workers::new(clients),
@@ -189,7 +190,7 @@ impl Queue {
             self.next_order
         };
         let method = choose(random, &["standard", "express", "next-day"]).copied();
-        // Now and then a key that stands for another order.
+        // Occasionally reuse another order's key.
         let key = if random.chance(30) {
             random.below(self.next_order + 1)
         } else {

@@ -1,4 +1,4 @@
-//! What `bookshop:shop/order-queue` promises, in a few maps.
+//! A map-based model of `bookshop:shop/order-queue`.
 
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -9,10 +9,10 @@ const ATTEMPTS_MAX: u64 = 3;
 const BACKOFF_MS: u64 = 50;
 const DEPTH_MAX: usize = 40;
 const PROMOTE_AFTER_MS: u64 = 2_000;
-/// As the interface says.
+/// From the interface's documentation.
 const KEY_AGE_MS: u64 = 24 * 3_600_000;
 
-/// Where an order stands.
+/// The state of an order in the queue.
 #[derive(Debug, Clone, PartialEq)]
 enum State {
     Ready,
@@ -36,20 +36,20 @@ struct Order {
     reason: Option<String>,
 }
 
-/// The queue.
+/// The model of the queue.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct QueueModel {
     orders: BTreeMap<u64, Order>,
-    /// Keys, with the number and identity that they stand for, and when they came.
+    /// Idempotency keys, each with its order number, order ID and arrival time.
     keys: BTreeMap<String, (u64, String, u64)>,
     last_number: u64,
     last_token: u64,
-    /// Orders that left: carried out, and discarded.
+    /// Number of removed orders: completed and discarded.
     done: u64,
     discarded: u64,
 }
 
-/// The identity of an order.
+/// Returns an order's ID.
 fn id(order: &Value) -> &str {
     order["order-id"].as_str().unwrap_or_default()
 }
@@ -63,7 +63,7 @@ fn rank(order: &Value) -> u64 {
 }
 
 impl QueueModel {
-    /// A command takes effect, and should return this.
+    /// Applies a command and returns the expected result.
     pub fn command(
         &mut self,
         function: &str,
@@ -151,7 +151,7 @@ impl QueueModel {
             .orders
             .iter()
             .filter(|(_, order)| order.state == State::Ready);
-        // Faster ones first, waiting counts, and first in, first out among equals.
+        // Faster shipping first, with promotion by waiting time, and FIFO within a priority.
         let next = ready.min_by_key(|(number, order)| {
             let steps = (now_ms - order.came_at_ms) / PROMOTE_AFTER_MS;
             (order.rank.saturating_sub(steps), **number)
@@ -201,7 +201,7 @@ impl QueueModel {
         json!({ "delayed": until_ms })
     }
 
-    /// A timer goes off.
+    /// Applies a timer that fired.
     pub fn timer(&mut self, key: &str, now_ms: u64) -> Result<(), String> {
         let (what, number) = key.split_once('/').unwrap_or_default();
         let number: u64 = number
@@ -262,27 +262,27 @@ impl QueueModel {
         Some((*number, order))
     }
 
-    /// Whether an order ever came.
+    /// Returns whether an order was ever enqueued.
     pub fn had(&self, order_id: &str) -> bool {
         self.keys.values().any(|(_, known, _)| known == order_id)
     }
 
-    /// Orders that came and left.
+    /// Returns the number of orders that were enqueued and then removed.
     pub fn left(&self) -> u64 {
         self.done + self.discarded
     }
 
-    /// Orders that came.
+    /// Returns the number of orders ever enqueued.
     pub fn came(&self) -> u64 {
         self.last_number
     }
 
-    /// Orders that are there.
+    /// Returns the number of orders in the queue.
     pub fn depth(&self) -> u64 {
         self.orders.len() as u64
     }
 
-    /// Identities of the dead.
+    /// Returns the order IDs of the dead letters.
     pub fn dead(&self) -> Vec<String> {
         let dead = self
             .orders
@@ -314,7 +314,7 @@ impl QueueModel {
         })
     }
 
-    /// What a query should return; none if that depends on what time it is.
+    /// Returns the expected result of a query, or `None` if it depends on the current time.
     pub fn query(&self, function: &str, arguments: &Value) -> Result<Option<Value>, String> {
         Ok(Some(match function {
             "depth" => self.depths(),

@@ -1,19 +1,20 @@
-//! Orders and their queue: what is approved is in the queue exactly once, and its history says so.
+//! Orders and their queue. Each approved order is enqueued exactly once, and its history records
+//! that.
 
 use super::orders::{self, Deciders};
 use super::queue;
 use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::Value;
 
-/// Orders that the queue has room for, as in `shop.toml`.
+/// The queue's capacity, as in `shop.toml`.
 const DEPTH_MAX: u64 = 40;
 
-/// Whether anybody takes orders from the queue.
+/// Whether workers dequeue orders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Workers {
-    /// Nobody: it fills up.
+    /// No workers: the queue fills up.
     None,
-    /// Half of all calls are those of workers.
+    /// Half of all calls come from workers.
     Some,
 }
 
@@ -26,7 +27,7 @@ pub struct Shop {
 }
 
 impl Shop {
-    /// Nothing has happened.
+    /// Creates the workload in its initial state.
     pub fn new(clients: usize, has_workers: Workers) -> Self {
         Self {
             deciders: Deciders::default(),

@@ -1,5 +1,6 @@
-//! Clients read and write a few keys of a store, whose values expire after a second. Each answer is that of a map at its place in the order of commands, and a
-//! value is visible until its time is over, whether or not the timer has removed it.
+//! Clients read and write a few keys of a store whose values expire after a second. Each result
+//! must match a map at its position in the command order. A value is visible exactly until it
+//! expires, whether or not the timer has removed it.
 
 use super::{choose, same};
 use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
@@ -12,12 +13,12 @@ const INTERFACE: &str = "bookshop:store/keys";
 
 /// As in the configuration.
 const TTL_MS: u64 = 1_000;
-/// Keys that are used. Few, so that clients meet.
+/// Number of keys. Small, so that clients contend.
 const KEYS: u64 = 8;
-/// Longer than what is kept beside its key.
+/// Too large to be stored inline with its key.
 const LONG: usize = 1_100;
 
-/// What it keeps: values, and when they expire.
+/// The stored values and their expiry times.
 #[derive(Clone, Default, PartialEq)]
 struct Model(BTreeMap<String, (Value, u64)>);
 
@@ -108,7 +109,7 @@ impl Model {
                     .filter(|key| key.starts_with(prefix));
                 let keys: Vec<&String> = keys.take(limit).collect();
                 let next = keys.last().filter(|_| keys.len() == limit);
-                // Expired keys take their place in a page until the timer removes them.
+                // Expired keys count towards the page limit until the timer removes them.
                 let live = keys.iter().filter(|key| self.0[**key].1 > time_ms);
                 json!({ "keys": live.collect::<Vec<_>>(), "next": next })
             }
@@ -221,7 +222,7 @@ impl Workload for Store {
         same(what, looked.result, &expected)
     }
 
-    /// What is there has a timer that is still to come.
+    /// Checks the final state. Every remaining value must still have a pending timer.
     fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
         let late_ms = look.time_ms(SERVICE).saturating_sub(TTL_MS);
         let is_late = |(_, (_, expires_ms)): &(&String, &(Value, u64))| *expires_ms < late_ms;

@@ -1,4 +1,5 @@
-//! The packages for cargo: the program with its components already built, since their sources are packages of their own, and its libraries.
+//! The crates: the binary and its libraries. The binary's crate includes prebuilt components,
+//! because their sources are separate packages.
 
 use super::program::Program;
 use super::{copy, empty};
@@ -7,13 +8,13 @@ use crate::workspace::PROGRAM;
 use anyhow::{Result, bail};
 use std::path::PathBuf;
 
-/// The libraries that the program needs and that no registry has, and the program.
+/// The binary's unpublished library dependencies, and the binary itself.
 const PACKAGES: [&str; 3] = ["bookshop-wasi", "shop-load", PROGRAM];
 
-/// Makes them.
+/// Builds the crates.
 ///
 /// # Errors
-/// Cargo cannot be run, or refuses them.
+/// Cargo cannot be run, or rejects the packages.
 pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     let folder = empty(built.root.join("host/built"))?;
     for entry in std::fs::read_dir(&built.components)? {
@@ -25,11 +26,11 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
             copy(&path, &folder.join(name))?;
         }
     }
-    // Not verified: that compiles the engine again. Those who install it do so.
+    // Skip verification, which would compile wasmtime again. Installing the crate compiles it.
     let mut arguments = vec!["package", "--allow-dirty", "--no-verify"];
     arguments.extend(PACKAGES.iter().flat_map(|name| ["--package", name]));
     let is_packed = succeeds(cargo(&built.root, &arguments));
-    // In a clone they would only be old.
+    // In a clone, the copies would only go stale.
     std::fs::remove_dir_all(folder)?;
     if !is_packed? {
         bail!("cargo does not pack them");

@@ -1,4 +1,5 @@
-//! The package for Debian and what comes from it: program, manual, and a service of its own user that begins when it has an application.
+//! The package for Debian and its derivatives: the binary, the manual, and a service with a
+//! dedicated user that starts once it has an application.
 
 use super::program::Program;
 use super::tarball::DOCUMENTS;
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 const UNITS: [&str; 2] = ["bookshop-host.service", "bookshop-host.socket"];
 
-/// Runs once the files are there.
+/// The `postinst` script.
 const INSTALLED: &str = r#"#!/bin/sh
 set -e
 if [ "$1" = configure ] && ! getent passwd bookshop-host > /dev/null; then
@@ -22,7 +23,7 @@ fi
 # What runs goes on with the program that it has: hosts are restarted one after another, by whoever watches them.
 "#;
 
-/// Runs before the files go.
+/// The `prerm` script.
 const REMOVING: &str = r#"#!/bin/sh
 set -e
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
@@ -30,7 +31,7 @@ if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
 fi
 "#;
 
-/// Makes it.
+/// Builds the package.
 ///
 /// # Errors
 /// A file cannot be written, or `dpkg-deb` cannot be run.
@@ -84,7 +85,7 @@ fn write(path: &Path, text: &str, mode: u32) -> Result<()> {
     )?)
 }
 
-/// The oldest C library that has all that the program takes from it.
+/// Returns the oldest glibc version that has all the symbols the binary needs.
 fn libc(built: &Program) -> Result<String> {
     let file = built.file.display().to_string();
     let symbols = output(program(&built.root, "objdump", &["-T", &file]));

@@ -1,4 +1,5 @@
-//! The container image: the program, the C library, an empty folder for data, and nothing else. An OCI image layout in one file, made without any daemon.
+//! The container image: only the binary, the C library and an empty data directory. It is a
+//! single-file OCI image layout, built without a daemon.
 
 use super::program::Program;
 use super::tarball::tar;
@@ -8,12 +9,12 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-/// The user in the image, who is nobody elsewhere.
+/// The image's user ID, which matches no user outside the container.
 const USER: &str = "65532";
-/// What is kept, and the home of the user.
+/// The data directory, which is also the user's home.
 const DATA: &str = "data";
 
-/// Makes it.
+/// Builds the image.
 ///
 /// # Errors
 /// A file cannot be written, or a tool is missing.
@@ -23,7 +24,7 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     for library in libraries(built)? {
         copy(&library, &files.join(library.strip_prefix("/")?))?;
     }
-    // A volume for certificates alone has the owner of this folder.
+    // A volume mounted only for certificates inherits this directory's owner.
     std::fs::create_dir_all(files.join(DATA).join("certs"))?;
     let layer = built.folder.join("layer.tar");
     tar(&files, &layer, &[], &["bookshop-host", "lib", "lib64"])?;
@@ -86,7 +87,7 @@ fn config(layer: &Blob) -> Value {
     })
 }
 
-/// The libraries that the program is started with, and what loads them.
+/// Returns the binary's shared libraries and the dynamic loader.
 fn libraries(built: &Program) -> Result<Vec<PathBuf>> {
     let file = built.file.display().to_string();
     let listed = output(program(&built.root, "ldd", &[&file])).context("cannot run ldd")?;
@@ -97,11 +98,11 @@ fn libraries(built: &Program) -> Result<Vec<PathBuf>> {
             .find(|word| word.is_absolute())
             .map(Path::to_owned)
     };
-    // What the kernel brings has no path.
+    // The kernel's vDSO has no path.
     Ok(listed.lines().filter_map(path).collect())
 }
 
-/// Bytes by their digest.
+/// A content-addressed blob.
 struct Blob {
     digest: String,
     size: usize,

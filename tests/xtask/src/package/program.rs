@@ -1,4 +1,4 @@
-//! The program that all packages have.
+//! The binary that all packages contain.
 
 use super::empty;
 use crate::command::{cargo, program, succeeds};
@@ -8,22 +8,22 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-/// The program, and what was made with it.
+/// The binary and its build outputs.
 pub struct Program {
-    /// The repository.
+    /// The repository root.
     pub root: PathBuf,
-    /// Where packages go.
+    /// The output directory for packages.
     pub folder: PathBuf,
-    /// The program without debug information.
+    /// The stripped binary.
     pub file: PathBuf,
-    /// The components inside it, which its build left there.
+    /// The build output directory with the embedded components.
     pub components: PathBuf,
-    /// Its version.
+    /// The binary's version.
     pub version: String,
 }
 
 impl Program {
-    /// Builds it; none if it does not compile.
+    /// Builds the binary. Returns `None` if it does not compile.
     ///
     /// # Errors
     /// Cargo or `strip` cannot be run.

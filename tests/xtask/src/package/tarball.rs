@@ -1,4 +1,4 @@
-//! An archive to unpack anywhere: the program, its manual, and the unit for systemd.
+//! A tarball to unpack anywhere: the binary, its manual, and the systemd units.
 
 use super::program::Program;
 use super::{copy, empty};
@@ -6,7 +6,7 @@ use crate::command::{program, succeeds};
 use anyhow::{Result, bail};
 use std::path::{Path, PathBuf};
 
-/// What lies beside the program.
+/// Documents that ship with the binary.
 pub const DOCUMENTS: [&str; 5] = [
     "README.md",
     "CHANGELOG.md",
@@ -15,7 +15,7 @@ pub const DOCUMENTS: [&str; 5] = [
     "docs",
 ];
 
-/// Makes it.
+/// Builds the tarball.
 ///
 /// # Errors
 /// A file cannot be written, or `tar` cannot be run.
@@ -31,14 +31,14 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
         copy(&built.root.join(document), &folder.join(document))?;
     }
     let archive = built.folder.join(format!("{name}.tar.gz"));
-    // No time in the header.
+    // Omit the timestamp from the gzip header.
     let gzip = "--use-compress-program=gzip -n";
     tar(&built.folder, &archive, &[gzip], &[&name])?;
     std::fs::remove_dir_all(folder)?;
     Ok(vec![archive])
 }
 
-/// Packs what is in `folder` so that the same gives the same bytes.
+/// Archives `names` from `folder` reproducibly.
 ///
 /// # Errors
 /// `tar` cannot be run, or fails.

@@ -1,4 +1,4 @@
-//! Steps in a process of their own, beside others, which come first where both want a core.
+//! Runs steps in a separate, low-priority process, in parallel with the other steps.
 
 use super::{Extent, Finished, Step};
 use crate::totals::Totals;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-/// Steps that run meanwhile. What they print goes to a file, and is shown when they have ended.
+/// Steps running in the background. Their output goes to a file and is shown when they finish.
 pub struct Beside(Option<Running>);
 
 struct Running {
@@ -19,10 +19,10 @@ struct Running {
 }
 
 impl Beside {
-    /// Starts them, one after another.
+    /// Starts a process that runs the steps sequentially.
     ///
     /// # Errors
-    /// The target folder cannot be written.
+    /// The target directory cannot be written.
     pub fn start(root: &Path, target: &Path, extent: Extent, steps: &[Step]) -> Result<Self> {
         let Some(first) = steps.first() else {
             return Ok(Self(None));
@@ -54,10 +54,10 @@ impl Beside {
         })))
     }
 
-    /// Waits for them and prints what they did.
+    /// Waits for the steps and prints their output.
     ///
     /// # Errors
-    /// They cannot be waited for.
+    /// Waiting for the process fails.
     pub fn finish(self) -> Result<Vec<Finished>> {
         let Some(Running {
             mut process,
@@ -71,14 +71,14 @@ impl Beside {
         let status = process.wait()?;
         let said = fs::read(&log).unwrap_or_default();
         let said = String::from_utf8_lossy(&said);
-        // Its own sums would be taken for those of the whole run.
+        // Drop the child's totals, which would be mistaken for those of the whole run.
         let lines = || said.lines().filter(|line| Totals::of_suite(line).is_none());
         lines()
             .filter(|line| Finished::read(line).is_none())
             .for_each(|line| println!("{line}"));
         let mut finished: Vec<Finished> = lines().filter_map(Finished::read).collect();
         if !status.success() && finished.iter().all(|step| step.totals.failed == 0) {
-            // It ended without saying so.
+            // The process failed without reporting a failed step.
             finished.push(Finished::new(
                 name,
                 begin.elapsed(),

@@ -1,5 +1,6 @@
-//! Whether the tests of the program use the packages that it is made of with the same features. If not, cargo compiles those packages again, and all that is built
-//! on them, the engine among it: minutes that nobody sees the reason of.
+//! Checks that the binary and its tests enable the same features of their shared dependencies.
+//! Otherwise cargo recompiles those packages and their dependents, including wasmtime, which takes
+//! minutes for no visible reason.
 
 use crate::command::{cargo, output};
 use crate::workspace::PROGRAM;
@@ -7,10 +8,11 @@ use anyhow::{Context, Result};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// Says which packages have others in the tests of `packages`; whether there are none.
+/// Prints the dependencies whose features differ in the tests of `packages`. Returns `true` if
+/// there are none.
 ///
 /// # Errors
-/// Cargo does not tell.
+/// `cargo tree` fails.
 pub fn are_equal(root: &Path, packages: &[&str]) -> Result<bool> {
     let [program, tests] =
         [("normal", &[PROGRAM][..]), ("normal,dev", packages)].map(|(edges, packages)| {
@@ -36,7 +38,7 @@ pub fn are_equal(root: &Path, packages: &[&str]) -> Result<bool> {
     Ok(others.is_empty())
 }
 
-/// Lines of one tree that another one has not. Those that are there twice have a mark.
+/// Returns the lines of the tree `of` that `other` lacks. Ignores cargo's marker on repeated lines.
 fn missing<'a>(of: &'a str, other: &'a str) -> BTreeSet<&'a str> {
     let lines = |tree: &'a str| -> BTreeSet<&'a str> {
         tree.lines()

@@ -1,23 +1,23 @@
-//! What a step came to, as a line that people read and that the process which started the step reads back.
+//! A step's result, as a line that is both human-readable and parsed by the parent process.
 
 use crate::totals::Totals;
 use std::fmt;
 use std::time::Duration;
 
-/// How every such line begins.
+/// The prefix of every result line.
 const MARK: &str = "step ";
 
-/// A step that has ended.
+/// A finished step.
 #[derive(Debug, PartialEq)]
 pub struct Finished {
     name: String,
     seconds: f64,
-    /// Its tests; for anything else one that failed, or none.
+    /// The step's test totals. A step without tests counts as one failure, or not at all.
     pub totals: Totals,
 }
 
 impl Finished {
-    /// A step that took so long.
+    /// Creates the result of a step that took `took`.
     pub fn new(name: &str, took: Duration, totals: Totals) -> Self {
         let name = name.to_owned();
         Self {
@@ -27,7 +27,7 @@ impl Finished {
         }
     }
 
-    /// Reads a line; `None` for any other one.
+    /// Parses a result line. Returns `None` for any other line.
     pub fn read(line: &str) -> Option<Self> {
         let (name, rest) = line.strip_prefix(MARK)?.trim_start().split_once(' ')?;
         let (seconds, totals) = rest.trim_start().split_once(" s  ")?;

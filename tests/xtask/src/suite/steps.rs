@@ -8,7 +8,8 @@ use crate::{browser, deploy, guests, metrics, released, scripts, simulate, tidy}
 use anyhow::Result;
 use std::path::Path;
 
-/// The program's unit tests compile it a second time: less optimised, and after a change only what that touches.
+/// The unit tests compile the binary's crate a second time, so they use less optimisation and
+/// incremental compilation.
 const UNITS: [&str; 5] = [
     "--package",
     PROGRAM,
@@ -16,37 +17,37 @@ const UNITS: [&str; 5] = [
     "--config=profile.release.package.bookshop-host.opt-level=1",
     "--config=profile.release.package.bookshop-host.incremental=true",
 ];
-/// Tests of components take far longer to be optimised than to run.
+/// Component tests take far longer to optimise than to run.
 const COMPONENTS: [&str; 1] = ["--config=profile.release.opt-level=1"];
 
 /// One step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// Whether everything is formatted.
+    /// Checks formatting.
     Format,
-    /// The rules of this repository that no compiler knows.
+    /// Checks the repository rules that the compiler cannot enforce.
     Tidy,
-    /// The components and fixtures.
+    /// Builds the components and fixtures.
     Guests,
-    /// The program as people start it.
+    /// Builds the release binary.
     Program,
     /// Clippy, with warnings denied.
     Lints,
-    /// Lints, types and unit tests of what is not Rust.
+    /// Lints, type checks and unit tests of non-Rust code.
     Scripts,
-    /// Compiles the tests and tools that are built on the program.
+    /// Compiles the tests and tools that depend on the host crate.
     Build,
-    /// Tests of the program's own modules.
+    /// Unit tests of the host crate.
     Units,
-    /// Tests of what is built on the program; most of them start hosts.
+    /// Tests of the packages that depend on the host crate. Most of them start hosts.
     Hosts,
-    /// Tests of the components' logic and of this program.
+    /// Tests of the components' logic and of xtask.
     Components,
     /// The shop's page in a browser.
     Page,
-    /// What Prometheus makes of its metrics.
+    /// Checks the metrics with Prometheus.
     Metrics,
-    /// What earlier releases stored, and programs that were written for them.
+    /// Compatibility with the data and clients of earlier releases.
     Released,
     /// Hosts on virtual time, with faults.
     Simulation,
@@ -54,7 +55,7 @@ pub enum Step {
     Deploy,
 }
 
-/// Has tests try every case of which they usually try some.
+/// Environment variable that makes tests run every case instead of a sample.
 const ALL_VARIABLE: &str = "BOOKSHOP_TEST_ALL";
 
 const ALL: [Step; 15] = [
@@ -76,7 +77,7 @@ const ALL: [Step; 15] = [
 ];
 
 impl Step {
-    /// What people type.
+    /// Returns the step's command-line name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Format => "format",
@@ -97,20 +98,20 @@ impl Step {
         }
     }
 
-    /// The step of a name.
+    /// Looks up a step by name.
     pub fn named(name: &str) -> Option<Self> {
         ALL.into_iter().find(|step| step.name() == name)
     }
 
-    /// All names.
+    /// Returns all step names.
     pub fn names() -> String {
         ALL.map(Self::name).join(", ")
     }
 
-    /// Runs it.
+    /// Runs the step.
     ///
     /// # Errors
-    /// It cannot be run.
+    /// The step cannot be run.
     pub fn run(self, root: &Path, workspace: &Workspace, extent: Extent) -> Result<Totals> {
         let [engine, rest] = workspace.groups();
         let hosts: Vec<&str> = engine
@@ -138,13 +139,13 @@ impl Step {
             Self::Build => {
                 let is_compiled_once = features::are_equal(root, &engine)?;
                 let tests = succeeds(cargo(root, &of(&["test", "--release", "--no-run"], &hosts)))?;
-                // The programs among them are started by other steps.
+                // Later steps run the binaries among these packages.
                 let are_built =
                     tests && succeeds(cargo(root, &of(&["build", "--release"], &engine)))?;
                 check(is_compiled_once && are_built)
             }
             Self::Units => tests(root, &UNITS, 1, extent),
-            // Most of them wait for elections, deadlines and restarts.
+            // Two tests per core, because most of them wait for elections, deadlines and restarts.
             Self::Hosts => tests(root, &of(&[], &hosts), 2, extent),
             Self::Components => tests(root, &of(&COMPONENTS, &rest), 1, extent),
             Self::Scripts => check(scripts::run(root)?),
@@ -157,7 +158,7 @@ impl Step {
     }
 }
 
-/// A check is no test: it counts as one that failed, or not at all.
+/// Converts a check's outcome to totals: one failure, or nothing.
 #[expect(
     clippy::unnecessary_wraps,
     reason = "it ends a step, and steps may fail to run"
@@ -169,7 +170,8 @@ fn check(is_ok: bool) -> Result<Totals> {
     })
 }
 
-/// Runs the tests that these arguments select, so many for each core at a time, with cargo-nextest if it is there, with cargo's own runner if it is not.
+/// Runs the selected tests, `for_each_core` at a time per core. Uses cargo-nextest if it is
+/// installed, and cargo's own runner otherwise.
 fn tests(root: &Path, selection: &[&str], for_each_core: usize, extent: Extent) -> Result<Totals> {
     let cargo = |root: &Path, arguments: &[&str]| {
         let mut command = cargo(root, arguments);
@@ -210,13 +212,13 @@ fn tests(root: &Path, selection: &[&str], for_each_core: usize, extent: Extent) 
         })?
     };
     if !ok && totals.failed == 0 {
-        // They did not compile, or a test took its whole process down.
+        // The tests did not compile, or a test crashed its process.
         totals.failed = 1;
     }
     Ok(totals)
 }
 
-/// A cargo command for some packages.
+/// Builds the arguments of a cargo command for these packages.
 fn of<'text>(command: &[&'text str], packages: &[&'text str]) -> Vec<&'text str> {
     let packages = packages.iter().flat_map(|package| ["--package", package]);
     command.iter().copied().chain(packages).collect()

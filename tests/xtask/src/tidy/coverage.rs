@@ -1,11 +1,11 @@
-//! A guest that no test names is dead weight: every fixture is used by a test of the host, and every component is tested.
+//! Finds unused guests: a host test must use every fixture, and every component must be tested.
 
 use super::Problem;
 use super::source::Source;
 use super::tree::{File, Tree};
 use std::collections::BTreeSet;
 
-/// Folders whose tests run guests.
+/// Directories whose tests run guests.
 const TESTS: [&str; 4] = [
     "host/tests/",
     "tests/it/",
@@ -13,7 +13,7 @@ const TESTS: [&str; 4] = [
     "tests/simulation/",
 ];
 
-/// See the module.
+/// Reports unused fixtures and untested components.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let named: Vec<String> = TESTS
         .iter()
@@ -55,7 +55,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
     fixtures.chain(components).collect()
 }
 
-/// Name and path of each fixture: a crate, or a text component.
+/// Returns the name and path of each fixture: a crate or a WAT component.
 fn fixtures(tree: &Tree) -> BTreeSet<(String, String)> {
     let of_file = |file: &File| {
         let below = file.path.strip_prefix("tests/fixtures/")?;
@@ -82,7 +82,8 @@ fn has_own_tests(tree: &Tree, component: &str) -> bool {
         .any(|file| Source::of(&file.text).code.contains("#[test]"))
 }
 
-/// Whether a literal names a guest: `"hostile"`, `"hostile.wat"`, `"fixture_hostile.wasm"`, but not `"hostility"`.
+/// Returns whether a literal names a guest: `"hostile"`, `"hostile.wat"`, `"fixture_hostile.wasm"`,
+/// but not `"hostility"`.
 fn has_name(literal: &str, name: &str) -> bool {
     let is_part = |character: char| character.is_alphanumeric() || character == '-';
     literal.match_indices(name).any(|(at, _)| {

@@ -1,13 +1,13 @@
-//! The top level is fixed: more files are fine, more folders are not.
+//! The set of top-level directories is fixed. New top-level files are allowed.
 
 use super::Problem;
 use super::tree::Tree;
 use std::collections::BTreeSet;
 
-/// What may lie at the top, besides files, build output, and folders whose name starts with a dot.
+/// Allowed top-level directories, apart from build output and dot directories.
 const FOLDERS: [&str; 6] = ["components", "config", "docs", "host", "tests", "wit"];
 
-/// See the module.
+/// Reports unknown top-level directories.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let tops: BTreeSet<&str> = tree
         .files

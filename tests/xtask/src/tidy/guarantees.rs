@@ -1,6 +1,7 @@
-//! Every statement of the pages that make promises has a line in `tests/guarantees.txt`, and every test named there exists.
+//! Every statement on the guarantee pages must have a line in `tests/guarantees.txt`, and every
+//! test named there must exist.
 //!
-//! A statement is a sentence or a row of a table. The file's first lines describe its format.
+//! A statement is a sentence or a table row. The file's first lines describe its format.
 
 use super::Problem;
 use super::tree::Tree;
@@ -19,7 +20,7 @@ struct Entry<'a> {
     tests: &'a str,
 }
 
-/// See the module.
+/// Reports statements without a line, and invalid lines.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let text = |path: &str| {
         let file = tree.files.iter().find(|file| file.path == path);
@@ -97,7 +98,8 @@ fn entries(map: &str) -> Vec<Entry<'_>> {
     entries
 }
 
-/// The sentences and table rows of a page with their line numbers, without headings, table heads and code blocks.
+/// Returns a page's sentences and table rows with their line numbers. Skips headings, table headers
+/// and code blocks.
 fn statements(page: &str) -> Vec<(usize, &str)> {
     let lines: Vec<&str> = page.lines().map(str::trim).collect();
     let is_rule = |line: &&str| line.starts_with("|-");
@@ -121,7 +123,7 @@ fn statements(page: &str) -> Vec<(usize, &str)> {
     statements
 }
 
-/// The names of all functions with a test attribute.
+/// Returns the names of all functions with a test attribute.
 fn tests(tree: &Tree) -> BTreeSet<&str> {
     let mut names = BTreeSet::new();
     for file in tree.files.iter().filter(|file| file.extension() == "rs") {

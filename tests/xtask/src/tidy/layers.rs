@@ -1,19 +1,22 @@
-//! The direction of dependencies inside the host: a folder of `host/src` uses those that stand below it in the table of the architecture page.
+//! Enforces the host's layering: a directory in `host/src` may only use those below it in the table
+//! of the architecture page.
 //!
-//! The table is the only place where the order is written down, so that what people read is what is checked.
+//! The table is the only definition of the order, so the documentation cannot diverge from the
+//! check.
 
 use super::Problem;
 use super::source::Source;
 use super::tree::{File, Tree};
 use std::collections::BTreeSet;
 
-/// The page with the table: a row for each folder, from the top to the bottom, that begins with its name as `name/`.
+/// The page with the table. Each directory has a row that starts with its name as `name/`, from the
+/// top layer to the bottom.
 const PAGE: &str = "docs/architecture.md";
 
-/// Where the host's folders are.
+/// The parent of the host's directories.
 const FOLDER: &str = "host/src/";
 
-/// See the module.
+/// Reports upward dependencies, and mismatches between the table and the directories.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let order = order(tree);
     let rank = |name: &str| order.iter().position(|listed| listed == name);
@@ -63,7 +66,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
     problems
 }
 
-/// The folders in the order of the table.
+/// Returns the directories in table order.
 fn order(tree: &Tree) -> Vec<String> {
     let page = tree.files.iter().find(|file| file.path == PAGE);
     let rows = page.map_or("", |page| page.text.as_str()).lines();
@@ -71,18 +74,19 @@ fn order(tree: &Tree) -> Vec<String> {
     rows.filter_map(name).collect()
 }
 
-/// Whether a file has nothing but tests.
+/// Returns whether a file contains only tests.
 fn is_test(file: &File) -> bool {
     file.path.contains("/tests/") || file.path.ends_with("/tests.rs")
 }
 
-/// The folder that a file belongs to; none for the roots of library and program.
+/// Returns the directory that a file belongs to, or `None` for the library and binary crate roots.
 fn folder(file: &File) -> Option<&str> {
     let below = file.path.strip_prefix(FOLDER)?;
     below.split_once('/').map(|(folder, _)| folder)
 }
 
-/// The folders that the code of a file names before its tests, which may use everything, with the line.
+/// Returns the directories that a file's code refers to, with line numbers. Skips its tests, which
+/// may use anything.
 fn uses(file: &File, folders: &BTreeSet<&str>) -> Vec<(usize, String)> {
     let code = Source::of(&file.text).code;
     let code = code
@@ -101,7 +105,7 @@ fn uses(file: &File, folders: &BTreeSet<&str>) -> Vec<(usize, String)> {
     found
 }
 
-/// The names that directly follow `crate::`: one, or those of a group.
+/// Returns the names that directly follow `crate::`: a single name, or those in a `{…}` group.
 fn first_names(path: &str) -> Vec<String> {
     let Some(group) = path.strip_prefix('{') else {
         return vec![first_word(path)];
@@ -137,7 +141,7 @@ mod tests {
 
     const TABLE: &str = "| `router/` | routes |\n| `services/` | runs |\n| `os/` | touches |\n";
 
-    /// `uses` is the text of host/src/USER.
+    /// `uses` is the content of host/src/USER.
     #[track_caller]
     fn check(user: &str, uses: &str, expected: &[&str]) {
         let path = format!("host/src/{user}");

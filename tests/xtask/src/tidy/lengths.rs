@@ -1,19 +1,20 @@
-//! A file is one noun: no longer than a person reads in one sitting. Exceptions are listed and only shrink.
+//! Limits file length, so that each file covers one concept and can be read in one sitting. Listed
+//! exceptions may only shrink.
 
 use super::Problem;
 use super::tree::{File, Tree};
 use std::collections::BTreeMap;
 
-/// Lines a file may have.
+/// Maximum number of lines in a file.
 const LINES_MAX: usize = 500;
 
-/// Files of these kinds are written and read by people.
+/// Extensions of handwritten source files.
 const EXTENSIONS: [&str; 6] = ["html", "js", "py", "rs", "ts", "wit"];
 
-/// Where the exceptions are.
+/// The list of exceptions.
 const EXCEPTIONS: &str = "tests/xtask/long-files.txt";
 
-/// See the module.
+/// Reports files that are too long, and outdated exceptions.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let (exceptions, mut problems) = exceptions(tree);
     let measured = tree
@@ -59,7 +60,7 @@ fn too_long(path: &str, length: usize, allowed: usize) -> Problem {
     }
 }
 
-/// The listed files with the line of the list and their length.
+/// Parses the exceptions: each path with its line in the list and its allowed length.
 fn exceptions(tree: &Tree) -> (BTreeMap<&str, (usize, usize)>, Vec<Problem>) {
     let mut found = BTreeMap::new();
     let mut problems = Vec::new();

@@ -1,9 +1,9 @@
-//! No path of anybody's machine: what is in the repository works wherever it is cloned.
+//! Forbids machine-specific paths, so that the repository works wherever it is cloned.
 
 use super::Problem;
 use super::tree::Tree;
 
-/// Beginnings of such paths. Put together here, or this file would break its own rule.
+/// Prefixes of such paths. Built with `concat!`, so that this file does not break its own rule.
 const PATHS: [&str; 5] = [
     concat!("/ro", "ot/"),
     concat!("/ho", "me/"),
@@ -12,7 +12,7 @@ const PATHS: [&str; 5] = [
     concat!("C:", "\\"),
 ];
 
-/// See the module.
+/// Reports machine-specific paths.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let mut problems = Vec::new();
     for file in &tree.files {
@@ -33,7 +33,8 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
     problems
 }
 
-/// Whether `path` stands in `text` where an absolute path begins, and not in the middle of one or of a URL.
+/// Returns whether `path` occurs in `text` as the start of an absolute path, rather than inside a
+/// path or URL.
 fn has_path(text: &str, path: &str) -> bool {
     let continues = |last: char| last.is_alphanumeric() || "_-./}".contains(last);
     text.match_indices(path)

@@ -1,20 +1,21 @@
-//! No marker of unfinished work: an issue keeps what is left to do, the code what is done.
+//! Forbids markers of unfinished work. Remaining work belongs in an issue.
 
 use super::Problem;
 use super::source::Source;
 use super::tree::{File, Tree};
 
-/// Words that mark unfinished work, in code, prose and comments. Put together here, or this file would mark itself.
+/// Words that mark unfinished work in code, prose and comments. Built with `concat!`, so that this
+/// file does not flag itself.
 const WORDS: [&str; 3] = [
     concat!("TO", "DO"),
     concat!("FIX", "ME"),
     concat!("XX", "X"),
 ];
 
-/// Macros that stand for missing code, or that only their author wanted to run.
+/// Placeholder and debugging macros.
 const MACROS: [&str; 3] = ["todo!", "unimplemented!", "dbg!"];
 
-/// See the module.
+/// Reports markers of unfinished work.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     tree.files
         .iter()
@@ -53,7 +54,7 @@ fn of_file(file: &File) -> Vec<Problem> {
     problems
 }
 
-/// Whether `word` stands in `text` and is not part of a longer one.
+/// Returns whether `text` contains `word` as a whole word.
 fn has_word(text: &str, word: &str) -> bool {
     let is_part = |character: char| character.is_alphanumeric() || character == '_';
     text.match_indices(word).any(|(at, _)| {

@@ -1,4 +1,5 @@
-//! The rules of this repository that no compiler knows. One file each; each takes the [`Tree`] and answers problems.
+//! Repository rules that the compiler cannot enforce. Each rule is a module that takes the [`Tree`]
+//! and returns problems.
 
 mod coverage;
 mod folders;
@@ -20,22 +21,22 @@ use tree::Tree;
 /// How problems are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
-    /// One line each, and a sum.
+    /// One line per problem, and a summary.
     Text,
     /// One object: `{"files": N, "problems": [{"file", "line", "rule", "message"}]}`.
     Json,
 }
 
-/// One breach of one rule.
+/// One violation of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 struct Problem {
-    /// Path below the root, with `/`.
+    /// Path relative to the root, with `/` separators.
     file: String,
-    /// From 1; 0 if it is about the whole file or folder.
+    /// Line number starting at 1, or 0 for a whole file or directory.
     line: usize,
-    /// Which rule, by the name of its module.
+    /// The rule's module name.
     rule: &'static str,
-    /// What is wrong and what to do.
+    /// The problem and how to fix it.
     message: String,
 }
 
@@ -55,7 +56,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// Checks the whole repository; whether it is tidy.
+/// Checks the whole repository. Returns `true` if there are no problems.
 ///
 /// # Errors
 /// A file cannot be read.
@@ -101,7 +102,8 @@ fn problems(tree: &Tree) -> Vec<Problem> {
 mod testing {
     use super::{Problem, Tree};
 
-    /// Runs one rule over a repository written down as (path, text); each expected problem as it prints, without its rule.
+    /// Runs one rule on a repository given as (path, content) pairs. `expected` holds each problem
+    /// as printed, without the rule name.
     #[track_caller]
     pub fn check(rule: fn(&Tree) -> Vec<Problem>, files: &[(&str, &str)], expected: &[&str]) {
         let mut problems = rule(&Tree::of(files));

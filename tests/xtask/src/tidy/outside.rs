@@ -1,12 +1,13 @@
-//! Only host/src/os touches the outside world, so a simulation can replace all of it.
+//! Only host/src/os may access the outside world, so that a simulation can replace all such access.
 //!
-//! Clippy bans the functions by name (clippy.toml); this looks at the modules they come from, and so also at those nobody thought of.
+//! Clippy bans the functions by name (clippy.toml). This rule checks their modules, so it also
+//! catches functions missing from that list.
 
 use super::Problem;
 use super::source::Source;
 use super::tree::Tree;
 
-/// Beginnings of paths that lead outside, with what to use instead.
+/// Path prefixes that access the outside world, each with its replacement.
 const OUTSIDE: [(&str, &str); 24] = [
     ("std::env", "os::process"),
     ("std::fs", "os::Disk"),
@@ -34,7 +35,7 @@ const OUTSIDE: [(&str, &str); 24] = [
     ("SystemTime::now", "os::Clock::wall"),
 ];
 
-/// See the module.
+/// Reports uses of these paths outside `os`.
 pub fn check(tree: &Tree) -> Vec<Problem> {
     let mut problems = Vec::new();
     let rust = tree
@@ -60,12 +61,13 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
     problems
 }
 
-/// Whether a file holds nothing but tests.
+/// Returns whether a file contains only tests.
 fn is_test(path: &str) -> bool {
     path.ends_with("/tests.rs") || path.contains("/tests/")
 }
 
-/// Whether `path` stands in `code` where a path begins, so that `strand::` is not `rand::`.
+/// Returns whether `path` occurs in `code` at the start of a path, so that `strand::` does not
+/// match `rand::`.
 fn leads(code: &str, path: &str) -> bool {
     let begins = |at: usize| {
         !code[..at].ends_with(|last: char| last.is_alphanumeric() || last == '_' || last == ':')

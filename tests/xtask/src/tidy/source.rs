@@ -1,15 +1,16 @@
-//! Tells the code of a Rust file from its comments and literals, so that rules about code do not stumble over prose.
+//! Separates the code of a Rust file from its comments and literals, so that rules about code do
+//! not match prose.
 
-/// A Rust file, taken apart.
+/// A Rust file, split into code and literals.
 pub struct Source {
-    /// The file with everything but code turned into spaces: lines and columns stay where they are.
+    /// The file with everything except code replaced by spaces. Lines and columns are preserved.
     pub code: String,
-    /// The content of each string literal, escapes as written.
+    /// The content of each string literal, with escapes as written.
     pub literals: Vec<String>,
 }
 
 impl Source {
-    /// Takes a file apart.
+    /// Splits a file into code and literals.
     pub fn of(text: &str) -> Self {
         let mut reader = Reader {
             rest: text,
@@ -25,7 +26,8 @@ impl Source {
         }
     }
 
-    /// The lines of code from 1 up to the tests, which by the rule of this house come last.
+    /// Returns the lines of code before the tests, numbered from 1. By convention, tests come last
+    /// in a file.
     pub fn lines_before_tests(&self) -> impl Iterator<Item = (usize, &str)> {
         (1..)
             .zip(self.code.lines())
@@ -75,7 +77,7 @@ impl Reader<'_> {
     }
 }
 
-/// Length of the comment that `text` starts with; comments nest.
+/// Returns the length of the block comment at the start of `text`. Comments nest.
 fn block_comment(text: &str) -> usize {
     let mut depth = 0;
     let mut at = 0;
@@ -95,7 +97,8 @@ fn block_comment(text: &str) -> usize {
     text.len()
 }
 
-/// Start and end of the content, and length of the whole, of the raw string that `text` starts with.
+/// Returns the content start, content end and total length of the raw string at the start of
+/// `text`.
 fn raw_string(text: &str) -> Option<(usize, usize, usize)> {
     let prefix = ["r", "br", "cr"].into_iter().find(|prefix| {
         text.strip_prefix(prefix)
@@ -117,7 +120,7 @@ fn raw_string(text: &str) -> Option<(usize, usize, usize)> {
     Some((start, end, (end + closing.len()).min(text.len())))
 }
 
-/// Length of the literal that `text` starts with, up to and with the closing quote.
+/// Returns the length of the literal at the start of `text`, including the closing quote.
 fn quoted(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, character) in text.char_indices().skip(1) {
@@ -129,7 +132,8 @@ fn quoted(text: &str, quote: char) -> usize {
     text.len()
 }
 
-/// Length of the character literal that `text` starts with; none if the quote begins a lifetime.
+/// Returns the length of the character literal at the start of `text`, or `None` if the quote
+/// starts a lifetime.
 fn character(text: &str) -> Option<usize> {
     let mut characters = text.strip_prefix('\'')?.chars();
     let first = characters.next()?;

@@ -5,7 +5,8 @@ use anyhow::{Context, Result};
 use std::fs;
 use std::path::Path;
 
-/// Every file of the repository except build output, git's own files and the folders of releases, sorted by path.
+/// Every file in the repository, sorted by path. Excludes build output, git's own files and release
+/// directories.
 pub struct Tree {
     /// The files.
     pub files: Vec<File>,
@@ -13,26 +14,27 @@ pub struct Tree {
 
 /// One file.
 pub struct File {
-    /// Below the root, with `/`.
+    /// Path relative to the root, with `/` separators.
     pub path: String,
-    /// Its text; empty if it is not UTF-8.
+    /// The content, or an empty string if it is not UTF-8.
     pub text: String,
 }
 
 impl File {
-    /// What follows the last dot of its name; empty without one.
+    /// Returns the part of the file name after the last dot, or an empty string.
     pub fn extension(&self) -> &str {
         let name = self.path.rsplit('/').next().unwrap_or(&self.path);
         name.rsplit_once('.').map_or("", |(_, extension)| extension)
     }
 
-    /// Whether somebody else wrote it and it is kept here as it came: only the length of our own files is our own doing.
+    /// Returns whether this is an unmodified third-party file, which the length limit does not
+    /// apply to.
     pub fn is_vendored(&self) -> bool {
         self.path.contains("wit/deps/")
     }
 }
 
-/// Folders that hold nothing of the repository, wherever they are.
+/// Directories that are skipped at any depth.
 const SKIPPED: [&str; 5] = [".git", "target", "node_modules", "__pycache__", ".venv"];
 
 impl Tree {
@@ -44,7 +46,7 @@ impl Tree {
         Ok(Self { files })
     }
 
-    /// A repository as a test writes it down.
+    /// Builds an in-memory repository for a test.
     #[cfg(test)]
     pub fn of(files: &[(&str, &str)]) -> Self {
         Self {
@@ -58,7 +60,7 @@ impl Tree {
         }
     }
 
-    /// Files below a folder, given with its final `/`.
+    /// Returns the files under `folder`, which must end with `/`.
     pub fn below(&self, folder: &str) -> impl Iterator<Item = &File> {
         self.files
             .iter()

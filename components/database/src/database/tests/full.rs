@@ -1,4 +1,4 @@
-//! A database that has nearly all that it may store.
+//! Tests of a database that is close to its storage limit.
 
 use super::*;
 use keys::Bounded;
@@ -13,7 +13,7 @@ fn key(number: u32) -> String {
     format!("t{number}")
 }
 
-/// Small values, each of which takes less than what the history says of it.
+/// Fills the database with values that are smaller than their history records.
 fn filled() -> Bounded {
     let keys = Bounded {
         bytes_max: 64 << 10,
@@ -39,7 +39,7 @@ fn the_history_makes_room_for_keys() {
 #[test]
 fn deleting_always_makes_room() {
     let mut keys = filled();
-    // As full as it can be.
+    // Completely full.
     keys.bytes_max = keys.usage().bytes;
     for number in 0..KEYS {
         let before = keys.usage();

@@ -1,25 +1,25 @@
-//! The database against a plain model of it: maps and lists that are copied as a whole.
+//! Model-based tests against a simple reference implementation that copies whole maps and lists.
 
 use super::*;
 use proptest::prelude::*;
 use proptest::sample::select;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Small, so that something is forgotten in most runs.
+/// Small, so that most runs compact the history.
 const HISTORY_MAX: u64 = 6;
 
 type Entries = BTreeMap<String, Entry>;
 
-/// What the database should be.
+/// The expected state of the database.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Model {
     entries: Entries,
     revision: u64,
-    /// Each revision that is known, with its keys and whether they had values then.
+    /// Each retained revision, with its keys and whether they had values at that revision.
     history: Vec<(u64, BTreeMap<String, bool>)>,
 }
 
-/// Entries that a call may change, and which it did.
+/// A call's working copy of the entries, and the keys it touched.
 struct Attempt {
     entries: Entries,
     revision: u64,
@@ -164,13 +164,13 @@ impl Model {
     }
 }
 
-/// A call that may change something.
+/// A call that may modify the database.
 #[derive(Debug, Clone)]
 enum Step {
     Set(Pair),
     Update(Pair),
     Delete(String),
-    /// Whether the revision is the key's own, and what it gets.
+    /// The key, whether the expected revision matches, and the new value.
     Swap(String, bool, Option<Bytes>),
     Transaction(Vec<Condition>, Vec<Operation>, Vec<Operation>),
     Load(Vec<Pair>),
@@ -226,7 +226,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Takes a step in both, and compares what they answer.
+/// Applies a step to the model and the database, and compares the results.
 fn take(step: Step, model: &mut Model, keys: &Memory) {
     let database = open(keys);
     let mut attempt = model.attempt();
@@ -301,7 +301,7 @@ fn take(step: Step, model: &mut Model, keys: &Memory) {
     }
 }
 
-/// Compares everything that can be read.
+/// Compares all readable state.
 fn compare(model: &Model, keys: &Memory) {
     let database = open(keys);
     assert_eq!(database.status(), model.figures());
@@ -342,7 +342,7 @@ fn compare(model: &Model, keys: &Memory) {
     assert_eq!(left, expected, "nothing is left behind");
 }
 
-/// Somebody who copies the database by its changes.
+/// A client that mirrors the database from its change feed.
 #[derive(Default)]
 struct Follower {
     values: BTreeMap<String, Bytes>,
@@ -350,7 +350,7 @@ struct Follower {
 }
 
 impl Follower {
-    /// Reads one page, or everything if it was away for too long.
+    /// Reads one page, or resynchronizes fully if the history it needs was compacted.
     fn follow(&mut self, limit: u32, keys: &Memory) -> bool {
         match open(keys).changes(self.upto, "", limit) {
             Ok(page) => {

@@ -122,7 +122,7 @@ fn changes_are_told_in_their_order_and_values_only_while_they_are_kept() {
     check(0, "b", 10, &[all[1].clone(), all[3].clone()], 4);
     check(0, "x", 10, &[], 4);
     check(4, "", 10, &[], 4);
-    // Whoever is ahead, having asked a replica that knows more, stays there.
+    // A client that is ahead, because it read from a more up-to-date replica, keeps its position.
     check(9, "", 10, &[], 9);
     check(u64::MAX, "", 10, &[], u64::MAX);
 }
@@ -163,7 +163,7 @@ fn the_oldest_changes_are_forgotten() {
     assert_eq!(known(6), Err(ChangesError::Compacted(8)));
     assert_eq!(known(7), Ok(3));
     assert_eq!(open(&keys).status().first_available, 8);
-    // A revision with more changes than the history may have is known as long as it is the newest.
+    // A revision that exceeds the history limit by itself is retained while it is the newest.
     let pairs = ["b", "c", "d", "e"].map(|key| Pair {
         key: key.into(),
         value: Bytes::new(),

@@ -1,16 +1,17 @@
-//! Version 1: a logistic regression. Every feature adds to the log-odds by its own weight, whatever the others are.
+//! Version 1: logistic regression. Each feature contributes to the log-odds by its weight,
+//! independently of the others.
 
 mod table;
 
 use super::Model;
 use super::features::{FEATURES, Features};
 
-/// What a logistic regression has learnt.
+/// Learned parameters of a logistic regression.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Weights {
     /// The log-odds of an order whose features are all zero.
     pub bias: f64,
-    /// What one unit of each feature adds to them.
+    /// Log-odds added per unit of each feature.
     pub weights: [f64; FEATURES],
 }
 
@@ -22,12 +23,12 @@ impl Weights {
     }
 }
 
-/// The logistic regression that ships.
+/// The shipped logistic regression model.
 #[derive(Debug, Clone, Copy)]
 pub struct Logistic;
 
 impl Logistic {
-    /// What it has learnt.
+    /// The learned weights.
     pub const WEIGHTS: &Weights = &table::WEIGHTS;
 }
 

@@ -1,4 +1,5 @@
-//! The weights of version 1. Written by `cargo run --release -p fraud-training`: change that, not this.
+//! The weights of version 1. Written by `cargo run --release -p fraud-training`: change that, not
+//! this.
 
 use super::Weights;
 

@@ -1,50 +1,50 @@
-//! Version 2: gradient-boosted trees. Each tree asks four questions and adds the leaf it ends at to the log-odds, so what one
-//! feature means can depend on others.
+//! Version 2: gradient-boosted trees. Each tree makes four splits and adds the resulting leaf to
+//! the log-odds, so features can interact.
 
 mod table;
 
 use super::Model;
 use super::features::Features;
 
-/// Questions from the root to a leaf.
+/// Number of splits from the root to a leaf.
 pub const DEPTH: usize = 4;
 
-/// Questions of a tree.
+/// Number of splits per tree.
 pub const SPLITS: usize = LEAVES - 1;
 
-/// Leaves of a tree.
+/// Number of leaves per tree.
 pub const LEAVES: usize = 1 << DEPTH;
 
-/// One question: is the feature above the threshold?
+/// A split that tests whether a feature is above a threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Split {
-    /// The feature's place.
+    /// The feature's index.
     pub feature: u8,
-    /// Above it the way goes right, else left.
+    /// Values above the threshold go right, all others left.
     pub threshold: f32,
 }
 
 impl Split {
-    /// Where nothing is worth asking: always left.
+    /// A placeholder split that always goes left.
     pub const NONE: Self = split(0, f32::INFINITY);
 }
 
-/// A [`Split`], short enough for the table.
+/// Shorthand for a [`Split`] in the table.
 const fn split(feature: u8, threshold: f32) -> Split {
     Split { feature, threshold }
 }
 
-/// A complete tree. The children of question `n` are the questions `2n + 1` (left) and `2n + 2`.
+/// A complete binary tree. The children of split `n` are `2n + 1` (left) and `2n + 2`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Tree {
-    /// The questions, from the root downwards.
+    /// The splits in breadth-first order.
     pub splits: [Split; SPLITS],
-    /// What each leaf adds to the log-odds, from the left.
+    /// Each leaf's contribution to the log-odds, from left to right.
     pub leaves: [f32; LEAVES],
 }
 
 impl Tree {
-    /// What this tree adds to the log-odds.
+    /// Returns this tree's contribution to the log-odds.
     pub fn value(&self, features: &Features) -> f64 {
         let mut node = 0;
         for _ in 0..DEPTH {
@@ -56,7 +56,7 @@ impl Tree {
     }
 }
 
-/// The boosted trees that ship.
+/// The shipped boosted trees model.
 #[derive(Debug, Clone, Copy)]
 pub struct Trees;
 

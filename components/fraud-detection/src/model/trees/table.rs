@@ -1,4 +1,5 @@
-//! The trees of version 2. Written by `cargo run --release -p fraud-training`: change that, not this.
+//! The trees of version 2. Written by `cargo run --release -p fraud-training`: change that, not
+//! this.
 
 use super::{Split, Tree, split};
 

@@ -1,5 +1,6 @@
-//! Several workers at the same orders, in any order of their calls to the database, some of which are carried out and not answered: whatever the
-//! record of an order says in the end has happened to its books, once.
+//! Several workers process the same orders, with their database calls interleaved arbitrarily and
+//! some responses lost. The final outcome in each order's record must be applied to its books
+//! exactly once.
 
 use super::shared::turn;
 use super::*;
@@ -7,12 +8,12 @@ use proptest::prelude::*;
 use std::pin::Pin;
 use std::task::{Context, Waker};
 
-/// Copies of the one book that everybody wants: too few for all.
+/// Stock of the book that every order contains. Too few copies for all orders.
 const COPIES: u64 = 5;
 const ORDERS: usize = 3;
 const WORKERS: usize = 2;
 
-/// Writes the record if nobody has since it was read.
+/// Writes the record if it is unchanged since it was read.
 async fn swap(shop: &Shared, key: &str, read: Option<u64>, what: &[u8]) -> Option<Guard> {
     turn().await;
     let is_same = shop.find(key).map(|entry| entry.revision) == read;
@@ -22,7 +23,7 @@ async fn swap(shop: &Shared, key: &str, read: Option<u64>, what: &[u8]) -> Optio
     })
 }
 
-/// Carries an order out as its executor does. Ends early where a call fails, as a worker that dies.
+/// Executes an order the way the executor does. A failed call ends it early, like a worker crash.
 async fn work(
     shop: &Shared,
     order: usize,
@@ -90,7 +91,7 @@ proptest! {
                 }
             }
         }
-        // Some are still at it, and die here. Then somebody finishes each order.
+        // Workers that are still running crash here. Each order is then run to completion.
         drop(workers);
         shop.lost_after.set(None);
         let (mut sold, mut orders) = (0, 0);

@@ -1,4 +1,5 @@
-//! A database in a map, in which everybody waits before each call, so that calls of several can be put in any order.
+//! An in-memory database that yields before each call, so that concurrent calls can be interleaved
+//! in any order.
 
 use crate::bindings::bookshop::shop::database::{
     AccessError, Condition, Entry, Loaded, Operation, OperationResult, Outcome, Page, Pair, Test,
@@ -11,10 +12,10 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::task::{Context, Poll, Waker};
 
-/// Entries on one page: few, so that there are several.
+/// Page size. Small, so that scans span several pages.
 const PAGE: usize = 60;
 
-/// What a transaction may have of conditions, and of operations in each list.
+/// Maximum number of conditions in a transaction, and of operations in each of its lists.
 const STEPS_MAX: usize = 128;
 
 #[derive(Default)]
@@ -22,7 +23,7 @@ pub struct Shared {
     /// Values with their revisions.
     pub entries: RefCell<BTreeMap<String, (Vec<u8>, u64)>>,
     revision: Cell<u64>,
-    /// After how many more calls one is carried out and not answered; none for never.
+    /// Number of further calls before one is executed but loses its response. `None` means never.
     pub lost_after: Cell<Option<u32>>,
 }
 
@@ -80,7 +81,7 @@ impl Shared {
         }
     }
 
-    /// Whether the answer of this call gets lost.
+    /// Fails if this call's response is to be lost.
     fn answer(&self) -> Result<(), CallError> {
         let left = self.lost_after.get();
         self.lost_after.set(left.map(|left| left.wrapping_sub(1)));
@@ -170,7 +171,7 @@ fn entry(key: &str, value: &[u8], revision: u64) -> Entry {
     }
 }
 
-/// Lets others go first, once.
+/// Yields once.
 pub async fn turn() {
     let mut has_waited = false;
     poll_fn(|_| match std::mem::replace(&mut has_waited, true) {
@@ -180,7 +181,7 @@ pub async fn turn() {
     .await;
 }
 
-/// Carries out something that nobody gets in between.
+/// Runs a future to completion without interleaving.
 pub fn alone<T>(work: impl Future<Output = T>) -> T {
     let mut work = std::pin::pin!(work);
     loop {

@@ -5,7 +5,8 @@ use crate::admin::groups::{GroupPart, Replica, unsettled};
 use crate::groups::discovery::LocalReplica;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Changes that a copy may lack without being a problem: what a busy service writes in a second, about.
+/// Maximum lag in entries before a replica is reported: about one second of writes for a busy
+/// service.
 const LAG_MAX: u64 = 1_000;
 
 const CONFLICT: &str = "founding-conflict";
@@ -23,7 +24,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
             continue;
         }
         let newest = group.newest();
-        // A host that does not answer is a problem of its own.
+        // An unresponsive host is reported separately.
         let answers = |it: &&Replica| facts.part(&it.host).is_some();
         let copies = group.replicas.iter().filter(answers);
         problems.extend(copies.filter_map(|copy| behind(&group.service, copy, newest)));
@@ -35,7 +36,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The replicas of all hosts that answered.
+/// Returns the replicas of all hosts that responded.
 fn replicas<'a>(facts: &'a Facts<'_>) -> impl Iterator<Item = (&'a str, &'a LocalReplica)> {
     facts.parts.iter().flat_map(|part| {
         let replicas = part.replicas.iter().flatten();
@@ -43,13 +44,13 @@ fn replicas<'a>(facts: &'a Facts<'_>) -> impl Iterator<Item = (&'a str, &'a Loca
     })
 }
 
-/// Why a replica of the group does not run yet.
+/// Returns the reason why a replica of the group is not running yet.
 fn waiting_reason<'a>(facts: &'a Facts<'_>, group: &GroupPart) -> Option<&'a str> {
     let mut own = replicas(facts).filter(|(_, it)| it.group == group.service);
     own.find_map(|(_, it)| it.waiting.as_deref())
 }
 
-/// Groups that exist in two foundings.
+/// Finds groups whose replicas belong to different foundings.
 fn conflicts(facts: &Facts<'_>) -> Vec<Problem> {
     let mut involved: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (host, replica) in replicas(facts).filter(|(_, it)| !it.conflicts.is_empty()) {
@@ -80,7 +81,7 @@ fn conflicts(facts: &Facts<'_>) -> Vec<Problem> {
     involved.into_iter().map(problem).collect()
 }
 
-/// A new group that waits for its hosts. It has no data, so nothing is lost.
+/// Reports a new group that is waiting for its hosts. It has no data yet, so none is at risk.
 fn unfounded(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
     let waits = |host: &str| {
         let part = facts.part(host);
@@ -128,7 +129,7 @@ fn leaderless(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
     Some(critical("no-leader", &group.service, message, remedy))
 }
 
-/// A copy that lacks much, or all.
+/// Reports a replica that is far behind, diverged or missing.
 fn behind(service: &str, copy: &Replica, newest: u64) -> Option<Problem> {
     let host = &copy.host;
     if let Some(how) = &copy.diverged {

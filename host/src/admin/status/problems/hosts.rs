@@ -7,7 +7,8 @@ use crate::admin::status::LinkPart;
 use crate::config::duration;
 use std::time::Duration;
 
-/// Beyond this difference between two clocks, certificate dates and logs side by side stop making sense.
+/// Clock skew threshold. Beyond it, certificate dates and cross-host log comparisons become
+/// unreliable.
 const SKEW_MS_MAX: u64 = 1_000;
 
 pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
@@ -47,7 +48,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     problems
 }
 
-/// A host that does not serve.
+/// Reports a host that is not serving.
 fn absent(facts: &Facts<'_>, host: &HostStatus) -> Option<Problem> {
     let name = &host.name;
     let answers = facts.part(name).is_some() || facts.is_unreported(name);
@@ -83,7 +84,7 @@ fn skewed(link: &LinkPart) -> Option<Problem> {
     Some(warning("clocks-differ", to, message, remedy))
 }
 
-/// A length of time, in whole minutes once it is long.
+/// Formats a duration, in whole minutes from two minutes up.
 fn span(seconds: u64) -> String {
     let rounded = if seconds < 120 {
         seconds

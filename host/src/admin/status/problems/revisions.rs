@@ -3,7 +3,7 @@
 use super::{Facts, Problem, warning};
 use crate::admin::status::HostPart;
 
-/// How long a host may take to switch to a revision before that is reported, in seconds.
+/// Seconds that a host may take to switch to a revision before it is reported.
 const SWITCH_S_MAX: u64 = 30;
 const KIND: &str = "revision-not-running";
 
@@ -37,7 +37,8 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     behind.collect()
 }
 
-/// Why a host does not run the `active` revision, unless it is switching normally.
+/// Returns the reason why a host does not run the `active` revision, or `None` if it runs it or is
+/// switching normally.
 fn obstacle(part: &HostPart, active: u64) -> Option<&str> {
     let rollout = &part.rollout;
     if active > 0 && rollout.running >= active {

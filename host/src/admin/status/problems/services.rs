@@ -3,13 +3,14 @@
 use super::{Facts, Problem, critical, warning};
 use crate::admin::status::{CallCounts, ServicePart};
 
-/// Use of `limits.storage` that is reported, in percent. Services that evict old data fill most of their limit on purpose and stay below this.
+/// Reporting threshold, as a percentage of `limits.storage`. Services that evict old data fill most
+/// of their limit on purpose and stay below this.
 const STORAGE_PERCENT: u64 = 90;
-/// The share of failed calls that is reported, in percent.
+/// Reporting threshold for failed calls, in percent.
 const ERRORS_PERCENT: u64 = 5;
 /// Fewer errors than this may be one client's mistake.
 const ERRORS_MIN: u64 = 3;
-/// How long a message that was given up is reported, in seconds. The log and the counter keep the record.
+/// Seconds for which an abandoned message is reported. The log and the counter retain the record.
 const GIVEN_UP_S: u64 = 3_600;
 
 pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
@@ -68,7 +69,7 @@ fn failing(name: &str, parts: &[(&str, &ServicePart)]) -> Option<Problem> {
     })
 }
 
-/// The problems of a service on one host. `runs`: whether it runs on any host.
+/// Returns a service's problems on one host. `runs` is whether it runs on any host.
 fn on_host(service: &ServicePart, host: &str, runs: bool) -> Vec<Problem> {
     let name = &service.name;
     let mut problems = Vec::new();

@@ -1,10 +1,10 @@
-//! Which reports of hosts give which problems.
+//! Tests for deriving problems from host reports.
 
 use super::*;
 use expect_test::{Expect, expect};
 use serde_json::{Value, json};
 
-/// A host with one service, of which these fields are other than usual.
+/// Returns the report of a host with one service, overriding the service's `fields`.
 fn part(host: &str, fields: Value) -> HostPart {
     let mut service = json!({
         "name": "orders", "kind": "service", "state": "running", "reason": null, "version": null, "daemon": null, "running": 0, "waiting": 0,

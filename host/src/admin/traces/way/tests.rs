@@ -2,7 +2,8 @@ use super::*;
 use crate::telemetry::traces::Identities;
 use expect_test::{Expect, expect};
 
-/// `SPAN<PARENT HOST BEGAN+TOOK`, with `>HOST` if it was sent there, `@` before the host if it came from another, and `!ERROR`.
+/// Parses `SPAN<PARENT HOST BEGAN+TOOK`. Optional markers: `>HOST` for the target host, `@` before
+/// the host for an incoming remote call, and `!ERROR`.
 fn span(text: &str) -> Span {
     let mut parts = text.split(' ');
     let mut next = || parts.next().expect("SPAN<PARENT HOST BEGAN+TOOK");
@@ -130,7 +131,7 @@ fn very_many_are_cut_off() {
         Way::new("id", spans.collect(), vec![]).calls.len(),
         CALLS_MAX
     );
-    // One below the other, as in a cycle of messages.
+    // Each call is the child of the previous one, as in a message cycle.
     let spans = (1..5_000).map(|it| span(&format!("{it}<{} a {it}+1", it - 1)));
     let way = Way::new("id", spans.collect(), vec![]);
     assert_eq!(way.calls.len(), DEPTH_MAX as usize);

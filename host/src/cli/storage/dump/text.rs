@@ -1,12 +1,13 @@
-//! What a host keeps, for people.
+//! Formats a dump as text.
 
 use super::{Dump, EntryDump, Listed, ServiceDump};
 use crate::cli::output::{self, Style};
 
-/// Longest part of a key, a value or arguments that is printed, in characters; `--json` has all of it.
+/// Maximum number of characters printed for a key, a value or arguments. `--json` prints them in
+/// full.
 const CHARACTERS_MAX: usize = 160;
 
-/// All of it, one thing a line.
+/// Formats the dump, one item per line.
 pub fn text(dump: &Dump, style: Style) -> String {
     let mut lines = Vec::new();
     for service in &dump.services {

@@ -1,4 +1,4 @@
-//! What is kept of compilations, and for how long.
+//! Tests of what the function cache stores and evicts.
 
 #![allow(
     clippy::disallowed_methods,
@@ -12,7 +12,8 @@ use std::time::Duration;
 
 const FUNCTIONS: u32 = 1000;
 
-/// A component of many functions, of which each adds another number, with `greeting` in its memory.
+/// Builds a component with many functions, each adding a different constant, and `greeting` in its
+/// memory.
 fn component(first: u32, greeting: &str) -> Vec<u8> {
     let function = |it: u32| {
         format!(
@@ -32,7 +33,7 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Compiles `wasm` with what is in `folder`; says how many functions were not there.
+/// Compiles `wasm` with the cache in `folder`, and returns the number of cache misses.
 #[track_caller]
 fn compiled(wasm: &[u8], folder: &Path, bounds: Bounds) -> usize {
     let functions = Arc::new(Functions::open(folder, &Os::real()));
@@ -41,7 +42,7 @@ fn compiled(wasm: &[u8], folder: &Path, bounds: Bounds) -> usize {
     let plain = engine::compiler().expect("it runs here");
     let plain = plain.precompile_component(wasm).expect("it is valid");
     assert!(code == plain, "the same code, wherever it comes from");
-    // Two threads may compile the same function, since neither finds it.
+    // Two threads may both miss the cache and compile the same function.
     let mut added = functions.added.lock().expect("no panic").functions.clone();
     added.sort();
     added.dedup();
@@ -49,7 +50,8 @@ fn compiled(wasm: &[u8], folder: &Path, bounds: Bounds) -> usize {
     added.len()
 }
 
-/// Whether so many functions were compiled. The engine gives a few of a hundred another key each time, so that they are never found.
+/// Asserts that about `expected` functions were compiled. wasmtime gives a few percent of the
+/// functions a different key each time, so those always miss.
 #[track_caller]
 fn assert_new(compiled: usize, expected: usize) {
     let most = expected + FUNCTIONS as usize / 20;
@@ -81,7 +83,7 @@ fn damaged_functions_are_compiled_again() {
     let all = compiled(&wasm, &folder, ROOMY);
     let path = paths(&folder, &Os::real()).remove(0);
     let whole = std::fs::read(&path).expect("it was written");
-    // The last byte is one function's; without the first, or a part of the index, nothing is known.
+    // A corrupt last byte loses one function. A corrupt first byte or index loses them all.
     let none = all - FUNCTIONS as usize / 50;
     for (at, missing) in [(whole.len() - 1, 1), (HEADER_BYTES, none), (0, none)] {
         let mut content = whole.clone();
@@ -113,7 +115,7 @@ fn what_was_not_used_for_longest_goes_first() {
     for path in paths(&folder, &os) {
         age(&path, if path == used { 60 } else { 30 });
     }
-    // The older one is used, so the other has to go for what is new.
+    // The older file is used again, so the newer one is evicted.
     let two = Bounds { files: 2, ..ROOMY };
     let both = component(0, "c");
     assert_new(compiled(&both, &folder, two), 0);

@@ -21,11 +21,13 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody};
 
-/// Longest wait for each part of an exchange, unless the component says less. Its call ends sooner.
+/// Timeout for each phase of a request, unless the component sets one. The call's deadline comes
+/// first.
 const WAIT_MAX: Duration = Duration::from_secs(600);
 
 thread_local! {
-    /// One client per service, so that services never share a connection. Per thread, because a connection belongs to the runtime that opened it.
+    /// One client per service, so that services never share a connection. Per thread, because a
+    /// connection belongs to the runtime that opened it.
     static CLIENTS: RefCell<Vec<(Weak<Service>, Arc<Client>)>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -47,7 +49,8 @@ fn client(service: &Arc<Service>) -> Arc<Client> {
     })
 }
 
-/// Sends a request whose host and port are granted, and returns the response once its head has arrived. Logs failures.
+/// Sends a request whose host and port are granted, and returns the response once its head has
+/// arrived. Logs failures.
 pub async fn send(
     service: &Arc<Service>,
     mut request: Request<WasiBody>,
@@ -55,7 +58,8 @@ pub async fn send(
 ) -> Answered {
     let uri = request.uri();
     let target = format!("{}:{}", uri.host().unwrap_or_default(), port(uri));
-    // A proxy must see exactly the host and port that were checked, without user names or other spellings.
+    // A proxy must see exactly the host and port that were checked, without user info or
+    // alternative spellings.
     let mut parts = uri.clone().into_parts();
     parts.authority = Some(target.parse().map_err(|_| Error::HttpRequestUriInvalid)?);
     *request.uri_mut() = Uri::from_parts(parts).map_err(|_| Error::HttpRequestUriInvalid)?;
@@ -92,7 +96,7 @@ pub async fn send(
     Ok((response, io))
 }
 
-/// The reason for the log, and the error for the component.
+/// Returns the reason for the log and the error for the component.
 fn convert(service: &Service, error: &SendError) -> (String, Error) {
     let copy = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
     let mut reason = chain(error);
@@ -117,7 +121,7 @@ fn convert(service: &Service, error: &SendError) -> (String, Error) {
 }
 
 pin_project_lite::pin_project! {
-    /// The body of an answer, which may not stand still for longer than the component waits.
+    /// A response body that fails if it stalls for longer than the component's timeout.
     struct Answer {
         #[pin]
         body: Incoming,

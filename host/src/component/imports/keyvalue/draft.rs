@@ -71,8 +71,9 @@ impl store::HostBucket for CallState {
         self.has_value(&place, key).await
     }
 
-    /// A cursor stands for the key with which the next page begins, so what was listed may be deleted before that is asked for. If that key has gone too, all
-    /// that is there is listed again from the beginning: none is left out.
+    /// A cursor identifies the first key of the next page, so keys that were already listed may be
+    /// deleted between pages. If that key has been deleted too, the listing restarts from the
+    /// beginning, so that no key is skipped.
     async fn list_keys(
         &mut self,
         bucket: Resource<Bucket>,
@@ -162,10 +163,10 @@ impl batch::Host for CallState {
     }
 }
 
-/// Adds the interfaces.
+/// Adds the interfaces to the linker.
 ///
 /// # Errors
-/// A bug: one was added twice.
+/// Fails only on a host bug: an interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     atomics::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;

@@ -32,11 +32,11 @@ mod generated {
 use generated::wasi::keyvalue::{atomics, batch, store};
 use store::Error;
 
-/// Why a value was not swapped.
+/// A failed compare-and-swap.
 pub enum NotSwapped {
-    /// It could not be.
+    /// The store operation failed.
     Fault(Fault),
-    /// It is another one by now.
+    /// The value has changed since it was read.
     Changed(Resource<Cas>),
 }
 
@@ -91,7 +91,7 @@ impl store::HostBucket for CallState {
         self.has_value(&place, key).await
     }
 
-    /// A cursor is the last key that was listed, whether it is still there or not.
+    /// A cursor is the last key listed, whether or not that key still exists.
     async fn list_keys(
         &mut self,
         bucket: Resource<Bucket>,
@@ -197,10 +197,10 @@ impl batch::Host for CallState {
     }
 }
 
-/// Adds the interfaces.
+/// Adds the interfaces to the linker.
 ///
 /// # Errors
-/// A bug: one was added twice.
+/// Fails only on a host bug: an interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     atomics::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;

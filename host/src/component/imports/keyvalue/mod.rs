@@ -1,7 +1,9 @@
-//! `wasi:keyvalue`: buckets of texts and values, in the state of the service ([`own`]) or, if it has `stores`, in those ([`stored`]).
+//! `wasi:keyvalue`: buckets with string keys, backed by the service's state ([`own`]) or, if it has
+//! `stores`, by those stores ([`stored`]).
 //!
-//! What a bucket can do is here, once; [`draft`] and [`draft2`] are the two versions of the interface that components are built against. Refusals are
-//! values: a component that goes on after one has written nothing by it.
+//! This module holds the shared bucket operations. [`draft`] and [`draft2`] adapt them to the two
+//! interface versions that components are built against. Rejections are returned as error values,
+//! and a rejected operation writes nothing.
 
 use crate::call::dispatch::ServiceId;
 use crate::component::imports::{CallState, NoState, StoreData};
@@ -16,35 +18,35 @@ mod stored;
 /// An open bucket.
 pub struct Bucket {
     place: Place,
-    /// The cursor of the page that was listed last, and where the next one begins.
+    /// The cursor returned with the last page, and the first key of the next page.
     listed: Option<(u64, Vec<u8>)>,
 }
 
-/// Where the keys of a bucket are.
+/// The backing storage of a bucket.
 #[derive(Debug, Clone)]
 enum Place {
-    /// In the service's own state, where they begin with this.
+    /// The service's own state, under this key prefix.
     Own(own::Prefix),
-    /// In a store.
+    /// A store.
     Store(ServiceId),
 }
 
-/// A value that was seen, to be swapped for another.
+/// A pending compare-and-swap, with the value that was read.
 pub struct Cas {
     place: Place,
     key: String,
     seen: Option<Vec<u8>>,
 }
 
-/// Why a function has no result.
+/// A failed key-value operation.
 pub enum Fault {
-    /// There is no bucket of this name.
+    /// No bucket has this name.
     NoSuchStore,
-    /// The component may not do that.
+    /// The component is not allowed to perform the operation.
     AccessDenied,
-    /// Anything else that it can handle, in words.
+    /// Any other recoverable error, with a message.
     Other(String),
-    /// Not the component's doing, or a use of the interface that has no error: the call ends.
+    /// A host failure, or a misuse that the interface has no error for. Traps the call.
     Trap(wasmtime::Error),
 }
 
@@ -64,7 +66,7 @@ fn other(message: &str) -> Fault {
     Fault::Other(message.to_owned())
 }
 
-/// The value of a single key that was asked for.
+/// Extracts the result of a single-key lookup.
 fn only<T>(mut values: Vec<Option<T>>) -> Option<T> {
     values.pop().flatten()
 }
@@ -83,7 +85,7 @@ impl CallState {
         Ok(self.table.get(bucket)?.place.clone())
     }
 
-    /// The value of each key.
+    /// Reads the value of each key.
     async fn values(
         &mut self,
         place: &Place,
@@ -129,13 +131,14 @@ impl CallState {
         }
     }
 
-    /// The value of a key now, to be swapped for another.
+    /// Reads the current value of a key to start a compare-and-swap.
     async fn look(&mut self, place: Place, key: String) -> Result<Resource<Cas>, Fault> {
         let seen = only(self.values(&place, std::slice::from_ref(&key)).await?);
         Ok(self.table.push(Cas { place, key, seen })?)
     }
 
-    /// Swaps the value that was seen for `value`. Another one is there if this returns something: that is what is seen of it.
+    /// Writes `value` if the key is unchanged. Otherwise returns a new handle with the current
+    /// value.
     async fn swap_seen(
         &mut self,
         cas: Resource<Cas>,
@@ -162,10 +165,10 @@ impl CallState {
     }
 }
 
-/// Adds the interfaces.
+/// Adds the interfaces to the linker.
 ///
 /// # Errors
-/// A bug: one was added twice.
+/// Fails only on a host bug: an interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     draft::add_to_linker(linker)?;
     draft2::add_to_linker(linker)

@@ -1,10 +1,10 @@
-//! Numbers as values: decimal digits, as other hosts of the interface keep them.
+//! Counters, stored as decimal digits like in other implementations of the interface.
 
 use super::{Fault, other};
 use std::fmt::Display;
 use std::str::FromStr;
 
-/// The sum of what a key of the service has, 0 if it has no value, and `by`.
+/// Adds `by` to a stored value. A missing value counts as 0.
 pub fn sum<N>(value: Option<&[u8]>, by: N) -> Result<N, Fault>
 where
     N: FromStr + Display + Copy + Into<i128> + TryFrom<i128>,

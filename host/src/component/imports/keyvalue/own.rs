@@ -1,7 +1,7 @@
-//! Buckets in the state of the service itself.
+//! Buckets in the service's own state.
 //!
-//! The key `k` of the bucket `b` is the key `kv`, zero, `b`, zero, `k` of `bookshop:platform/storage`, so everything that is said there of a call's
-//! writes holds here.
+//! Key `k` of bucket `b` is the key `kv\0b\0k` of `bookshop:platform/storage`, so that interface's
+//! guarantees about a call's writes apply here too.
 
 use super::{Fault, other};
 use crate::component::imports::CallState;
@@ -10,23 +10,24 @@ use crate::os::task;
 use crate::replica::work::WorkError;
 use sha2::{Digest, Sha256};
 
-/// Longest name of a bucket, in bytes.
+/// Maximum length of a bucket name, in bytes.
 const NAME_BYTES_MAX: usize = 256;
-/// Keys in one answer of `list-keys`; the caller goes on with its cursor.
+/// Keys per `list-keys` page. The caller continues with the cursor.
 const PAGE_KEYS: usize = 1_000;
-/// Cursors from here on are marks of keys; smaller ones, which earlier versions gave out, are numbers of keys to pass over. All are exact in JSON.
+/// Cursors at or above this value are key hashes. Smaller ones, issued by older versions, count the
+/// keys to skip. JSON represents all of them exactly.
 const MARKS: u64 = 1 << 52;
-/// Begins the keys of all buckets.
+/// Prefix of the keys of all buckets.
 const PREFIX: &[u8] = b"kv\0";
-/// Ends the name of a bucket, which therefore cannot have it.
+/// Terminates a bucket name, which therefore cannot contain this byte.
 const END: u8 = 0;
 
-/// What the keys of a bucket begin with.
+/// The key prefix of one bucket.
 #[derive(Debug, Clone)]
 pub struct Prefix(Vec<u8>);
 
 impl Prefix {
-    /// None if no bucket can have this name.
+    /// Returns `None` if `name` is not a valid bucket name.
     fn of(name: &str) -> Option<Self> {
         if name.len() > NAME_BYTES_MAX || name.bytes().any(|byte| byte == END) {
             return None;
@@ -38,7 +39,7 @@ impl Prefix {
         [&self.0, key.as_bytes()].concat()
     }
 
-    /// The first key that is beyond all of the bucket's.
+    /// Returns the exclusive upper bound of the bucket's keys.
     fn end(&self) -> Vec<u8> {
         let mut end = self.0.clone();
         if let Some(last) = end.last_mut() {
@@ -47,7 +48,7 @@ impl Prefix {
         end
     }
 
-    /// The text of one of its keys.
+    /// Strips the prefix from a stored key and decodes the rest as UTF-8.
     fn text(&self, mut key: Vec<u8>) -> Result<String, Fault> {
         let text = String::from_utf8(key.split_off(self.0.len()));
         text.map_err(|_| {
@@ -60,7 +61,7 @@ impl From<Refused> for Fault {
     fn from(refused: Refused) -> Self {
         match refused {
             Refused::Work(WorkError::ReadOnly) => Self::AccessDenied,
-            // What is kept cannot be read, and no component can do anything about that.
+            // The stored state is unreadable, which a component cannot recover from.
             Refused::Work(WorkError::Read(_)) => Self::Trap(refused.trap()),
             Refused::Full(_)
             | Refused::Work(
@@ -70,24 +71,25 @@ impl From<Refused> for Fault {
     }
 }
 
-/// The cursor that stands for a key. That another key among a million has the same one happens once in four thousand million times.
+/// Hashes a key into a cursor. Among a million keys, the chance that another has the same hash is
+/// about one in four billion.
 pub fn mark(key: &[u8]) -> u64 {
     let mut digits = [0; 8];
     digits.copy_from_slice(&Sha256::digest(key)[..8]);
     MARKS | (u64::from_be_bytes(digits) & (MARKS - 1))
 }
 
-/// Some keys of a bucket, and the one with which the next page begins.
+/// One page of a bucket's keys.
 pub struct Page {
-    /// The keys.
+    /// The keys on this page.
     pub keys: Vec<String>,
-    /// As it is kept.
+    /// The first key of the next page, in its stored form.
     pub next: Option<Vec<u8>>,
 }
 
 impl CallState {
     pub(super) fn open_own(&mut self, name: &str) -> Result<Prefix, Fault> {
-        // Now rather than at its first use, since then it is clear what is wrong.
+        // Fail on open rather than on first use, so that the cause is clear.
         self.place()?;
         Prefix::of(name).ok_or(Fault::NoSuchStore)
     }
@@ -110,21 +112,21 @@ impl CallState {
         Ok(())
     }
 
-    /// The keys after `after`; all if there is none.
+    /// Returns the page after `after`, or the first page for `None`.
     pub(super) fn page_after(
         &mut self,
         prefix: &Prefix,
         after: Option<&str>,
     ) -> Result<Page, Fault> {
         let low = match after {
-            // The least key after it.
+            // The smallest key greater than `after`.
             Some(after) => [prefix.key(after).as_slice(), &[0]].concat(),
             None => prefix.0.clone(),
         };
         self.page_from(prefix, &low)
     }
 
-    /// The keys from `low` on, which is one as it is kept.
+    /// Returns the page that starts at `low`, a key in its stored form.
     pub(super) fn page_from(&mut self, prefix: &Prefix, low: &[u8]) -> Result<Page, Fault> {
         let end = prefix.end();
         let mut found = self.place()?.scan(low, Some(&end), PAGE_KEYS + 1, false)?;
@@ -136,7 +138,7 @@ impl CallState {
         })
     }
 
-    /// The key that a cursor of an earlier call stands for. Looks through the bucket a page at a time, while others run.
+    /// Finds the key for a cursor from an earlier call. Scans the bucket and yields between pages.
     pub(super) async fn find(&mut self, cursor: u64, prefix: &Prefix) -> Result<Vec<u8>, Fault> {
         let (mut low, end, mut passed) = (prefix.0.clone(), prefix.end(), 0);
         loop {
@@ -153,10 +155,10 @@ impl CallState {
                 passed += 1;
                 low = key;
             }
-            // The least key after it.
+            // The smallest key greater than `low`.
             low.push(0);
             if is_last {
-                // A number beyond all keys has passed over all of them.
+                // A skip count beyond the last key skips all keys.
                 return Ok(if cursor < MARKS {
                     low
                 } else {
@@ -177,7 +179,7 @@ mod tests {
         assert_eq!(Prefix::of(name).is_some(), expected, "{} bytes", name.len());
     }
 
-    /// Otherwise the bucket `a` with the key `b\0c` would be the bucket `a\0b` with the key `c`.
+    /// Otherwise key `b\0c` of bucket `a` would collide with key `c` of bucket `a\0b`.
     #[test]
     fn the_name_of_a_bucket_is_bounded_and_cannot_run_into_a_key() {
         check_name("", true);

@@ -1,4 +1,5 @@
-//! Buckets that are stores: each operation is a call to the store, which takes effect by itself and at once.
+//! Buckets backed by stores. Each operation is a separate call to the store and commits
+//! immediately.
 
 use super::Fault;
 use super::own::mark;
@@ -10,9 +11,10 @@ use crate::config::DEFAULT_BUCKET;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Keys in one answer of `list-keys`; the caller goes on with its cursor.
+/// Keys per `list-keys` page. The caller continues with the cursor.
 const PAGE_KEYS: u32 = 1_000;
-/// How long this host remembers what a cursor stands for that is a number. Whoever comes later, or to another host, waits until it is found again.
+/// How long this host caches the position of a numeric cursor. After that, or on another host, the
+/// position is found by scanning.
 const CURSOR_AGE: Duration = Duration::from_secs(600);
 
 impl From<StoreError> for Fault {
@@ -42,7 +44,8 @@ impl CallState {
         Store { caller: self, id }
     }
 
-    /// The store that has this name for the service. The interface has no words for a name that is unknown, so they go to the log.
+    /// Resolves a bucket name to a store. The interface's error for an unknown name has no message,
+    /// so the details are logged.
     pub(super) fn open_store(&self, name: &str) -> Result<ServiceId, Fault> {
         let name = match name {
             "" => DEFAULT_BUCKET,
@@ -58,21 +61,22 @@ impl CallState {
         Err(Fault::NoSuchStore)
     }
 
-    /// Keys after `after`, at least one if there are any.
+    /// Returns the page after `after`. The page is empty only if no keys remain.
     pub(super) async fn page_of_store(
         &mut self,
         id: ServiceId,
         after: Option<String>,
     ) -> Result<Page, Fault> {
         let mut page = self.store(id).scan("", after, PAGE_KEYS).await?;
-        // What has expired and is not removed yet takes its place in a page, and is not in it.
+        // Expired keys that have not been removed yet count toward the page size but are not
+        // returned.
         while page.keys.is_empty() && page.next.is_some() {
             page = self.store(id).scan("", page.next, PAGE_KEYS).await?;
         }
         Ok(page)
     }
 
-    /// The same for a cursor that is a number: the mark of the first key of the next page.
+    /// Returns a page for a numeric cursor, which is the hash of the page's first key.
     pub(super) async fn marked_page(
         &mut self,
         id: ServiceId,
@@ -88,7 +92,7 @@ impl CallState {
             page.keys.extend(more.keys);
             page.next = more.next;
         }
-        // The last one begins the next page.
+        // The last key becomes the first key of the next page.
         let next = page.next.and_then(|_| page.keys.pop());
         let cursor = next.map(|next| mark(next.as_bytes()));
         if let (Some(cursor), Some(last)) = (cursor, page.keys.last()) {
@@ -97,7 +101,8 @@ impl CallState {
         Ok((page.keys, cursor))
     }
 
-    /// What the page of a cursor comes after; none for the first page, which is also that of a key that has gone meanwhile.
+    /// Returns the key after which a cursor's page starts. Returns `None` for the first page, which
+    /// is also the result if the cursor's key has been deleted.
     async fn after_cursor(&mut self, id: ServiceId, cursor: u64) -> Result<Option<String>, Fault> {
         let now = self.service.os.clock.monotonic();
         let known = self.service.scratch.get(now, &cursor_key(id, cursor));
@@ -120,7 +125,7 @@ impl CallState {
         }
     }
 
-    /// Where there is no room for it, it is looked for again.
+    /// Caches a cursor's position. If the scratch space is full, the next lookup scans again.
     fn remember(&self, id: ServiceId, cursor: u64, after: &str) {
         let (now, scratch) = (self.service.os.clock.monotonic(), &self.service.scratch);
         let key = cursor_key(id, cursor);

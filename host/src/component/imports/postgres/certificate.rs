@@ -1,7 +1,8 @@
-//! Verifies a database's certificate by libpq's rules, which accept more than those of the web.
+//! Verifies a database's certificate by libpq's rules, which are more permissive than the Web
+//! PKI's.
 //!
-//! The recipes in PostgreSQL's manual produce three kinds that rustls refuses: a self-signed authority as the server's certificate, a name only in the
-//! Common Name, and X.509 version 1.
+//! The recipes in PostgreSQL's manual produce three kinds of certificate that rustls rejects: a
+//! self-signed CA as the server's certificate, a name only in the Common Name, and X.509 version 1.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
@@ -15,23 +16,23 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 use x509_parser::x509::X509Version;
 
-/// What a certificate must prove.
+/// The checks that a certificate must pass.
 #[derive(Debug)]
 pub enum Verification {
-    /// Nothing.
+    /// No checks.
     None,
-    /// That it is one of these roots, or was issued by one.
+    /// The certificate must be one of these roots, or be issued by one.
     Issuer(Vec<CertificateDer<'static>>),
-    /// The same, and that it names the server.
+    /// Like `Issuer`, and the certificate must also match the server's name.
     Full(Vec<CertificateDer<'static>>),
 }
 
 /// The verifier for rustls.
 #[derive(Debug)]
 pub struct Verifier {
-    /// What it checks.
+    /// The checks to perform.
     pub verification: Verification,
-    /// The signature algorithms that it accepts.
+    /// The accepted signature algorithms.
     pub algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -88,7 +89,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        // With the bare key, the certificate's version does not matter.
+        // Verifying with the raw key works for any certificate version.
         let key = parse(certificate)?.public_key().raw.to_vec().into();
         crypto::verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
     }
@@ -104,7 +105,7 @@ fn parse(der: &[u8]) -> Result<X509Certificate<'_>, CertificateError> {
     Ok(certificate)
 }
 
-/// Whether the root is an authority without name constraints, and has signed the certificate directly.
+/// Returns whether `root` is a CA without name constraints that signed the certificate directly.
 fn issued(root: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
     root.subject().as_raw() == certificate.issuer().as_raw()
         && (root.is_ca() || (root.version() == X509Version::V1 && root.subject() == root.issuer()))
@@ -130,7 +131,8 @@ fn check_validity(
     }
 }
 
-/// Whether an authority of the chain may only issue certain names. rustls checks that for alternative names, and not for the Common Name.
+/// Returns whether a CA in the chain has name constraints. rustls enforces them for alternative
+/// names, but not for the Common Name.
 fn is_constrained(
     certificate: &X509Certificate<'_>,
     intermediates: &[CertificateDer<'_>],
@@ -146,7 +148,8 @@ fn is_constrained(
     constrains(certificate) || links.any(|link| link.as_ref().map_or(true, constrains))
 }
 
-/// Whether the certificate names `host`. The Common Name counts if there is no alternative name of the host's kind.
+/// Returns whether the certificate matches `host`. The Common Name counts only without an
+/// alternative name of the same kind as `host`.
 fn names(certificate: &X509Certificate<'_>, host: &str, may_use_common_name: bool) -> bool {
     let Ok(extension) = certificate.subject_alternative_name() else {
         return false;

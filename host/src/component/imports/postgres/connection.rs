@@ -1,9 +1,11 @@
 //! Runs statements and transactions on one connection.
 //!
-//! Behind a pooler, a connection keeps its server session only while a transaction is open or a reply is outstanding. Three rules follow:
-//! - Every statement runs in a transaction, unnamed, and is parsed anew each time.
+//! Behind a pooler, a connection keeps its server session only while a transaction is open or a
+//! reply is outstanding. Three rules follow:
+//! - Every statement runs in a transaction, unnamed, and is parsed again each time.
 //! - `COMMIT` is only sent once the result has been read, so an abandoned statement cannot commit.
-//! - The session reset goes out in the same write as the end of the transaction, so it reaches the same server session.
+//! - The session reset goes out in the same write as the end of the transaction, so it reaches the
+//!   same server session.
 
 use super::database::{self, Database, Session};
 use super::value::{self, Description};
@@ -26,7 +28,8 @@ const READ_ONLY: &str = "25006";
 /// SQLSTATE of a statement in a transaction that has failed.
 const IN_FAILED_TRANSACTION: &str = "25P02";
 
-/// How long an abandoned commit or rollback may go on. Cancelling at once would often hit the session reset behind it.
+/// How long an abandoned commit or rollback may keep running. Cancelling immediately would often
+/// hit the session reset queued behind it.
 const ENDING_GRACE: Duration = Duration::from_millis(100);
 
 /// A connection. Dropping it rolls back its transaction and cancels its running statement.
@@ -48,7 +51,7 @@ impl Connection {
     /// Opens a connection.
     ///
     /// # Errors
-    /// What is in the way, for people.
+    /// A human-readable description of the failure.
     pub async fn open(database: &Arc<Database>) -> Result<Self, String> {
         Ok(Self {
             session: Some(database.connect().await?),
@@ -61,23 +64,25 @@ impl Connection {
         })
     }
 
-    /// Whether another call may have it.
+    /// Returns whether another call may reuse the connection.
     pub fn is_free(&self) -> bool {
         self.is_clean && !self.is_demoted && self.status() == Some(Status::Idle)
     }
 
-    /// Whether its server refused a write as read-only. After a failover, new connections may reach the new primary.
+    /// Returns whether the server rejected a write as read-only. After a failover, new connections
+    /// may reach the new primary.
     pub fn is_demoted(&self) -> bool {
         self.is_demoted
     }
 
-    /// Begins a transaction. To save a round trip, `first` may give the statement that the caller runs next.
+    /// Begins a transaction. To save a round trip, pass the caller's next statement as `first`.
     ///
     /// # Errors
-    /// Why the connection cannot be used. Nothing was executed.
+    /// The connection is unusable. Nothing was executed.
     pub async fn begin(&mut self, first: Option<&str>) -> Result<(), Fault> {
         let target = self.database.address.options.target;
-        // A server can become read-only while its sessions stay open. `SHOW` takes no snapshot, so `SET TRANSACTION` may still follow.
+        // A server can become read-only while its sessions stay open. `SHOW` takes no snapshot, so
+        // `SET TRANSACTION` may still follow.
         let (command, wanted) = match target {
             Target::ReadWrite => ("BEGIN; SHOW transaction_read_only", "off"),
             Target::ReadOnly => ("BEGIN; SHOW transaction_read_only", "on"),
@@ -137,7 +142,7 @@ impl Connection {
         }
     }
 
-    /// Commits the open transaction. It is over afterwards, whatever this returns.
+    /// Commits the open transaction. The transaction ends even if this fails.
     pub async fn commit(&mut self) -> Result<(), Error> {
         if self.open_status()? == Status::Failed {
             // The server would roll back and report success.
@@ -152,9 +157,11 @@ impl Connection {
         ended.map_err(|fault| fault.into_error(true))
     }
 
-    /// Rolls back the open transaction. If that fails the connection is not free, and closing it rolls back too.
+    /// Rolls back the open transaction. If that fails, the connection is not reused, and closing it
+    /// also rolls back.
     pub async fn rollback(&mut self) {
-        // Closing a demoted connection inside its transaction makes a pooler give up the server session as well.
+        // Closing a demoted connection inside its transaction makes a pooler give up the server
+        // session as well.
         if self.open_status().is_ok() && !self.is_demoted {
             let _ = self.end("ROLLBACK").await;
         }
@@ -249,7 +256,8 @@ impl Connection {
         self.is_clean = wire.finish().await.is_ok() && is_discarded;
     }
 
-    /// The status of the open transaction, or the error for a transaction that was lost with its connection.
+    /// The status of the open transaction, or the error for a transaction that was lost with its
+    /// connection.
     fn open_status(&self) -> Result<Status, Error> {
         let status = self.status().filter(|status| *status != Status::Idle);
         status.ok_or_else(|| lost("the transaction was lost with its connection", false))

@@ -1,4 +1,5 @@
-//! Reaching a database: chooses one of the address's servers, opens a session there, and cancels abandoned statements.
+//! Database connections: chooses one of the address's servers, opens a session on it, and cancels
+//! abandoned statements.
 
 use super::login::{self, CancelKey};
 use super::tls::{self, Tls};
@@ -16,9 +17,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// The default of `connect_timeout`. It is shorter than the default time of a call, so the component receives the error.
+/// The default `connect_timeout`. It is shorter than the default call timeout, so that the
+/// component receives the error.
 const CONNECT_MAX: Duration = Duration::from_secs(3);
-/// How long a server that could not be used is tried after the others.
+/// How long a server that failed is tried last.
 const AVOID: Duration = Duration::from_secs(30);
 /// A server ignores a cancel request that overtakes its statement, so the request is repeated.
 const CANCEL_ATTEMPTS: usize = 3;
@@ -27,20 +29,20 @@ const CANCEL_WAIT: Duration = Duration::from_millis(500);
 /// The SQLSTATE with which `pg_hba.conf` rejects a connection, for example one without TLS.
 const REJECTED: &str = "28000";
 
-/// A database, and the way there.
+/// A database and the state needed to connect to it.
 pub struct Database {
-    /// Its servers, and who logs in.
+    /// The servers and credentials.
     pub address: Address,
-    /// Addresses that a name must not lead to.
+    /// Socket addresses that a server's name must not resolve to.
     closed: Arc<[SocketAddr]>,
     os: Os,
     /// For each server, the monotonic time until which it is tried last.
     avoided_until: Mutex<Vec<Duration>>,
 }
 
-/// A session that has logged in.
+/// An authenticated session.
 pub struct Session {
-    /// Its connection.
+    /// The session's connection.
     pub wire: Wire,
     /// Cancel requests go to this address, even if the server's name now resolves to another.
     peer: SocketAddr,
@@ -48,7 +50,8 @@ pub struct Session {
     key: CancelKey,
 }
 
-/// Marks a server as avoided when dropped, which also happens when the call's deadline interrupts the attempt.
+/// Marks a server as avoided when dropped, which also happens when the call's deadline interrupts
+/// the attempt.
 struct Attempt<'a> {
     database: &'a Database,
     index: usize,
@@ -65,7 +68,7 @@ impl Drop for Attempt<'_> {
 }
 
 impl Database {
-    /// Does not connect yet.
+    /// Creates the handle without connecting.
     pub fn new(address: Address, closed: Arc<[SocketAddr]>, os: Os) -> Self {
         Self {
             avoided_until: Mutex::new(vec![Duration::ZERO; address.servers.len()]),
@@ -75,16 +78,16 @@ impl Database {
         }
     }
 
-    /// The time that trying each server once can take.
+    /// Returns the maximum time needed to try each server once.
     pub fn connect_max(&self) -> Duration {
         let servers = u32::try_from(self.address.servers.len()).unwrap_or(u32::MAX);
         self.server_max().saturating_mul(servers)
     }
 
-    /// Opens a session on the first server that accepts it and fits `target_session_attrs`.
+    /// Opens a session on the first server that accepts it and matches `target_session_attrs`.
     ///
     /// # Errors
-    /// What is wrong with each server, for people.
+    /// A human-readable description of each server's failure.
     pub async fn connect(&self) -> Result<Session, String> {
         let target = self.address.options.target;
         let (mut failures, mut fallback) = (Vec::new(), None);
@@ -114,9 +117,11 @@ impl Database {
         fallback.ok_or_else(|| failures.join("; "))
     }
 
-    /// Has the server end what `session` is running, then closes it. The running statement first gets `grace` to end by itself.
+    /// Cancels the statement running in `session`, then closes the session. The statement first
+    /// gets `grace` to finish.
     ///
-    /// The session stays open meanwhile, because a pooler only forwards cancel requests of connected clients.
+    /// The session stays open during cancellation, because a pooler only forwards cancel requests
+    /// of connected clients.
     pub async fn cancel(self: Arc<Self>, mut session: Session, grace: Duration) {
         let clock = self.os.clock.as_ref();
         let mut wait = grace;
@@ -157,7 +162,7 @@ impl Database {
         lock.unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The indexes of the servers in the order to try them. The latest failure comes last.
+    /// Returns the server indexes in the order to try them. The most recent failure comes last.
     fn order(&self) -> Vec<usize> {
         let (now, until) = (self.os.clock.monotonic(), self.avoided_until());
         let mut order: Vec<usize> = (0..until.len()).collect();
@@ -168,7 +173,7 @@ impl Database {
         order
     }
 
-    /// Opens a session, and says whether it fits `target_session_attrs`.
+    /// Opens a session, and returns whether it matches `target_session_attrs`.
     async fn open(&self, server: &Server) -> Result<(Session, bool), String> {
         let options = &self.address.options;
         let tls = match self.address.requires_tls(server) {
@@ -180,7 +185,7 @@ impl Database {
         if may_add_tls && matches!(&started, Err(Fault::Ended(error)) if error.code == REJECTED) {
             let tls = Some(Tls::unverified(server, options)?);
             let second = self.start(self.reach(server).await?, tls).await;
-            // A server without TLS has already given its real reason.
+            // If the server lacks TLS, the first error is the real reason.
             if !matches!(second, Err(Fault::Lost(_))) {
                 started = second;
             }
@@ -196,7 +201,7 @@ impl Database {
         let stream = connect(network, &self.closed, &server.host, server.port).await;
         let stream = stream.map_err(|error| format!("cannot be reached: {error}"))?;
         if let Some(silence) = self.address.options.silence_max() {
-            // The connection also works without it.
+            // The connection works even if this option cannot be set.
             let _ = end_if_silent(&stream, silence);
         }
         Ok(stream)
@@ -243,7 +248,7 @@ async fn fits(wire: &mut Wire, target: Target) -> Result<bool, Fault> {
     Ok(wire.finish().await? == wanted.as_bytes())
 }
 
-/// What is wrong with a server that does not fit `target`.
+/// Describes a server that does not match `target`.
 pub fn misfit(target: Target) -> &'static str {
     match target {
         Target::ReadWrite => "is read-only, and the address has target_session_attrs=read-write",

@@ -19,11 +19,11 @@ const APPLICATION: &str = "bookshop-host";
 pub struct CancelKey {
     /// The server process.
     pub process: i32,
-    /// Proves that the request comes from its client.
+    /// Proves that the request comes from the session's client.
     pub secret: i32,
 }
 
-/// The settings that every session of an address starts with.
+/// Returns the initial settings of every session for an address.
 pub fn settings(options: &Options) -> [(&'static str, &str); 2] {
     let application = options.application.as_deref().unwrap_or(APPLICATION);
     [

@@ -1,8 +1,9 @@
 //! `bookshop:platform/postgres`: SQL on servers outside the cluster.
 //!
-//! The host has the connections and the passwords, and components the names that the configuration gives their databases. [`pool`] lends a connection to
-//! each call that wants one, [`connection`] runs statements on it, and [`value`] converts what goes there and comes back. [`database`] opens the
-//! connections, and [`wire`] exchanges their messages.
+//! The host holds the connections and passwords. Components see only the database names from the
+//! configuration. [`pool`] lends connections to calls, [`connection`] runs statements, and
+//! [`value`] converts parameters and results. [`database`] opens connections, and [`wire`]
+//! exchanges protocol messages.
 
 use crate::component::imports::{CallState, HasCallState, StoreData};
 use crate::component::secrets;
@@ -43,7 +44,8 @@ mod generated {
 }
 use generated::bookshop::platform::postgres::{self, Error, Outage, Outcome, Refusal, Value};
 
-/// What a function of the interface returns; the outer error is a bug of the host or a wrong use of a handle, and ends the call.
+/// Return type of the interface's functions. The outer error is a host bug or a misused handle, and
+/// traps the call.
 type Returned<T> = wasmtime::Result<Result<T, Error>>;
 
 impl postgres::Host for CallState {
@@ -68,7 +70,7 @@ async fn query(
     connection.run_alone(statement, parameters).await
 }
 
-/// The first server of an address that the service has no grant for.
+/// Returns the first server of an address that the service has no grant for.
 fn not_granted<'a>(address: &'a Address, service: &ServiceConfig) -> Option<&'a Server> {
     address.servers.iter().find(|server| {
         let (host, port) = (server.host.clone(), server.port);
@@ -76,11 +78,11 @@ fn not_granted<'a>(address: &'a Address, service: &ServiceConfig) -> Option<&'a 
     })
 }
 
-/// Checks the syntax, grants and TLS files of a service's addresses, without connecting. Skips secrets that are missing here, since they may exist on the
-/// hosts only.
+/// Checks the syntax, grants and TLS files of a service's addresses, without connecting. Skips
+/// secrets that are missing here, since they may exist on the hosts only.
 ///
 /// # Errors
-/// The first problem, for people. It contains no part of a password.
+/// A human-readable description of the first problem. It contains no part of a password.
 pub fn check_addresses(service: &ServiceConfig, os: &Os) -> Result<(), String> {
     let mut addresses = service.databases.addresses.clone();
     for (name, secret) in &service.databases.secrets {
@@ -137,10 +139,10 @@ impl postgres::HostTransaction for CallState {
     }
 }
 
-/// Adds the interface.
+/// Adds the interface to the linker.
 ///
 /// # Errors
-/// A bug: it was added twice.
+/// Fails only on a host bug: the interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     postgres::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -1,4 +1,4 @@
-//! Connections that the calls of a service share, on one host.
+//! Connection pools shared by the calls of a service on one host.
 
 use super::connection::Connection;
 use super::database::Database;
@@ -13,24 +13,25 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// How long a call waits for a connection: less than most have, so that its component hears of it.
+/// How long a call waits for a connection. Shorter than most call timeouts, so that the component
+/// receives the error.
 const WAIT_MAX: Duration = Duration::from_secs(4);
-/// Added to the time for connecting, so that a connection attempt ends with its own error first.
+/// Added to the connect timeout, so that a connection attempt fails with its specific error first.
 const CONNECT_MARGIN: Duration = Duration::from_secs(1);
 
-/// The connections of one service, by the names of its databases.
+/// The pools of one service, by database name.
 #[derive(Default)]
 pub struct Pools(Mutex<BTreeMap<String, Known>>);
 
 #[derive(Clone)]
 struct Known {
-    /// What the configuration says now; another address is another pool.
+    /// The currently configured address. A changed address gets a new pool.
     address: String,
     database: Arc<Database>,
     pool: Pool<Connector>,
 }
 
-/// Makes connections, and sees whether used ones are still good.
+/// Opens connections and checks whether used ones can be reused.
 struct Connector(Arc<Database>);
 
 impl Manager for Connector {
@@ -49,7 +50,8 @@ impl Manager for Connector {
     }
 }
 
-/// A connection on loan. It goes back when this is dropped, or is closed unless it is idle and reset.
+/// A borrowed connection. On drop it returns to the pool if it is idle and reset, and is closed
+/// otherwise.
 pub struct Lent(Option<Object<Connector>>);
 
 impl Deref for Lent {
@@ -78,10 +80,12 @@ impl Drop for Lent {
     }
 }
 
-/// Lends a connection to the database that the service's configuration calls `name`, with a transaction begun. For `first`, see [`Connection::begin`].
+/// Borrows a connection to the database configured as `name`, and begins a transaction. For
+/// `first`, see [`Connection::begin`].
 ///
 /// # Errors
-/// There is no such database, its server is not granted or does not answer, or all connections are in use.
+/// The database is not configured, its server is not granted or does not respond, or all
+/// connections are in use.
 pub async fn begin(service: &Service, name: &str, first: Option<&str>) -> Result<Lent, Error> {
     let Known { database, pool, .. } = known(service, name)?;
     check_grants(service, name, &database.address)?;
@@ -103,7 +107,7 @@ pub async fn begin(service: &Service, name: &str, first: Option<&str>) -> Result
         match connection.begin(first).await {
             Ok(()) => return Ok(connection),
             Err(fault) if is_new => break fault.to_string(),
-            // It broke while it was idle. Dropping it makes room for a new one.
+            // The connection broke while idle. Dropping it frees a slot for a new one.
             Err(_) => {}
         }
     };
@@ -132,7 +136,7 @@ fn check_grants(service: &Service, name: &str, address: &Address) -> Result<(), 
     )))
 }
 
-/// Logs what is wrong with an address, and returns it as an error.
+/// Logs a problem with an address, and returns it as an error.
 fn unusable(service: &Service, name: &str, problem: &str) -> Error {
     let line = format!("the address of the database {name} {problem}");
     service.log.warn(&line);

@@ -1,22 +1,24 @@
-//! Statements that the host refuses with advice: they would control the transaction behind the host's back, or the session reset would undo them at once.
+//! Statements that the host rejects with a hint, because they would bypass the host's transaction
+//! control or be undone immediately by the session reset.
 //!
-//! Isolation between calls does not depend on this list. It comes from the reset and from the server's transaction status.
+//! Isolation between calls does not depend on this list. It comes from the reset and from the
+//! server's transaction status.
 
 use super::Error;
 
-/// Where a statement is run.
+/// The context in which a statement runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// By itself.
+    /// Outside an explicit transaction.
     Alone,
     /// In a transaction.
     Transaction,
 }
 
-/// Refuses a statement that would begin or end a transaction, or leave something behind in the session.
+/// Rejects a statement that would begin or end a transaction, or leave state in the session.
 ///
 /// # Errors
-/// [`Error::Invalid`] with what to do instead.
+/// [`Error::Invalid`], with a hint about the alternative.
 pub fn check(text: &str, place: Place) -> Result<(), Error> {
     if text.contains('\0') {
         return Err(Error::Invalid(
@@ -57,7 +59,7 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
     )))
 }
 
-/// The words of SQL, without comments and empty statements, as far as only letters matter.
+/// Iterates over the leading alphabetic words of SQL, skipping comments and empty statements.
 struct Words<'a>(&'a str);
 
 impl<'a> Iterator for Words<'a> {
@@ -85,7 +87,7 @@ impl<'a> Iterator for Words<'a> {
     }
 }
 
-/// What follows a comment, in which others may be.
+/// Skips the rest of a block comment, including nested comments.
 fn after_comment(mut text: &str) -> &str {
     let mut depth = 1_u32;
     while depth > 0 {

@@ -1,4 +1,4 @@
-//! TLS to a database: the client configuration that an address asks for, and the handshake.
+//! TLS for database connections: the client configuration for an address, and the handshake.
 
 use super::certificate::{Verification, Verifier};
 use super::wire::Stream;
@@ -23,10 +23,10 @@ use x509_parser::oid_registry::{
 };
 use x509_parser::parse_x509_certificate;
 
-/// What to do about a failed handshake.
+/// Hint appended to a handshake error.
 pub const REMEDY: &str = "to trust a private authority or a self-signed certificate, name its file with ?sslrootcert= in the address or with SSL_CERT_FILE in the environment of this host; ?sslmode=disable connects without TLS";
 
-/// How to secure connections to one server.
+/// TLS settings for connections to one server.
 #[derive(Clone)]
 pub struct Tls {
     config: Arc<ClientConfig>,
@@ -35,10 +35,11 @@ pub struct Tls {
 }
 
 impl Tls {
-    /// Verifies the server as `options` say. Reads their files anew, so renewed certificates apply to the next connection.
+    /// Configures server verification according to `options`. Rereads the files each time, so that
+    /// renewed certificates apply to the next connection.
     ///
     /// # Errors
-    /// What is wrong with a file, as the rest of a sentence about the server.
+    /// A problem with a file, worded to follow the server's name.
     pub fn verified(server: &Server, options: &Options, disk: &dyn Disk) -> Result<Self, String> {
         let verification = match &options.root_file {
             None => Verification::Full(trust::certificates().to_vec()),
@@ -61,7 +62,8 @@ impl Tls {
         Self::new(server, options, verification, identity)
     }
 
-    /// Accepts any certificate. Only for a server on this machine, which could also be used without TLS.
+    /// Accepts any certificate. Only for a server on this machine, which could also be used without
+    /// TLS.
     pub fn unverified(server: &Server, options: &Options) -> Result<Self, String> {
         Self::new(server, options, Verification::None, None)
     }
@@ -84,7 +86,8 @@ impl Tls {
         let mut config = match identity {
             None => builder.with_no_client_auth(),
             Some((chain, key)) => {
-                // `with_client_auth_cert` would refuse a version 1 certificate, which PostgreSQL accepts.
+                // `with_client_auth_cert` would refuse a version 1 certificate, which PostgreSQL
+                // accepts.
                 let key = provider.key_provider.load_private_key(key);
                 let key = key.map_err(|error| format!("cannot be used with sslkey: {error}"))?;
                 let identity = CertifiedKey::new(chain, key);
@@ -100,7 +103,8 @@ impl Tls {
         })
     }
 
-    /// Secures a new connection. Also returns the data that binds a login to the server's certificate (RFC 5929).
+    /// Secures a new connection. Also returns the data that binds a login to the server's
+    /// certificate (RFC 5929).
     pub async fn connect(
         &self,
         mut stream: TcpStream,
@@ -145,7 +149,8 @@ fn unusable(option: &str, file: &Path, reason: &str) -> String {
     format!("cannot be used with {option}={}: {reason}", file.display())
 }
 
-/// The digest of a certificate by the function with which it is signed, and at least SHA-256; none where that is not defined.
+/// Hashes a certificate with the hash function of its signature, but at least SHA-256. Returns
+/// `None` if the signature algorithm defines no hash function.
 fn digest(certificate: &[u8]) -> Option<Vec<u8>> {
     let (_, parsed) = parse_x509_certificate(certificate).ok()?;
     let signed = &parsed.signature_algorithm.algorithm;

@@ -1,7 +1,8 @@
 //! Converts parameters and rows.
 //!
-//! Parameters go as text, which the server converts and validates. Columns come as text too, so every type has a value. The types in [`BINARY`] are the
-//! exception: they have a case of their own in [`Value`], or their text depends on session settings.
+//! Parameters are sent as text, which the server converts and validates. Columns are received as
+//! text too, so every type is supported. The types in [`BINARY`] are the exception: they have a
+//! dedicated [`Value`] variant, or their text form depends on session settings.
 
 use super::Value;
 use bytes::BytesMut;
@@ -39,14 +40,15 @@ pub struct Description {
 
 struct Column {
     name: String,
-    /// Its type, if that is one of [`BINARY`].
+    /// The column's type, if it is in [`BINARY`].
     binary: Option<Type>,
-    /// Whether the server sends it in binary format. Only the description of a portal says so.
+    /// Whether the server sends the column in binary format. Only a portal's description reports
+    /// this.
     is_sent_binary: bool,
 }
 
 impl Description {
-    /// Takes in a message that describes parameters or columns, and ignores others.
+    /// Records a message that describes parameters or columns, and ignores other messages.
     pub fn read(&mut self, message: &Message) -> io::Result<()> {
         match message {
             Message::ParameterDescription(body) => self.parameters = body.parameters().collect()?,
@@ -65,10 +67,10 @@ impl Description {
         Ok(())
     }
 
-    /// Whether the statement can be run with these parameters.
+    /// Checks that the statement can run with these parameters.
     ///
     /// # Errors
-    /// What to change, for people.
+    /// A human-readable description of the mismatch.
     pub fn check(&self, parameters: &[Value]) -> Result<(), String> {
         if self.parameters.len() != parameters.len() {
             return Err(format!(
@@ -90,7 +92,7 @@ impl Description {
         Ok(())
     }
 
-    /// The values of a row.
+    /// Decodes the values of a row.
     ///
     /// # Errors
     /// The row does not match this description.
@@ -111,7 +113,7 @@ impl Description {
         self.columns.iter().map(value).collect()
     }
 
-    /// The names of the columns.
+    /// Returns the column names.
     pub fn into_names(self) -> Vec<String> {
         self.columns.into_iter().map(|column| column.name).collect()
     }
@@ -126,7 +128,8 @@ impl Column {
     }
 }
 
-/// Writes the `Bind` message for the unnamed statement, with parameters that [`Description::check`] has accepted.
+/// Writes the `Bind` message for the unnamed statement, with parameters that [`Description::check`]
+/// has accepted.
 pub fn bind(description: &Description, parameters: &[Value], out: &mut BytesMut) -> io::Result<()> {
     let formats = parameters
         .iter()
@@ -194,7 +197,8 @@ fn binary(ty: &Type, raw: &[u8]) -> Option<Value> {
 }
 
 const DAY_MICROS: i64 = 86_400_000_000;
-/// The calendar repeats every 400 years. PostgreSQL's dates reach far beyond those of [`Date`].
+/// The calendar repeats every 400 years. PostgreSQL's date range is far wider than that of
+/// [`Date`].
 const CYCLE_DAYS: i64 = 146_097;
 
 /// Formats the date `days` after 2000-01-01, with `time` between the date and the era.
@@ -210,7 +214,7 @@ fn date(days: i64, time: &str) -> Option<String> {
     Some(format!("{year:04}-{month:02}-{day:02}{time}{era}"))
 }
 
-/// A time of day by its microseconds.
+/// Formats a time of day from microseconds since midnight.
 fn time(micros: i64) -> String {
     let (seconds, fraction) = (micros / 1_000_000, micros % 1_000_000);
     let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);

@@ -1,6 +1,7 @@
 //! Messages to and from a server, and the state of the session as the server reports it.
 //!
-//! A request is a simple query, or extended-protocol messages up to a `Sync`. The server ends the reply to each request with `ReadyForQuery`.
+//! A request is a simple query, or extended-protocol messages up to a `Sync`. The server ends the
+//! reply to each request with `ReadyForQuery`.
 
 use super::{Error, Outage, Refusal};
 use bytes::BytesMut;
@@ -10,7 +11,7 @@ use postgres_protocol::message::frontend;
 use std::{fmt, io, mem};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// What the rows of one statement may take, as the interface says. It also bounds each message.
+/// Maximum size of one statement's rows, as specified by the interface. Also limits each message.
 pub const ROWS_BYTES_MAX: usize = 16 << 20;
 const READ_BYTES: usize = 8 << 10;
 
@@ -24,9 +25,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 /// Why a request failed.
 pub enum Fault {
-    /// The parameters do not fit the statement, which was not executed.
+    /// The parameters do not match the statement, which was not executed.
     Invalid(String),
-    /// The server refused the request. The session goes on.
+    /// The server rejected the request. The session remains usable.
     Refused(Refusal),
     /// The server ended the session with this error.
     Ended(Refusal),
@@ -37,7 +38,8 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// The error for a component. `maybe_executed` says whether the server may have received something to execute.
+    /// Converts to the error for a component. `maybe_executed` is whether the server may have
+    /// received something to execute.
     pub fn into_error(self, maybe_executed: bool) -> Error {
         match self {
             Self::Invalid(message) => Error::Invalid(message),
@@ -99,7 +101,7 @@ pub struct Wire {
 }
 
 impl Wire {
-    /// A new connection. The login counts as its first request.
+    /// Wraps a new connection. The login counts as its first request.
     pub fn new(stream: Box<dyn Stream>) -> Self {
         Self {
             stream,
@@ -111,12 +113,13 @@ impl Wire {
         }
     }
 
-    /// The transaction status; `None` if the connection is closed or a reply is outstanding.
+    /// Returns the transaction status, or `None` if the connection is closed or a reply is
+    /// outstanding.
     pub fn status(&self) -> Option<Status> {
         (!self.is_closed && self.unanswered == 0).then_some(self.status)
     }
 
-    /// Whether the server may still be working on a request.
+    /// Returns whether the server may still be working on a request.
     pub fn is_busy(&self) -> bool {
         !self.is_closed && self.unanswered > 0
     }
@@ -144,7 +147,8 @@ impl Wire {
         sent
     }
 
-    /// The next message of the current reply; `None` at its end. After [`Fault::Refused`] the reply has been read to its end too.
+    /// Returns the next message of the current reply, or `None` at its end. After
+    /// [`Fault::Refused`], the reply has also been read completely.
     pub async fn next(&mut self) -> Result<Option<Message>, Fault> {
         let mut refused = None;
         loop {
@@ -173,7 +177,8 @@ impl Wire {
         }
     }
 
-    /// Reads the current reply to its end. Returns the first column of its last row, which is empty without rows.
+    /// Reads the current reply to its end. Returns the first column of its last row, which is empty
+    /// without rows.
     pub async fn finish(&mut self) -> Result<Vec<u8>, Fault> {
         let mut value = Vec::new();
         while let Some(message) = self.next().await? {
@@ -198,7 +203,8 @@ impl Wire {
             b'T' => Status::Open,
             _ => Status::Failed,
         };
-        // An idle connection does not keep the memory of its largest row.
+        // Release the buffer, so that an idle connection does not retain memory for its largest
+        // row.
         if self.input.is_empty() {
             self.input = BytesMut::new();
         }
@@ -222,7 +228,7 @@ impl Wire {
     }
 }
 
-/// [`Fault::Refused`] or [`Fault::Ended`].
+/// Parses an error response into [`Fault::Refused`] or [`Fault::Ended`].
 fn error_of(body: &ErrorResponseBody) -> io::Result<Fault> {
     let fields: Vec<_> = body.fields().collect()?;
     let field = |tag: u8| {

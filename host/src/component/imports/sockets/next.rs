@@ -1,4 +1,5 @@
-//! New sockets of WASI 0.3: none for a component that could not use them, since each takes a file descriptor of the host.
+//! Socket creation for WASI 0.3. A component without a grant gets no socket, because each uses a
+//! file descriptor of the host.
 
 use super::{is_tcp_granted, refused, udp};
 use crate::component::imports::{HasCallState, StoreData};
@@ -10,10 +11,10 @@ use wasmtime_wasi::p3::bindings::sockets::types::{
 use wasmtime_wasi::p3::sockets::SocketResult;
 use wasmtime_wasi::sockets::WasiSocketsView;
 
-/// As the engine's own bindings call it; a component of any 0.3 finds it.
+/// The name used by wasmtime's bindings. It matches imports of any 0.3 version.
 const TYPES: &str = "wasi:sockets/types@0.3.0";
 
-/// What a guest gets of a new socket.
+/// The result of socket creation, as the guest sees it.
 type Created<T> = wasmtime::Result<(Result<Resource<T>, ErrorCode>,)>;
 
 fn told<T>(created: SocketResult<Resource<T>>) -> Created<T> {
@@ -35,10 +36,10 @@ fn tcp(
     told(HostTcpSocket::create(&mut state.sockets(), family))
 }
 
-/// Takes the place of the engine's own functions, which have to be there.
+/// Overrides wasmtime's functions, which must already be in the linker.
 ///
 /// # Errors
-/// A bug: they are not functions of an interface.
+/// Fails only on a host bug: the names are not functions of an interface.
 pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     let mut types = linker.instance(TYPES)?;
     types.func_wrap("[static]tcp-socket.create", tcp)?;

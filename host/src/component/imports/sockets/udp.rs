@@ -1,7 +1,7 @@
-//! UDP: whom a component may write to, and where it may be written to.
+//! UDP grants: the addresses that a component may send to and receive from.
 //!
-//! With a `udp:` grant it writes to that address and hears from it. With a `listen-udp:` grant it hears from everybody there, and may answer
-//! whoever wrote to it lately.
+//! A `udp:` grant allows sending to and receiving from that address. A `listen-udp:` grant allows
+//! receiving from any sender on that address, and replying to recent senders.
 
 use super::{Granted, refused, resolves_to};
 use crate::component::imports::CallState;
@@ -16,10 +16,11 @@ use wasmtime_wasi::p2::bindings::sockets::udp_create_socket;
 use wasmtime_wasi::p2::{SocketResult, UdpSocket};
 use wasmtime_wasi::sockets::{SocketAddrUse, WasiSocketsView};
 
-/// How many strangers a service can answer at once; the one that has been silent for longest is forgotten for another.
+/// Maximum number of senders that a service can reply to. A new sender evicts the least recently
+/// seen.
 const STRANGERS_MAX: usize = 1_024;
 
-/// Who wrote to a service lately, the last one last.
+/// Recent senders to a service, most recent last.
 #[derive(Default)]
 pub struct Strangers(Mutex<VecDeque<SocketAddr>>);
 
@@ -47,20 +48,20 @@ fn may_listen(service: &Service) -> bool {
     grants.any(|grant| matches!(grant, Grant::ListenUdp { .. }))
 }
 
-/// Whether a service may use UDP at all.
+/// Returns whether a service has any UDP grant.
 pub(super) fn is_granted(service: &Service) -> bool {
     let mut grants = service.config.grants.iter();
     may_listen(service) || grants.any(|grant| matches!(grant, Grant::Udp { .. }))
 }
 
-/// Whether a service may use its socket with `address` for this.
+/// Checks whether a service may use `address` for `purpose`.
 pub(super) fn check(
     service: &Arc<Service>,
     address: SocketAddr,
     purpose: SocketAddrUse,
 ) -> Granted {
     let is_allowed = match purpose {
-        // Port 0 is what whoever writes first binds to.
+        // Client sockets bind to port 0.
         SocketAddrUse::UdpBind if address.port() == 0 => true,
         SocketAddrUse::UdpBind => {
             let is_it = |grant: &Grant| matches!(grant, Grant::ListenUdp { address: granted } if *granted == address);
@@ -81,7 +82,7 @@ pub(super) fn check(
     Box::pin(std::future::ready(is_allowed))
 }
 
-/// Whether a `udp:` grant has the address.
+/// Checks whether a `udp:` grant covers the address.
 fn corresponds(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> Granted {
     let names = service
         .config
@@ -97,7 +98,7 @@ fn corresponds(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrU
     );
     Box::pin(async move {
         let is_granted = found.await;
-        // What strangers send is not the component's doing.
+        // Unsolicited datagrams are not the component's fault, so they are not logged.
         if !is_granted && matches!(purpose, SocketAddrUse::UdpSend) {
             let what = format!("UDP to {address}");
             refused(&service, &what, Some(&format!("udp:{address}")));

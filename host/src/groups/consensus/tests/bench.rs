@@ -1,4 +1,5 @@
-//! How fast the component is: `cargo test --release -p bookshop-host -- --ignored --nocapture consensus::tests::bench`.
+//! Benchmark of the Raft component: `cargo test --release -p bookshop-host -- --ignored --nocapture
+//! consensus::tests::bench`.
 
 use super::{Engines, Instance, boot};
 use crate::replica::consensus::Consensus;
@@ -9,7 +10,7 @@ use std::time::Instant;
 const SECONDS: f64 = 1.0;
 const BYTES: usize = 256;
 
-/// Three replicas with disks and a network that take no time.
+/// Replicas with zero-latency disks and network.
 struct Cluster {
     instances: Vec<Instance>,
     inputs: VecDeque<(usize, Vec<Event>)>,
@@ -90,7 +91,7 @@ impl Cluster {
         self.inputs.push_back((0, events));
     }
 
-    /// Lets all logs go.
+    /// Compacts all logs.
     fn compact(&mut self) {
         for (at, instance) in self.instances.iter_mut().enumerate() {
             let through = instance

@@ -1,4 +1,5 @@
-//! The component, as the engine's own tests see it: they run here as well, and what a seed does has to be the same.
+//! Adapter that runs the Raft crate's own tests against the component. Each seed must behave as it
+//! does natively.
 
 pub use crate::replica::wit::{
     Action, Boot, ChangeKind, ChangeProposal, Changed, Entry, EntryKind, Event, HardState,
@@ -43,7 +44,7 @@ impl Replica<Shared> {
     }
 }
 
-/// The log in memory, as the component's imports read it.
+/// Converts the in-memory log to the window that the component's imports read.
 fn window(log: &Shared) -> Window {
     let (index, term) = log.base();
     let mut window = Window::new(index, term);

@@ -1,7 +1,7 @@
 use super::*;
 use crate::telemetry::Figures;
 
-/// So many calls that were answered after this time, and so many that failed.
+/// Builds statistics with `answered` calls of the given latency and `failed` failures.
 fn figures(answered: u64, failed: u64, latency_us: u64) -> FiguresSnapshot {
     let figures = Figures::default();
     for _ in 0..answered {
@@ -35,7 +35,7 @@ fn what_fails_no_more_than_before_is_good() {
     let good = |before, since| check(before, since, Verdict::Good);
     good(figures(1_000, 0, 100), figures(0, 0, 0));
     good(figures(0, 0, 0), figures(500, 1, 250));
-    // What failed before may go on to fail.
+    // An existing failure rate may continue.
     good(figures(900, 100, 100), figures(900, 104, 100));
     good(figures(0, 50, 0), figures(0, 50, 0));
     good(figures(1_000, 0, 100), figures(998, 2, 100));
@@ -53,7 +53,7 @@ fn more_failures_than_before_are_worse_from_the_third_on() {
         figures(60, 40, 100),
         worse("40 of 100 calls failed since the swap (before: 1.00 %)"),
     );
-    // The first call of all.
+    // The very first call.
     check(
         figures(0, 0, 0),
         figures(0, 1, 0),
@@ -77,7 +77,8 @@ fn what_the_other_version_fails_at_the_same_time_is_not_to_blame_on_the_new_one(
     assert_eq!(comparison.verdict(&rules, false), expected);
 }
 
-/// Quarter and half of the new version and of the other one, in microseconds, window after window; what is known after each.
+/// Feeds in windows of latencies and checks the verdict after each. A window holds the 25th and
+/// 50th percentiles of the new version, then of the other, in microseconds.
 #[track_caller]
 fn watch(beside: bool, windows: &[[u64; 4]], expected: &str) {
     let rules = Swap::default();
@@ -108,7 +109,7 @@ fn watch(beside: bool, windows: &[[u64; 4]], expected: &str) {
 
 #[test]
 fn slower_than_the_other_version_at_the_same_time_is_found_in_three_windows() {
-    // Three times and a little, and ten times, on a quiet machine.
+    // Just over three times as slow, then ten times, on an idle machine.
     watch(true, &[[310, 330, 100, 105]; 3], "??! and in the end !");
     watch(true, &[[1_000, 1_200, 100, 105]; 3], "??! and in the end !");
     // Twice as slow is allowed.
@@ -117,7 +118,7 @@ fn slower_than_the_other_version_at_the_same_time_is_found_in_three_windows() {
 
 #[test]
 fn a_busy_machine_is_no_reason() {
-    // Compilers begin: both take longer.
+    // Compilers start, so both versions slow down.
     watch(
         true,
         &[
@@ -128,7 +129,7 @@ fn a_busy_machine_is_no_reason() {
         ],
         "....",
     );
-    // The host stands still for a second, in which one side had more calls under way.
+    // The host stalls for a second while one side has more calls in flight.
     watch(
         true,
         &[
@@ -138,7 +139,8 @@ fn a_busy_machine_is_no_reason() {
         ],
         ".?.",
     );
-    // One core: half of the calls wait for a time slice, so the median of either side may be that of those which wait.
+    // On one core, half of the calls wait for a time slice, so either side's median may be a
+    // waiting call.
     watch(
         true,
         &[
@@ -158,9 +160,9 @@ fn slower_than_before_has_to_be_clear_and_to_last() {
         &[[900, 1_000, 100, 120]; 9],
         "????????? and in the end !",
     );
-    // Five times as long as before may be the machine.
+    // Five times slower than before may be caused by the machine.
     watch(false, &[[500, 600, 100, 120]; 9], ".........");
-    // One fast window shows that it can be fast.
+    // One fast window shows that the version can be fast.
     let mut windows = [[900, 1_000, 100, 120]; 6];
     windows[2] = [110, 130, 100, 120];
     watch(false, &windows, "??....");
@@ -174,7 +176,7 @@ fn few_calls_say_nothing_of_latency() {
         comparison.look(figures(calls, 0, 9_000), Some(figures(500, 0, 100)), &rules);
     }
     assert_eq!(comparison.windows, 0);
-    // A window ends with as many calls of both as it takes, however long that is.
+    // A window ends once both versions have enough calls, however long that takes.
     comparison.look(figures(20, 0, 9_000), Some(figures(900, 0, 100)), &rules);
     comparison.look(figures(39, 0, 9_000), Some(figures(999, 0, 100)), &rules);
     assert_eq!((comparison.windows, comparison.slow), (1, 1));

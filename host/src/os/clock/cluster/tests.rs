@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicU64;
 
 const HOUR: i64 = 3_600_000;
 
-/// A host whose clocks the test moves.
+/// A host whose clocks the test controls.
 struct Scene {
     true_us: Arc<AtomicU64>,
     right: SimClock,

@@ -1,4 +1,4 @@
-//! Beginning and ceasing to lead.
+//! Tests of gaining and losing leadership.
 
 use super::*;
 
@@ -15,10 +15,10 @@ fn a_replica_that_leads_no_more_says_what_it_knows_and_drops_the_rest() {
     assert!(host.job.is_none());
     host.command(4, None);
     host.check_told(&["4: NotLeading"]);
-    // The next leader has the entry all the same.
+    // The next leader still has the entry.
     host.commit();
     assert_eq!(host.get("a"), Some("1".into()));
-    // Or it has another one in its place.
+    // Or the next leader replaces it with another entry.
     host.step(Event::Leads);
     host.command(5, None);
     host.set("command 5", "a", "5");

@@ -1,9 +1,10 @@
-//! What fits into an entry, to the last byte: the log and the consensus engine take no more.
+//! Tests of the exact entry size limit, which the log and Raft enforce.
 
 use super::*;
 use crate::replica::work::TIMER_KEY_BYTES_MAX;
 
-/// Runs a command that gives one key a value of so many bytes, and answers with as many; the length of its entry, if there is one.
+/// Runs a command that writes a value of `value` bytes and returns a result of `reply` bytes.
+/// Returns the length of its entry, if one is proposed.
 fn entry_of(value: usize, reply: usize) -> Option<usize> {
     let mut host = Host::new();
     host.command(1, session(1, 1));
@@ -38,7 +39,8 @@ fn an_entry_may_be_as_long_as_the_log_takes_and_not_one_byte_longer() {
     }
 }
 
-/// Has a handler do as much as it may, and more than anybody would; an entry has to come of it, since it would be run again for ever.
+/// Runs a handler that fills its limits. The result must fit in an entry, or the handler would be
+/// rerun forever.
 #[track_caller]
 fn check_handler(fill: impl Fn(&mut Work, u32) -> bool) {
     let mut host = Host::new();
@@ -80,7 +82,8 @@ fn commands_wait_while_four_mebibytes_are_not_committed() {
     assert!(host.job.is_some());
 }
 
-/// Whether a key whose answer is gone is still known `ms` after its call, if the group knows `others` such keys.
+/// Whether a key whose result has expired is still remembered `ms` after its call, when the group
+/// has `others` such keys.
 fn is_remembered(ms: u64, others: u64) -> bool {
     let mut host = Host::new();
     for (id, pause_ms) in [(1, 60_000), (2, ms - 60_000), (3, 0)] {

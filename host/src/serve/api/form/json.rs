@@ -7,7 +7,8 @@ use crate::values::json::{self, ArgumentsError, Written};
 use serde::Serialize;
 use wasmtime::component::Val;
 
-/// Reads an array in the order of the parameters, or an object by their names. Nothing at all stands for no arguments.
+/// Parses an array in parameter order, or an object keyed by parameter name. An empty body means no
+/// arguments.
 pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
     let function = &found.function;
     let parameters = function.types.arguments.parts();
@@ -52,13 +53,13 @@ pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
     })
 }
 
-/// The body of an answer.
+/// A response body.
 #[derive(Serialize)]
 pub struct Outcome<'a> {
     result: Option<Written<'a>>,
 }
 
-/// The one result, or null.
+/// Returns the single result, or null.
 pub fn result<'a>(found: &'a Found<'_>, results: &'a [Val]) -> Outcome<'a> {
     let result = found.function.types.results.parts().iter().zip(results);
     let mut result = result.map(|((_, shape), value)| Written::new(value, shape));

@@ -1,5 +1,5 @@
-//! Bytes that are text, as people write and read them: `list<u8>` in WAVE may be given as a text, which stands for its bytes in UTF-8, and is
-//! shown as one where it is nothing but printable characters.
+//! Strings as shorthand for bytes in WAVE. A `list<u8>` may be written as a string, which means its
+//! UTF-8 bytes. It is displayed as a string if it contains only printable characters.
 
 use std::ops::Range;
 use wasmtime::component::types::Type;
@@ -7,19 +7,20 @@ use wasmtime::component::wasm_wave::ast::Node;
 use wasmtime::component::wasm_wave::untyped::UntypedValue;
 use wasmtime::component::{Val, wasm_wave::parser::ParserError};
 
-/// A value of a type.
+/// Parses a value of type `ty`.
 ///
 /// # Errors
-/// It is not WAVE, or not of this type.
+/// The input is not valid WAVE, or does not match the type.
 pub fn read(ty: &Type, text: &str) -> wasmtime::Result<Val> {
     match plain(ty, text) {
         Ok(Some(plain)) => Val::from_wave(ty, &plain),
-        // The usual reader says what is wrong.
+        // Let the standard parser report any error.
         Ok(None) | Err(_) => Val::from_wave(ty, text),
     }
 }
 
-/// The text with numbers instead of texts wherever the type has bytes; none if there is no such place.
+/// Rewrites strings as integer lists wherever the type expects bytes. Returns `None` if there are
+/// no such strings.
 fn plain(ty: &Type, text: &str) -> Result<Option<String>, ParserError> {
     let value = UntypedValue::parse(text)?;
     let mut places = Vec::new();
@@ -37,7 +38,8 @@ fn plain(ty: &Type, text: &str) -> Result<Option<String>, ParserError> {
     Ok(Some(plain))
 }
 
-/// Finds texts that stand where the type has bytes, in the order of the text. What does not fit the type is passed over.
+/// Finds, in source order, the strings where the type expects bytes. Skips anything that does not
+/// match the type.
 fn find(ty: &Type, node: &Node, source: &str, places: &mut Vec<(Range<usize>, Vec<u8>)>) {
     match ty {
         Type::List(list) if matches!(list.ty(), Type::U8) => {
@@ -74,26 +76,26 @@ fn find(ty: &Type, node: &Node, source: &str, places: &mut Vec<(Range<usize>, Ve
         Type::Option(option) => match node.as_option() {
             Ok(Some(value)) => find(&option.ty(), value, source, places),
             Ok(None) => {}
-            // `some` may be left out.
+            // `some` may be omitted.
             Err(_) => find(&option.ty(), node, source, places),
         },
         Type::Result(result) => {
             let (ty, value) = match node.as_result() {
                 Ok(Ok(value)) => (result.ok(), value),
                 Ok(Err(value)) => (result.err(), value),
-                // `ok` may be left out.
+                // `ok` may be omitted.
                 Err(_) => (result.ok(), Some(node)),
             };
             if let (Some(ty), Some(value)) = (ty, value) {
                 find(&ty, value, source, places);
             }
         }
-        // Nothing else has bytes in it that could be written as text.
+        // No other type contains bytes that could be written as a string.
         _ => {}
     }
 }
 
-/// A value as it is shown.
+/// Converts a value for display.
 #[must_use]
 pub fn shown(value: &Val) -> Val {
     let all = |values: &[Val]| values.iter().map(shown).collect();
@@ -115,7 +117,7 @@ pub fn shown(value: &Val) -> Val {
     }
 }
 
-/// The text that bytes are; none if they are something else.
+/// Returns the bytes as a string, or `None` if they are not printable text.
 fn text(items: &[Val]) -> Option<String> {
     let byte = |item: &Val| match item {
         Val::U8(byte) => Some(*byte),
@@ -134,7 +136,7 @@ mod tests {
     use wasmtime::component::Component;
     use wasmtime::component::types::ComponentItem;
 
-    /// The type of the only parameter of the only function of a component.
+    /// Returns `ty` as the type of the only parameter of a component's only function.
     fn parameter(ty: &str) -> Type {
         let text = format!(
             r#"(component

@@ -1,4 +1,5 @@
-//! Arguments and results in the component model's binary value format, for programs that know the types.
+//! Arguments and results in the component model's binary value format, for clients that know the
+//! types.
 
 use super::super::error::ApiError;
 use super::super::find::Found;
@@ -9,7 +10,7 @@ use http::{HeaderMap, HeaderValue, Response, header};
 use http_body_util::Full;
 use wasmtime::component::Val;
 
-/// Reads values that were written with the function's own types.
+/// Decodes values that were encoded with the function's own types.
 pub fn arguments(
     found: &Found<'_>,
     headers: &HeaderMap,
@@ -44,7 +45,7 @@ pub fn arguments(
     })
 }
 
-/// The answer with these results and the hash of their types.
+/// Builds the response with `results` and their type hash.
 pub fn response(found: &Found<'_>, results: &[Val]) -> Result<Response<Full<Bytes>>, ApiError> {
     let types = &found.function.types.results;
     let bytes = types.encode(results).map_err(|error| {

@@ -1,4 +1,4 @@
-//! Arguments and results as WAVE texts, which people write on the command line.
+//! Arguments and results as WAVE strings, as typed on the command line.
 
 use super::super::error::ApiError;
 use super::super::find::Found;
@@ -12,12 +12,12 @@ use wasmtime::component::Val;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Arguments {
-    /// One text for each parameter.
+    /// One string per parameter.
     #[serde(default)]
     arguments: Vec<String>,
 }
 
-/// Reads one text for each parameter.
+/// Parses one string per parameter.
 pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
     let Arguments { arguments } = serde_json::from_slice(body).map_err(|error| {
         ApiError::Malformed(format!(
@@ -44,7 +44,7 @@ pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
         .collect()
 }
 
-/// The results as text, and as JSON for those who would rather have that.
+/// Returns the results as both WAVE and JSON.
 pub fn results(found: &Found<'_>, results: &[Val]) -> Result<Value, ApiError> {
     let result = |(ty, value): (wasmtime::component::types::Type, &Val)| {
         let wave = text::shown(value).to_wave().map_err(|error| {

@@ -12,7 +12,7 @@ use rustls::{ClientConfig, RootCertStore};
 use serde_json::json;
 use std::path::Path;
 
-/// There is nothing to call.
+/// A dispatcher with no services.
 struct Nothing;
 
 impl Dispatch for Nothing {
@@ -44,7 +44,7 @@ fn api(os: &Os) -> Arc<Api> {
     ))
 }
 
-/// An authority, and what it issues.
+/// A test certificate authority.
 struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
@@ -70,7 +70,8 @@ impl Authority {
     }
 }
 
-/// What a client whose certificate `issuer` issued gets of a host whose authority is `authority`.
+/// Makes a call with a certificate from `issuer` to a host whose CA is `authority`, and returns the
+/// outcome.
 async fn check(
     authority: &Authority,
     issuer: Option<&Authority>,

@@ -27,7 +27,7 @@ fn scene() -> Scene {
     }
 }
 
-/// The seconds that pass until `future` is done, and its result.
+/// Returns the seconds that pass until `future` completes, and its result.
 async fn seconds<F: Future>(clock: &ManualClock, future: F) -> (u64, F::Output) {
     tokio::pin!(future);
     for passed in 0..10_000 {
@@ -87,7 +87,7 @@ async fn a_client_that_closed_its_sending_side_gets_its_answer_and_one_that_left
         answered = seconds(&waits.clock, answers) => answered,
     };
     assert_eq!(passed, 3);
-    // HTTP reads again after an answer, and finds the end.
+    // The HTTP layer reads again after a response, and gets EOF.
     assert_eq!(read(&mut waits).await, (0, Ok(0)));
 
     let mut left = scene();

@@ -1,4 +1,5 @@
-//! What the store and its views cost, on the real disk: `cargo test --release -- --ignored --nocapture state_costs`.
+//! Benchmarks the store and its views on a real disk: `cargo test --release -- --ignored
+//! --nocapture state_costs`.
 
 use super::{fold, view};
 use crate::os::BlockDisk;
@@ -21,7 +22,7 @@ fn pair(number: u64, fill: u8) -> (Bytes, Option<Bytes>) {
     (key(number), Some(Bytes::from(vec![fill; VALUE_BYTES])))
 }
 
-/// Prints the mean of `rounds` of `work`.
+/// Prints the mean duration of `work` over `rounds` runs.
 fn measure(what: &str, rounds: u32, mut work: impl FnMut()) {
     let clock = RealClock::start();
     let start = clock.monotonic();
@@ -86,7 +87,7 @@ fn state_costs() {
     remove(&disk, &folder);
 }
 
-/// All of a group, sent to itself.
+/// Measures a snapshot transfer of a whole group to itself.
 fn snapshot(store: &Store, group: GroupId) {
     let source = view(store, group);
     measure("hash of a view in slices of 1,000 pairs", 1, || {

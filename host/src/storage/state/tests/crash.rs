@@ -1,4 +1,5 @@
-//! Power is lost before each operation on the disk in turn: what was acknowledged is there, and no checkpoint is there in part.
+//! Crashes before each disk operation in turn. Everything acknowledged must survive, and no
+//! checkpoint may be partial.
 
 use super::machine::GROUPS;
 use super::{FOLDER, Layer, View, fold, open, sampled, text, view, write};
@@ -11,7 +12,7 @@ use std::path::Path;
 
 const CHECKPOINTS: u64 = 4;
 
-/// A checkpoint changes some keys, adds some and deletes some, in pages that the one before wrote.
+/// Builds a checkpoint that changes, adds and deletes keys in pages that the previous one wrote.
 fn layer(checkpoint: u64) -> Layer {
     let changed = (0..60).filter(|key| key % 3 != checkpoint % 3);
     let deleted = (0..60).filter(|key| key % 7 == checkpoint % 7);
@@ -21,7 +22,7 @@ fn layer(checkpoint: u64) -> Layer {
         .collect()
 }
 
-/// What is in the store as of each checkpoint.
+/// Returns the store's expected content at each checkpoint.
 fn expected() -> Vec<String> {
     let disk = SimDisk::new(0);
     let store = open(&disk).unwrap();
@@ -36,7 +37,8 @@ fn expected() -> Vec<String> {
     states
 }
 
-/// Makes a store, checkpoints, restarts half way. `acknowledged` counts registrations, then checkpoints.
+/// Creates a store and checkpoints it, with a restart halfway. `acknowledged` counts the
+/// registration, then the checkpoints.
 fn run(disk: &SimDisk, acknowledged: &mut u64) -> Result<(), Box<dyn Error>> {
     let mut store = open(disk)?;
     let groups = [store.register(GROUPS[0])?, store.register(GROUPS[1])?];
@@ -84,7 +86,7 @@ fn a_crash_at_any_operation_leaves_a_whole_checkpoint() {
             let mut acknowledged = 0;
             run(&disk, &mut acknowledged).unwrap_err();
             disk.crash();
-            // Coming back is not safe either.
+            // Crash during recovery too.
             for _ in 0..random.below(3) {
                 disk.crash_after(random.below(40));
                 let _ = open(&disk);
@@ -157,7 +159,8 @@ fn after_a_failed_sync_nothing_is_written() {
     assert_eq!(disk.content(&Path::new(FOLDER).join("state.redb")), before);
 }
 
-/// One life of a process: it opens what is there and makes checkpoints, one more each time, until a sync fails or it has made a few.
+/// Runs one process lifetime: opens the store and makes successive checkpoints, until a sync fails
+/// or it has made a few.
 fn live(disk: &SimDisk, random: &mut Random, acknowledged: &mut u64) -> Result<(), Box<dyn Error>> {
     let store = open(disk)?;
     let groups = [store.register(GROUPS[0])?, store.register(GROUPS[1])?];
@@ -171,7 +174,8 @@ fn live(disk: &SimDisk, random: &mut Random, acknowledged: &mut u64) -> Result<(
     Ok(())
 }
 
-/// A process that comes after one whose sync failed, on the same machine, reads what is in the system's memory only.
+/// After a failed sync, the next process on the same machine reads data that is only in the page
+/// cache.
 #[test]
 fn what_a_failed_sync_left_in_memory_is_nothing_to_build_on() {
     let (mut failed_syncs, seeds) = (0, sampled(3000));

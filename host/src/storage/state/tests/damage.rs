@@ -1,4 +1,5 @@
-//! Bits that flip, writes that get lost and writes that land elsewhere: noticed, or harmless, and never an answer.
+//! Bit flips, lost writes and misdirected writes are either detected or harmless, and never
+//! returned as data.
 
 use super::machine::{Machine, check_all};
 use super::{FOLDER, Layer, fold, open, sampled, text, view, write};
@@ -13,7 +14,7 @@ fn path() -> PathBuf {
     Path::new(FOLDER).join("state.redb")
 }
 
-/// A closed store of two checkpoints, and what is in it.
+/// Returns a closed store with two checkpoints, and its content.
 fn filled(seed: u64) -> (SimDisk, String) {
     let disk = SimDisk::new(seed);
     let store = open(&disk).unwrap();
@@ -29,10 +30,10 @@ fn filled(seed: u64) -> (SimDisk, String) {
     (disk, content)
 }
 
-/// Opens a store of which something was changed. Either it says so, or nothing is missing.
+/// Opens a tampered store, which must either report the corruption or have all its data.
 fn opens_right(disk: &SimDisk, content: &str) -> bool {
     match open(disk) {
-        // That redb panicked would be an accident that did no harm.
+        // A redb panic would mean that the corruption was caught only by accident.
         Err(OpenError::Damaged { what, .. }) => {
             assert!(!what.contains("cannot be followed"), "{what}");
             false
@@ -53,7 +54,7 @@ fn a_bit_that_flips_anywhere_is_noticed_or_harmless() {
     let original = disk.content(&path()).unwrap();
     let mut random = Random::new(1);
     let last = original.iter().rposition(|byte| *byte != 0).unwrap() as u64;
-    // The bits of the two headers, and some of each page behind them.
+    // The bits of both headers, and a sample from the pages after them.
     let headers = (0..1024 * 8).chain(4096 * 8..4416 * 8);
     let headers: Vec<u64> = headers.collect();
     let every = headers.len() as u64 / sampled(headers.len() as u64);
@@ -73,7 +74,7 @@ fn a_bit_that_flips_anywhere_is_noticed_or_harmless() {
     );
 }
 
-/// A disk with these bytes as its store.
+/// Creates a disk with `bytes` as its store file.
 fn restored(bytes: &[u8]) -> (SimDisk, PathBuf) {
     let disk = SimDisk::new(1);
     disk.create_folder(Path::new(FOLDER)).unwrap();
@@ -167,7 +168,7 @@ fn a_read_that_fails_ends_the_store_until_it_is_opened_again() {
     assert!(opens_right(&disk, &content));
 }
 
-/// Applies, folds and loses power. Every read is compared with the model by the machine.
+/// Applies, folds and crashes. The machine compares every read with the model.
 fn history(machine: &mut Machine) -> Result<(), String> {
     for _ in 0..12 {
         for _ in 0..machine.random.below(8) {
@@ -191,7 +192,7 @@ fn history(machine: &mut Machine) -> Result<(), String> {
             machine.disk.crash();
             let found = machine.reopen().map_err(|error| error.to_string())?;
             let injected = machine.disk.injected();
-            // Two faults may hide each other, a lost commit and a lost count of commits; that is said in the documentation.
+            // A lost commit and a lost commit count can mask each other, as documented.
             let faults = injected.bit_flips + injected.lost_writes + injected.misdirected_writes;
             assert!(
                 found == acknowledged || faults > 1,
@@ -214,7 +215,7 @@ fn check_refused(change: impl Fn(&mut Vec<u8>), expected: Expect) {
     let same = check_store(&disk, Path::new(FOLDER)).unwrap_err();
     assert_eq!(same.to_string(), error.to_string());
     assert_eq!(disk.content(&path()), before, "a look at it changed it");
-    // What is wrong stays wrong, however often it is opened.
+    // The error persists across repeated opens.
     let again = open(&disk).map(drop).unwrap_err();
     assert_eq!(again.to_string(), error.to_string());
 }

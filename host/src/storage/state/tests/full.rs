@@ -1,4 +1,4 @@
-//! A disk without room: nothing is lost, reading goes on, and with room everything goes on.
+//! A full disk loses nothing, reads continue, and everything resumes once there is space.
 
 use super::machine::{Machine, check_all};
 use super::{FOLDER, Layer, fold, open, sampled, text, view, write};
@@ -29,7 +29,7 @@ fn check_without_room(copies_on_write: bool) {
         }
         let reopen = |machine: &mut Machine| {
             if copies_on_write {
-                // A start may have to write, and waits for room there.
+                // Startup may need to write, and would wait for space.
                 machine.disk.set_capacity(u64::MAX);
             }
             machine.reopen().unwrap()
@@ -74,7 +74,7 @@ fn check_without_room(copies_on_write: bool) {
                     .map_or(replica.folded, |fold| fold.applied)
             })
             .collect();
-        // What was refused may have become durable all the same, but then all of it.
+        // A refused fold may still have become durable, but only in full.
         let check_found = |found: Vec<u64>| {
             assert!(
                 found == folded || found == attempted,
@@ -82,13 +82,13 @@ fn check_without_room(copies_on_write: bool) {
             );
         };
         match machine.random.below(4) {
-            // Power is lost while there is no room.
+            // Power loss while the disk is full.
             0 => {
                 machine.close();
                 machine.disk.crash();
                 check_found(reopen(&mut machine));
             }
-            // Power is lost while what had no room is being written.
+            // Power loss while the stashed writes are being flushed.
             1 => {
                 machine.disk.set_capacity(u64::MAX);
                 let operations = machine.random.below(60);
@@ -98,7 +98,7 @@ fn check_without_room(copies_on_write: bool) {
                 machine.disk.crash();
                 check_found(machine.reopen().unwrap());
             }
-            // The process ends while there is no room.
+            // The process exits while the disk is full.
             2 => {
                 machine.close();
                 check_found(reopen(&mut machine));
@@ -106,7 +106,7 @@ fn check_without_room(copies_on_write: bool) {
             _ => {}
         }
         machine.disk.set_capacity(u64::MAX);
-        // What was frozen before, and what came since.
+        // Fold the previously frozen layer, then the later changes.
         for _ in 0..2 {
             machine.freeze();
             machine.fold().unwrap();
@@ -122,7 +122,7 @@ fn check_without_room(copies_on_write: bool) {
     assert!(refused > seeds / 2, "only {refused} folds met a full disk");
 }
 
-/// Larger than what redb gathers before it writes, so there is no room long before the commit.
+/// Larger than redb's write buffer, so the disk fills up long before the commit.
 #[test]
 fn a_large_fold_without_room_is_given_up() {
     let disk = SimDisk::new(1);

@@ -1,4 +1,5 @@
-//! A host reduced to its state: groups that apply entries, checkpoint them, lose power and replay what was not folded.
+//! A host reduced to its state store: groups apply entries, checkpoint them, lose power and replay
+//! what was not folded.
 
 use super::super::{Fold, GroupId, OpenError, ReadError, Store, StoreError, View};
 use super::{Model, Writes, apply_to_model, open, random_writes};
@@ -8,16 +9,16 @@ use std::collections::BTreeMap;
 
 pub(super) const GROUPS: [&str; 2] = ["order-queue", "database"];
 
-/// A group: its view, and what it should be.
+/// A group's view and its expected model.
 pub(super) struct Replica {
     pub(super) group: GroupId,
     pub(super) view: View,
     pub(super) model: Model,
     /// The state as of each index at which it was frozen.
     pub(super) history: BTreeMap<u64, Model>,
-    /// All entries, from index 1: the log, which is not what is tested here.
+    /// All entries from index 1. This stands in for the log, which is not under test.
     pub(super) log: Vec<Writes>,
-    /// What is frozen, and the index up to which it goes.
+    /// The frozen layer and its last index.
     pub(super) frozen: Option<Fold>,
     /// The last index known to be in the store.
     pub(super) folded: u64,
@@ -77,7 +78,7 @@ impl Machine {
         }
     }
 
-    /// Folds what is frozen; one error leaves everything as it was.
+    /// Folds the frozen layers. An error leaves everything unchanged.
     pub(super) fn fold(&mut self) -> Result<(), StoreError> {
         let frozen = self
             .replicas
@@ -97,7 +98,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Opens the store again. What it holds must be what some checkpoint held; then the rest of the log is replayed. Returns what each group had applied.
+    /// Reopens the store, checks that it matches some checkpoint, and replays the rest of the log.
+    /// Returns each group's applied index.
     pub(super) fn reopen(&mut self) -> Result<Vec<u64>, OpenError> {
         self.store = open(&self.disk)?;
         let groups = self.store.groups();
@@ -116,16 +118,16 @@ impl Machine {
         Ok(groups.iter().map(|group| group.applied).collect())
     }
 
-    /// Forgets all handles, as a process that ends.
+    /// Drops all handles, as a process exit would.
     pub(super) fn close(&mut self) {
         for replica in &mut self.replicas {
             replica.view = View::new(super::super::Base::empty());
         }
-        // A store of another disk stands in until the next one is opened.
+        // A store on another disk is a placeholder until the next open.
         self.store = open(&SimDisk::new(0)).unwrap();
     }
 
-    /// Compares one group with its model at a random place.
+    /// Compares one group with its model at a random key.
     pub(super) fn check_somewhere(&mut self) -> Result<(), ReadError> {
         let chosen = self.random.below(self.replicas.len() as u64) as usize;
         let replica = &self.replicas[chosen];
@@ -150,7 +152,7 @@ impl Machine {
     }
 }
 
-/// Compares everything.
+/// Compares a whole view with its model.
 pub(super) fn check_all(view: &View, model: &Model) -> Result<(), ReadError> {
     check_range(view, model, b"", None, false, usize::MAX)
 }

@@ -1,4 +1,4 @@
-//! A store and its views against plain maps, on a simulated disk.
+//! Tests a store and its views against plain maps, on a simulated disk.
 
 use super::{Fold, GroupId, Layer, OpenError, Store, View};
 use crate::os::process;
@@ -20,7 +20,7 @@ mod staging;
 
 const FOLDER: &str = "alpha/state";
 
-/// What a group should contain.
+/// A group's expected content.
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 /// The writes of one entry.
 type Writes = Vec<(Bytes, Option<Bytes>)>;
@@ -29,7 +29,8 @@ fn open(disk: &SimDisk) -> Result<Store, OpenError> {
     Store::open(disk, Path::new(FOLDER))
 }
 
-/// How many of so many cases are tried: some, which find what is usually found, and every one if `cargo xtask test --all` asks for it.
+/// Returns how many of `all` cases to run: a sample that catches the usual bugs, or every case
+/// under `cargo xtask test --all`.
 fn sampled(all: u64) -> u64 {
     match process::variable("BOOKSHOP_TEST_ALL") {
         Some(_) => all,
@@ -37,7 +38,7 @@ fn sampled(all: u64) -> u64 {
     }
 }
 
-/// A view of a group as it is in the store.
+/// Returns a view of a group's stored state.
 fn view(store: &Store, group: GroupId) -> View {
     View::new(store.base(group).unwrap())
 }
@@ -54,7 +55,7 @@ fn fold(group: GroupId, applied: u64, layer: Layer) -> Fold {
     }
 }
 
-/// Everything in a view, as `key=value` words.
+/// Formats a view as `key=value` words.
 fn text(view: &View) -> String {
     let pairs: Vec<String> = view
         .scan(b"", None, false)
@@ -66,7 +67,8 @@ fn text(view: &View) -> String {
     pairs.join(" ")
 }
 
-/// A few writes of a small set of keys, so that they meet; now and then a value of several pages.
+/// Generates a few writes over a small key set, so that they collide. Occasionally a value spans
+/// several pages.
 fn random_writes(random: &mut Random) -> Writes {
     (0..=random.below(4))
         .map(|_| {

@@ -1,4 +1,4 @@
-//! Random histories without faults: whatever happens in between, views are what a plain map would be.
+//! Random histories without corruption. Whatever happens, views must match a plain map.
 
 use super::machine::{Machine, check_all};
 use super::{Model, sampled};
@@ -31,7 +31,7 @@ fn run(seed: u64) -> u64 {
     play(&mut Machine::start(seed))
 }
 
-/// One history; returns how many folds a crash cut short.
+/// Plays one history, and returns how many folds a crash interrupted.
 fn play(machine: &mut Machine) -> u64 {
     let mut kept: Vec<(View, Model)> = Vec::new();
     let mut crashes = 0;
@@ -74,7 +74,8 @@ fn play(machine: &mut Machine) -> u64 {
     crashes
 }
 
-/// Power is lost somewhere in a fold, or just after. Either all groups have the new checkpoint, or none has; if the fold returned, all have.
+/// Loses power during or just after a fold. Either all groups have the new checkpoint or none does.
+/// If the fold returned, all must have it.
 fn crash_in_fold(machine: &mut Machine) -> bool {
     let before: Vec<u64> = machine
         .replicas

@@ -1,4 +1,4 @@
-//! The file as redb sees it: what found no room reaches the disk in the order of its syncs.
+//! Tests of redb's backend: stashed writes reach the disk in the order of their syncs.
 
 use crate::os::BlockDisk;
 use crate::simulation::disk::SimDisk;
@@ -13,7 +13,7 @@ fn pages(disk: &SimDisk) -> Pages {
     Pages::new(disk.open(Path::new("state")).unwrap()).unwrap()
 }
 
-/// A file of four blocks of which the first has room, on a disk that has no more.
+/// Creates a four-block file with only the first block allocated, on a full disk.
 fn full_disk(seed: u64) -> (SimDisk, Pages) {
     let disk = SimDisk::new(seed);
     disk.create(Path::new("state")).unwrap();
@@ -28,7 +28,7 @@ fn full_disk(seed: u64) -> (SimDisk, Pages) {
     (disk, pages)
 }
 
-/// The first byte of each block.
+/// Returns the first byte of each block.
 fn bytes(pages: &Pages) -> Vec<u8> {
     let read = |block| {
         let mut bytes = [0; BLOCK_BYTES];

@@ -1,4 +1,4 @@
-//! Views and snapshots, case by case.
+//! Example-based tests of views and snapshots.
 
 use super::{FOLDER, fold, open, text, view, write};
 use crate::simulation::disk::SimDisk;
@@ -7,7 +7,7 @@ use bytes::Bytes;
 use expect_test::{Expect, expect};
 use std::path::Path;
 
-/// `a=1 b=2`, and `-c` for a deletion.
+/// Parses writes such as `a=1 b=2`, with `-c` for a deletion.
 fn writes(text: &str) -> Vec<(Bytes, Option<Bytes>)> {
     text.split_whitespace()
         .map(
@@ -20,7 +20,7 @@ fn writes(text: &str) -> Vec<(Bytes, Option<Bytes>)> {
         .collect()
 }
 
-/// What a scan finds with these writes in the store, frozen, and recent.
+/// Checks a scan, given the writes in the store, the frozen layer and the recent layer.
 #[track_caller]
 fn check_scan(layers: [&str; 3], low: &str, high: Option<&str>, reverse: bool, expected: Expect) {
     let store = open(&SimDisk::new(1)).unwrap();
@@ -222,7 +222,8 @@ fn looking_at_a_store_tells_what_is_in_it_and_changes_nothing() {
     assert_eq!(disk.content(&path), before);
 }
 
-/// Takes keys from the front or the back of what is in the store, in the layer being folded, and in the recent one.
+/// Deletes keys from the front or the back, across the store, the frozen layer and the recent
+/// layer.
 #[test]
 fn keys_that_were_deleted_one_after_the_other_are_passed_at_once() {
     for reverse in [false, true] {
@@ -245,13 +246,14 @@ fn keys_that_were_deleted_one_after_the_other_are_passed_at_once() {
             assert!(left % 100 != 0 || view.scan(b"ready", None, false).count() == left);
         }
         assert_eq!(text(&view), "other=kept");
-        // A key comes back in the middle of what is empty.
+        // Reinsert a key in the middle of the empty range.
         view.apply([write("ready 0450", "again")]);
         assert_eq!(text(&view), "other=kept ready 0450=again");
     }
 }
 
-/// As the shop does when its storage is full: the oldest line of a queue goes, and with it an entry that is anywhere among the others.
+/// Mimics the shop when its storage is full: it deletes the oldest line of a queue, together with
+/// an entry located anywhere among the others.
 #[test]
 fn the_front_of_a_queue_is_passed_at_once_however_much_is_deleted_elsewhere() {
     const LINES: u32 = 50_000;
@@ -270,7 +272,7 @@ fn the_front_of_a_queue_is_passed_at_once_however_much_is_deleted_elsewhere() {
     }
 }
 
-/// A fold takes many steps on the disk. Another thread reads all the while, and finds either state whole.
+/// A fold takes many disk operations. A concurrent reader must always see one complete state.
 #[test]
 fn readers_go_on_while_a_fold_is_written() {
     let disk = SimDisk::new(1);

@@ -1,4 +1,5 @@
-//! A state that leaves one host in pieces and arrives on another: it is there as a whole or not at all, and nothing of it stays behind.
+//! A state that is transferred in chunks is installed completely or not at all, and leaves no
+//! garbage behind.
 
 use super::machine::{GROUPS, Machine, check_all};
 use super::{FOLDER, Layer, Model, fold, open, sampled, text, view, write};
@@ -13,7 +14,8 @@ type Pairs = Vec<(Bytes, Bytes)>;
 
 const APPLIED: u64 = 1000;
 
-/// A state that another host sends: some keys that the receiver has, others that it has not, and values of several pages.
+/// Builds a state to send, with keys that the receiver has, keys that it lacks, and multi-page
+/// values.
 fn sent(pairs: u64) -> Pairs {
     let pair = |key: u64| {
         let bytes = if key.is_multiple_of(17) { 9_000 } else { 150 };
@@ -23,7 +25,7 @@ fn sent(pairs: u64) -> Pairs {
     (0..pairs).map(|key| pair(key * 3)).collect()
 }
 
-/// What a pair takes, if nothing is sent but its content.
+/// Returns the size of a pair without any framing.
 fn content(key: &[u8], value: &[u8]) -> usize {
     key.len() + value.len()
 }
@@ -44,7 +46,7 @@ fn hash(view: &View, applied: u64) -> [u8; 32] {
     }
 }
 
-/// A receiver: two groups with a state of their own each, and the first of them is to be replaced.
+/// Creates a receiver with two populated groups. The first is the one to be replaced.
 fn receiver(disk: &SimDisk) -> (Store, [GroupId; 2]) {
     let store = open(disk).unwrap();
     let groups = GROUPS.map(|name| store.register(name).unwrap());
@@ -57,7 +59,7 @@ fn receiver(disk: &SimDisk) -> (Store, [GroupId; 2]) {
     (store, groups)
 }
 
-/// Sends `pairs` in pieces of random size, from where the receiver says that it is.
+/// Sends `pairs` in chunks of random size, resuming from the receiver's position.
 fn send(staging: &mut Staging, pairs: &Pairs, random: &mut Random) -> Result<(), StoreError> {
     let source = as_view(pairs);
     loop {
@@ -112,9 +114,9 @@ fn an_installed_state_is_the_one_that_was_sent() {
                 .chunk(after.as_ref(), bytes_max, content)
                 .unwrap();
             staging.append(&chunk.pairs).unwrap();
-            // What came before is harmless.
+            // Repeating a chunk is harmless.
             staging.append(&chunk.pairs).unwrap();
-            // Both groups go on meanwhile.
+            // Both groups keep working during the transfer.
             target.apply();
             target.freeze();
             target.fold().unwrap();
@@ -239,7 +241,7 @@ fn what_was_given_up_or_replaced_is_freed() {
         lengths.push(disk.content(&path).unwrap().len());
     }
     assert!(lengths[29] <= 2 * lengths[4], "it grows: {lengths:?}");
-    // More than one step takes.
+    // More than one sweep step can free.
     let mut staging = store.stage(group);
     let small: Pairs = (0..12_000_u32)
         .map(|key| (key.to_be_bytes().to_vec().into(), Bytes::new()))
@@ -249,7 +251,8 @@ fn what_was_given_up_or_replaced_is_freed() {
     assert!(sweep(&store).unwrap() >= 2);
 }
 
-/// A state arrives and is installed, on a disk that may end at any time; how far it came.
+/// Receives and installs a state on a disk that may crash at any time. `is_installed` records how
+/// far it got.
 fn receive(disk: &SimDisk, seed: u64, is_installed: &mut bool) -> Result<(), StoreError> {
     let Ok(store) = open(disk) else {
         return Ok(());
@@ -264,7 +267,8 @@ fn receive(disk: &SimDisk, seed: u64, is_installed: &mut bool) -> Result<(), Sto
     Ok(())
 }
 
-/// The first group has the old state or the new one, the other has what it had, and what nobody needs can be freed.
+/// Checks that the first group has either the old or the new state, that the other is unchanged,
+/// and that unused tables can be freed.
 #[track_caller]
 fn check_received(disk: &SimDisk, is_installed: bool, before: &str, seed: u64) {
     let store = open(disk).unwrap_or_else(|error| panic!("seed {seed}: {error}"));

@@ -1,4 +1,4 @@
-//! Single situations: what each call does.
+//! Tests of individual calls in specific situations.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -25,12 +25,12 @@ fn a_full_disk_refuses_entries_until_there_is_room() {
         }
     };
     assert_eq!(refused(&mut world), AppendError::Full);
-    // States have the room that is kept for them, and nothing that was accepted is lost.
+    // States can use the reserved space, and no accepted data is lost.
     world.set_state(1, 100).unwrap();
     world.sync().unwrap();
     restart(&mut world);
     assert_eq!(refused(&mut world), AppendError::Full);
-    // Without more room, but with less that is needed.
+    // Compaction frees space without any extra capacity.
     world.compact(0, world.acknowledged[&0]);
     world.sync().unwrap();
     world.sync().unwrap();
@@ -92,7 +92,7 @@ fn what_is_too_large_is_refused() {
     assert!(matches!(too_large, Err(AppendError::TooLarge { .. })));
     let too_large = log.set_state(0, &[0; 5000]);
     assert!(matches!(too_large, Err(AppendError::TooLarge { .. })));
-    // As large as may be, in any order, with as much state as may be.
+    // Maximum-size entries in any order, with the maximum amount of state.
     world.set_state(1, 3500).unwrap();
     for _ in 0..5 {
         world.append_next(0, bytes_max).unwrap();

@@ -1,4 +1,4 @@
-//! What is left after crashes and damage, place by place.
+//! Recovery from crashes and corruption at each position.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ fn a_crash_at_any_operation_loses_nothing_that_was_acknowledged() {
             assert_eq!(work(&mut world), None);
             world.log = None;
             world.disk.crash();
-            // And the opening may be cut short as well.
+            // Recovery itself may also be interrupted.
             world.disk.crash_after(seed * 3);
             world.open().unwrap();
             restart(&mut world);
@@ -213,6 +213,6 @@ fn a_mark_shows_that_the_last_batch_was_lost() {
         world.open()
     };
     assert!(matches!(lose(true), Err(Stop::Damage(_))));
-    // This is the window that is left.
+    // This is the remaining undetected window.
     assert!(lose(false).is_ok());
 }

@@ -1,10 +1,10 @@
-//! What a log should hold, as plain maps.
+//! A reference model of the log, built from plain maps.
 
 use std::collections::BTreeMap;
 
 use super::super::Log;
 
-/// Something the log was asked to keep, in order.
+/// One change submitted to the log.
 #[derive(Clone, Debug)]
 pub(super) enum Change {
     Entry {
@@ -26,7 +26,7 @@ pub(super) enum Change {
     },
 }
 
-/// Bytes that can be made again from a number.
+/// Bytes generated deterministically from a seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Payload {
     pub(super) salt: u64,
@@ -48,7 +48,7 @@ impl Payload {
     }
 }
 
-/// A group of the model, or of a log that was read back.
+/// A group in the model, or one read back from a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Group {
     pub(super) last: u64,
@@ -57,7 +57,7 @@ pub(super) struct Group {
     pub(super) state: Option<Payload>,
 }
 
-/// All groups.
+/// The expected contents of all groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Model(pub(super) BTreeMap<u32, Group>);
 
@@ -93,7 +93,8 @@ impl Model {
         }
     }
 
-    /// What differs between this and what was read; nothing, if that has all of this and at most more that was compacted.
+    /// Describes the first difference between the model and `found`. Extra entries in `found` are
+    /// allowed if the model has compacted them.
     pub(super) fn difference(&self, found: &Observed) -> Option<String> {
         for id in self.0.keys().chain(found.0.keys()) {
             let expected = self.0.get(id).cloned().unwrap_or_default();
@@ -121,7 +122,7 @@ impl Model {
     }
 }
 
-/// What was read of a log.
+/// The contents read back from a log.
 #[derive(Debug, Default)]
 pub(super) struct Observed(pub(super) BTreeMap<u32, ObservedGroup>);
 
@@ -133,7 +134,7 @@ pub(super) struct ObservedGroup {
 }
 
 impl Observed {
-    /// Everything that can be read of these groups.
+    /// Reads all available data of the first `groups` groups.
     pub(super) fn of(log: &Log, groups: u32) -> Result<Self, super::super::ReadError> {
         let mut observed = Self::default();
         for id in 0..groups {

@@ -1,23 +1,23 @@
-//! Random work, crashes and faults, by seed.
+//! Seeded random workloads with crashes and faults.
 
 use super::super::{AppendError, Mutant, SyncError};
 use super::model::Change;
 use super::world::{GROUPS, Stop, World};
 use crate::simulation::disk::{Faults, Injected};
 
-/// What goes wrong in a run, besides crashes.
+/// The faults injected in a run, in addition to crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Weather {
     Calm,
-    /// The disk fills up and gets room again.
+    /// The disk fills up and later regains space.
     Full,
-    /// The same, where writing needs room wherever it is done.
+    /// Like `Full`, on a copy-on-write file system.
     FullOfCopies,
     /// Syncs fail.
     FailedSyncs,
-    /// Bits change.
+    /// Bits flip.
     BitFlips,
-    /// Writes do not land, or land elsewhere.
+    /// Writes are lost or misdirected.
     Lies,
 }
 
@@ -51,7 +51,7 @@ impl Weather {
         }
     }
 
-    /// Whether the log may say that it is damaged.
+    /// Returns whether the log is allowed to report corruption.
     fn damages(self) -> bool {
         matches!(self, Self::BitFlips | Self::Lies)
     }
@@ -61,13 +61,13 @@ impl Weather {
     }
 }
 
-/// What a run did.
+/// The result of a run.
 #[derive(Debug, PartialEq, Eq)]
 struct Outcome {
     trace: u64,
     injected: Injected,
     damage: Option<String>,
-    /// How often the disk had no room.
+    /// Number of appends refused because the disk was full.
     refused: u64,
     appended: u64,
 }
@@ -106,7 +106,7 @@ fn run(seed: u64, weather: Weather, mutant: Option<Mutant>) -> Result<Outcome, S
 fn steps(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<(), Stop> {
     for _ in 0..STEPS {
         if world.log.is_none() {
-            // A disk without room for even the first segment gets some.
+            // Eventually free a disk that is too full for even the first segment.
             if weather.fills() && world.random.chance(300) {
                 world.disk.set_capacity(u64::MAX);
             }
@@ -114,7 +114,7 @@ fn steps(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<(
             continue;
         }
         if !step(world, weather, outcome)? {
-            // The log has failed, so the process ends; sometimes the whole machine.
+            // The log failed, so the process exits. Sometimes the whole machine crashes.
             world.log = None;
             if world.random.chance(700) {
                 world.disk.crash();
@@ -126,7 +126,7 @@ fn steps(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<(
             world.compare()?;
         }
     }
-    // In the end everything is there, after one more crash.
+    // All data must survive one final crash.
     world.log = None;
     world.disk.set_capacity(u64::MAX);
     if !weather.damages() {
@@ -137,7 +137,7 @@ fn steps(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<(
     world.compare()
 }
 
-/// One step. Whether the log goes on.
+/// Runs one step and returns whether the log is still usable.
 fn step(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<bool, Stop> {
     let group = world.random.below(u64::from(GROUPS)) as u32;
     let result = match world.random.below(100) {
@@ -162,7 +162,7 @@ fn step(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<bo
         }
         95..97 => return Ok(false),
         _ => {
-            // Most often between a write and its sync.
+            // This usually crashes between a write and its sync.
             let operations = world.random.below(6);
             world.disk.crash_after(operations);
             return Ok(goes_on(world.sync()));
@@ -174,14 +174,15 @@ fn step(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<bo
             outcome.refused += 1;
             Ok(true)
         }
-        // Some syncs find no room: that of a new segment, on which nobody relies, is no failure.
+        // Some failed syncs report a full disk. For a new segment this is not fatal, because
+        // nothing depends on it yet.
         Err(AppendError::Full) if weather == Weather::FailedSyncs => Ok(true),
         Err(AppendError::Full) => Err(Stop::Wrong("no room on an endless disk".to_owned())),
         Err(AppendError::Failed) => Ok(false),
     }
 }
 
-/// Whether the log can be used any more.
+/// Returns whether the log is still usable.
 fn goes_on(synced: Result<(), SyncError>) -> bool {
     matches!(synced, Ok(()) | Err(SyncError::Full { .. }))
 }
@@ -195,7 +196,7 @@ fn append(world: &mut World, group: u32, outcome: &mut Outcome) -> Result<(), Ap
     let known = world.now.0.get(&group).cloned().unwrap_or_default();
     let first = known.entries.keys().next().copied();
     let index = match first {
-        // Truncations are rare, and of few entries.
+        // Truncations are rare and drop few entries.
         Some(first) if world.random.chance(60) => {
             first.max(known.last.saturating_sub(world.random.below(4)))
         }
@@ -222,7 +223,7 @@ impl World {
         self.restart(group, through)
     }
 
-    /// Only what was acknowledged is in the state store.
+    /// The state store holds only acknowledged entries.
     fn compact_randomly(&mut self, group: u32) {
         let compacted = self.now.0.get(&group).map_or(0, |group| group.compacted);
         let acknowledged = self.acknowledged.get(&group).copied().unwrap_or(0);
@@ -238,7 +239,7 @@ impl World {
     }
 }
 
-/// Seeds of each weather in the test that every build runs.
+/// Seeds per `Weather` in the default test run.
 const SEEDS: u64 = 1000;
 
 #[test]
@@ -280,10 +281,10 @@ fn a_seed_gives_the_same_trace_again() {
     assert_ne!(run(0, Weather::Calm, None).unwrap().trace, other.trace);
 }
 
-/// Some mistakes take two faults in a row to show.
+/// Some mutants need two consecutive faults to be detected.
 const MUTANT_SEEDS: u64 = 20_000;
 
-/// Checks that a mistake is found.
+/// Checks that the mutant is detected.
 #[track_caller]
 fn check_found(mutant: Mutant, weather: Weather) {
     let found = (0..MUTANT_SEEDS).find_map(|seed| {
@@ -308,7 +309,7 @@ fn mistakes_are_found() {
     check_found(Mutant::IgnoreFailedSync, Weather::FailedSyncs);
 }
 
-/// Changes are in the order in which they were asked for.
+/// Changes apply in submission order.
 #[test]
 fn the_model_truncates_as_the_log_does() {
     let mut model = super::model::Model::default();

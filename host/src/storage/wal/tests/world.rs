@@ -1,4 +1,4 @@
-//! A log, the disk it is on, and the model it is compared with.
+//! Test harness: a log, its simulated disk and the reference model.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,15 +15,15 @@ use crate::simulation::random::Random;
 
 pub(super) const FOLDER: &str = "data/log";
 
-/// Groups are numbered below this.
+/// Exclusive upper bound of group IDs.
 pub(super) const GROUPS: u32 = 3;
 
-/// Why a run ended before its end.
+/// The reason a run ended early.
 #[derive(Debug)]
 pub(super) enum Stop {
-    /// The log does what it must not do.
+    /// The log misbehaved.
     Wrong(String),
-    /// The log says that the disk has damaged it.
+    /// The log reported disk corruption.
     Damage(String),
 }
 
@@ -32,18 +32,18 @@ pub(super) struct World {
     pub(super) options: Options,
     pub(super) log: Option<Log>,
     pub(super) random: Random,
-    /// What must be there after a crash, whatever the disk did.
+    /// Data that must survive a crash, regardless of disk faults.
     base: Model,
-    /// What may be there, on top of that.
+    /// Changes on top of `base` that may or may not survive.
     changes: Vec<Change>,
-    /// Those that were there when the log was last opened.
+    /// The changes that had survived when the log was last opened.
     kept: Vec<Change>,
-    /// Everything.
+    /// The model with all changes applied.
     pub(super) now: Model,
-    /// What was acknowledged of each group; no more than that is compacted.
+    /// The last acknowledged index of each group. Compaction never goes beyond it.
     pub(super) acknowledged: BTreeMap<u32, u64>,
     must_have: BTreeMap<u32, u64>,
-    /// Lost and misdirected writes at the last look.
+    /// Number of lost and misdirected writes at the last check.
     lies: u64,
 }
 
@@ -134,7 +134,7 @@ impl World {
         self.base = self.now.clone();
         self.lies = self.count_lies();
         self.note_acknowledged();
-        // As a host does: what the log had not noted yet is still not needed.
+        // Like a host, repeat the compactions that the log had not recorded yet.
         for (group, through) in self.must_have.clone() {
             if through > self.now.0[&group].compacted {
                 self.compact(group, through);
@@ -143,7 +143,8 @@ impl World {
         Ok(())
     }
 
-    /// As [`open`](Self::open), on a disk that may lie: what was made durable while opening may not be.
+    /// Like [`open`](Self::open), but on a disk that may lose or misdirect the writes made during
+    /// recovery.
     pub(super) fn open_on_liar(&mut self) -> Result<(), Stop> {
         let base = self.base.clone();
         let before = self.count_lies();
@@ -203,7 +204,7 @@ impl World {
         Ok(())
     }
 
-    /// Appends the entry that comes next in its group.
+    /// Appends the group's next entry.
     pub(super) fn append_next(&mut self, group: u32, bytes: usize) -> Result<(), AppendError> {
         let last = self.now.0.get(&group).map_or(0, |group| group.last);
         self.append(group, last + 1, bytes)
@@ -248,7 +249,8 @@ impl World {
         Ok(())
     }
 
-    /// Everything so far is on the disk, if something was written just now, after `sequence`, and the disk did not lie about it.
+    /// Treats all changes so far as durable if a batch was just written at or after `sequence` and
+    /// the disk did not lose or misdirect it.
     fn proved(&mut self, sequence: u64) {
         let lies = self.count_lies();
         if lies == self.lies && self.log().next_sequence > sequence {
@@ -258,7 +260,7 @@ impl World {
         self.lies = lies;
     }
 
-    /// Compares what the running log has with the model.
+    /// Compares the open log with the model.
     pub(super) fn compare(&self) -> Result<(), Stop> {
         let Some(log) = &self.log else {
             return Ok(());
@@ -288,7 +290,7 @@ pub(super) fn segment(number: u32) -> PathBuf {
     path_of(Path::new(FOLDER), number)
 }
 
-/// Entries of 1000 bytes, each synced, until there are this many segments.
+/// Appends and syncs 1000-byte entries until the log has `segments` segments.
 pub(super) fn fill(world: &mut World, segments: usize) {
     while world.log.as_ref().unwrap().segments.len() < segments {
         world.append_next(0, 1000).unwrap();
@@ -302,7 +304,7 @@ pub(super) fn restart(world: &mut World) {
     world.open().unwrap();
 }
 
-/// Why the log cannot be opened.
+/// Checks the error from opening the log.
 #[track_caller]
 pub(super) fn check_damage(world: &World, must_have: &[(u32, u64)], expected: &Expect) {
     let disk: Arc<dyn BlockDisk> = Arc::new(world.disk.clone());

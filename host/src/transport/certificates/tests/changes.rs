@@ -1,4 +1,4 @@
-//! Files that change under a running host.
+//! Tests of files that change while a host is running.
 
 use super::*;
 use crate::telemetry::Log;
@@ -43,7 +43,7 @@ async fn an_authority_is_replaced_while_hosts_of_both_talk() {
     talk().await;
     assert!(alpha.reload().expect("usable"));
     talk().await;
-    // Before beta trusts the new authority alpha must not show a certificate of it.
+    // Alpha must not present a certificate from the new CA before beta trusts that CA.
     assert!(beta.reload().expect("usable"));
     renew("alpha");
     assert!(alpha.reload().expect("usable"));
@@ -76,7 +76,7 @@ async fn a_host_of_a_retired_authority_is_refused() {
     assert!(beta.reload().expect("usable"));
     let (by_server, _) = shake(
         {
-            // Alpha still has its old certificate, and takes the new one of beta.
+            // Alpha presents its old certificate and accepts beta's new one.
             let mut client = ClientConfig::clone(&beta.client());
             client.client_auth_cert_resolver = alpha.client().client_auth_cert_resolver.clone();
             Arc::new(client)
@@ -91,7 +91,8 @@ async fn a_host_of_a_retired_authority_is_refused() {
     );
 }
 
-/// Writes `content` to `file`, expects the set to be refused and the old one to stay, and then to be fine again.
+/// Writes `content` to `file`, checks that the reload fails and the old set stays active, then
+/// restores the file.
 async fn check(scene: &Scene, file: &str, content: &str, expected: Expect) {
     let (alpha, beta) = (scene.credentials("alpha"), scene.credentials("beta"));
     let is_new = scene.os.disk.read(&scene.path(file)).is_err();
@@ -173,7 +174,7 @@ async fn a_list_that_the_authority_did_not_sign_never_takes_effect() {
         .revoke(&scene.host("beta"))
         .expect("written");
     let genuine = scene.read("revoked.pem");
-    // One character of the signature, which stands at the end.
+    // Change one character of the signature, which is at the end.
     let at = genuine.find("\n-----END").expect("an end") - 8;
     let other = if &genuine[at..=at] == "A" { "B" } else { "A" };
     let forged = format!("{}{other}{}", &genuine[..at], &genuine[at + 1..]);
@@ -241,14 +242,14 @@ async fn the_key_in_transit_is_found_beside_the_old_one() {
         .renew(&scene.host("alpha"), 30)
         .expect("issued");
     let new_key = scene.read("alpha-key.pem");
-    // As a reader finds the files between the steps of a replacement.
+    // Recreate the states that a reader sees between the steps of a replacement.
     scene.write("alpha-key.pem", &format!("{new_key}{old_key}"));
     assert!(alpha.reload().expect("usable"));
     scene.write("alpha.pem", &old_certificate);
     assert!(alpha.reload().expect("usable"));
 }
 
-/// The lines that were logged, without times.
+/// Returns the logged lines without timestamps.
 fn lines(scene: &Scene, log: &Log) -> String {
     let records = log.lock().last(100, |_| true);
     let lines = records
@@ -306,7 +307,7 @@ async fn an_end_that_comes_near_is_warned_about_once_a_day() {
     look(100).await;
     let warning = "warn the certificate of this host ends on 2027-01-01; run `bookshop-host certs rotate FILE alpha`";
     assert_eq!(lines(&scene, &log), warning);
-    // Only the monotonic clock counts days between warnings.
+    // The interval between warnings uses only the monotonic clock.
     scene
         .clock
         .monotonic_ms

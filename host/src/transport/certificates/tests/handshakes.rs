@@ -1,4 +1,4 @@
-//! Who is let in, and what is said of those who are not.
+//! Tests of which peers are accepted, and of the messages for rejected ones.
 
 use super::*;
 use rustls::client::ResolvesClientCert;
@@ -8,7 +8,7 @@ use rustls::{HandshakeKind, RootCertStore, SignatureScheme};
 const NOT_TRUSTED: &str = "it does not trust the authority of this side's certificate";
 const REFUSES: &str = "it refuses this side's certificate; its log says why";
 
-/// What beta says of a connection made to its peer address, and what the caller hears.
+/// Checks the errors that the server and the client report for a rejected connection.
 #[track_caller]
 fn check(seen: (Seen, Seen), by_server: &str, by_client: &str) {
     assert_eq!(seen, (refused(by_server), refused(by_client)));
@@ -90,7 +90,7 @@ async fn a_host_of_another_cluster_is_refused_with_the_name_of_that_cluster() {
         .expect("made");
     let (stranger, beta) = (other.credentials("alpha"), scene.credentials("beta"));
     let seen = connect(&stranger, &beta, "beta").await;
-    // The caller looks first, and hangs up.
+    // The client verifies first and closes the connection.
     check(
         seen,
         "it refuses this side's certificate; its log says why",

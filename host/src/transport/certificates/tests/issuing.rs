@@ -1,4 +1,4 @@
-//! What the commands write.
+//! Tests of the files that the `certs` commands write.
 
 use super::*;
 use crate::config::Config;
@@ -9,7 +9,7 @@ use rustls::client::danger::ServerCertVerifier;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, UnixTime};
 
-/// What `certs show` would list.
+/// Returns the listing that `certs show` would print.
 fn listed(scene: &Scene) -> String {
     let entries = list(
         &scene.folder,
@@ -110,7 +110,7 @@ fn an_ordinary_client_finds_the_address_of_a_host_in_its_certificate() {
     assert!(is_shown_for("192.0.2.7"));
     assert!(is_shown_for("alpha.hosts.shop.bookshop.internal"));
     assert!(!is_shown_for("0.0.0.0") && !is_shown_for("192.0.2.8"));
-    // Hosts go on knowing it by its name.
+    // Hosts still identify it by name.
     scene.credentials("alpha");
 }
 
@@ -244,7 +244,7 @@ fn what_was_revoked_stays_so_and_each_authority_has_its_list() {
     registrar
         .issue(&scene.client("audits"), 90)
         .expect("issued");
-    // The older authority signs a list of its own beside that of the new one.
+    // The older CA signs a separate list.
     registrar.revoke(&scene.client("audits")).expect("written");
     registrar.revoke(&scene.client("reports")).expect("written");
     let content = scene.read("revoked.pem");
@@ -263,7 +263,8 @@ fn what_was_revoked_stays_so_and_each_authority_has_its_list() {
         client audits 2026-04-01 signed revoked
         client reports 2026-04-01 signed revoked"#]]
     .assert_eq(&listed(&scene));
-    // What is revoked or has ended holds nobody back, and the list of a retired authority goes with it.
+    // Revoked and expired certificates do not block retirement, and a retired CA's list is removed
+    // with it.
     registrar.renew(&scene.host("beta"), 90).expect("issued");
     registrar.retire().expect("retired");
     let content = scene.read("revoked.pem");
@@ -293,7 +294,7 @@ fn entries_of_what_has_ended_by_itself_leave_the_list() {
     let scene = Scene::new("prune");
     let registrar = scene.registrar();
     registrar.revoke(&scene.host("alpha")).expect("written");
-    // The authority is about to end; the list outlives what is on it.
+    // Advance past the CA's lifetime, so the listed certificate has expired.
     scene.clock.pass(3651 * DAY);
     registrar.revoke(&scene.host("beta")).expect("written");
     let content = scene.read("revoked.pem");

@@ -1,10 +1,10 @@
-//! Certificates that nobody asked for.
+//! Tests of automatically created certificates.
 
 use super::*;
 use crate::config::Config;
 use expect_test::{Expect, expect};
 
-/// A cluster file with these hosts, each on `address`, and the folder of the scene.
+/// Returns a configuration with these hosts on `address` and the scene's certificate directory.
 fn config(scene: &Scene, hosts: &[&str], address: &str) -> Config {
     let mut text = format!(
         "[cluster]\nname = \"shop\"\ncertificates = {:?}\n",

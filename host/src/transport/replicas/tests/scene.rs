@@ -1,4 +1,4 @@
-//! Hosts of one cluster file, as far as replicas need them, each with a socket of its own.
+//! Test fixture: the replica transport of several hosts, each with its own socket.
 
 use super::*;
 use crate::call::dispatch::{Answer, Dispatch, Invocation};
@@ -12,17 +12,17 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::watch;
 
-/// Nothing here takes longer, even on a machine that does other things as well.
+/// The timeout for expected events, long enough for a loaded machine.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// For what may come or not.
+/// The timeout for optional events.
 const SOON: Duration = Duration::from_millis(20);
 
-/// A name.
+/// Parses a host name.
 pub fn host(name: &str) -> HostName {
     name.parse().expect("a name")
 }
 
-/// A file with three hosts and a service whose state lasts.
+/// Returns a configuration with three hosts and one replicated service.
 pub fn config(name: &str) -> Config {
     let hosts: String = ["alpha", "beta", "gamma"]
         .iter()
@@ -59,7 +59,7 @@ pub struct Scene {
 }
 
 impl Scene {
-    /// `name` is that of the test.
+    /// Creates the cluster. `name` is the test's name.
     pub fn new(name: &str) -> Self {
         let (config, os) = (config(name), Os::real());
         prepare(&config, &os).expect("the folder can be written");
@@ -69,13 +69,13 @@ impl Scene {
         }
     }
 
-    /// A host that listens.
+    /// Starts a host on a free port.
     pub async fn node(&self, name: &str) -> Node {
         self.node_at(name, SocketAddr::from(([127, 0, 0, 1], 0)))
             .await
     }
 
-    /// A host that listens there.
+    /// Starts a host on `address`.
     pub async fn node_at(&self, name: &str, address: SocketAddr) -> Node {
         let os = &self.os;
         let log = Log::new(name, Arc::clone(&os.clock));
@@ -118,7 +118,7 @@ impl Scene {
             os: os.clone(),
         };
         let receive = move |came| {
-            // The test is at its end otherwise.
+            // Sending fails only once the test has ended.
             let _ = incoming.send(came);
         };
         Node {
@@ -135,7 +135,7 @@ impl Scene {
         }
     }
 
-    /// Alpha and beta, connected.
+    /// Starts alpha and beta and waits until they are connected.
     pub async fn pair(&self) -> (Node, Node) {
         let (mut alpha, mut beta) = (self.node("alpha").await, self.node("beta").await);
         alpha.knows("beta", beta.address);
@@ -149,7 +149,7 @@ impl Scene {
         (alpha, beta)
     }
 
-    /// A host's connections for calls, and nothing else.
+    /// Starts only a host's server for peer calls.
     pub async fn serve(&self, name: &str, replicas: Option<Sources>) -> (SocketAddr, Task<()>) {
         let os = self.os.clone();
         let log = Log::new(name, Arc::clone(&os.clock));
@@ -204,13 +204,13 @@ impl Scene {
         .expect("its certificate was made")
     }
 
-    /// Gives a host another certificate.
+    /// Renews a host's certificate.
     pub fn renew(&self, name: &str) {
         let renewed = self.registrar().renew(&self.identity(name), 1);
         renewed.expect("the authority is here");
     }
 
-    /// Takes the certificate of a host back.
+    /// Revokes a host's certificate.
     pub fn revoke(&self, name: &str) {
         let revoked = self.registrar().revoke(&self.identity(name));
         assert!(revoked.expect("the authority is here"));
@@ -234,7 +234,7 @@ impl Drop for Scene {
     }
 }
 
-/// Runs nothing.
+/// A dispatcher that must never be called.
 struct Nowhere;
 
 impl Dispatch for Nowhere {
@@ -243,7 +243,7 @@ impl Dispatch for Nowhere {
     }
 }
 
-/// What a host has for its replicas, and what came.
+/// A host's replica transport and the events that it received.
 pub struct Node {
     pub replicas: Arc<Replicas>,
     pub address: SocketAddr,
@@ -258,13 +258,13 @@ pub struct Node {
 }
 
 impl Node {
-    /// Where another host is.
+    /// Sets a peer's address.
     pub fn knows(&self, name: &str, address: SocketAddr) {
         let index = self.peers.find(name).expect("it is in the file");
         self.peers.moved(index, address);
     }
 
-    /// Connections that were made to it so far.
+    /// Returns the number of connections accepted so far.
     pub fn connections(&self) -> usize {
         self.connections.load(Ordering::Relaxed)
     }
@@ -282,7 +282,7 @@ impl Node {
         self.replicas.send(&host(to), frame);
     }
 
-    /// Waits until the lane of which nothing is told is there: a message comes through.
+    /// Waits until a message gets through on the append lane, which has no connection event.
     async fn warm(&self, to: &mut Self, name: &str) {
         loop {
             self.send(name, ReplicaLane::Append, b"there");
@@ -293,20 +293,20 @@ impl Node {
         while to.soon().await.is_some() {}
     }
 
-    /// What comes next.
+    /// Returns the next event.
     pub async fn next(&mut self) -> Incoming {
         let next = crate::os::clock::timeout(self.clock.as_ref(), PATIENCE, self.arrived.recv());
         let next = next.await.expect("something comes in time");
         next.expect("the replicas are there")
     }
 
-    /// What comes next, if it comes soon.
+    /// Returns the next event if it arrives soon.
     pub async fn soon(&mut self) -> Option<Incoming> {
         let next = crate::os::clock::timeout(self.clock.as_ref(), SOON, self.arrived.recv());
         next.await.ok().flatten()
     }
 
-    /// The next message's body.
+    /// Returns the next message's body.
     pub async fn body(&mut self) -> Bytes {
         match self.next().await {
             Incoming::Message { service, body, .. } => {
@@ -317,7 +317,7 @@ impl Node {
         }
     }
 
-    /// The next message: who sent it, and what it is.
+    /// Returns the next message's sender and body.
     pub async fn message(&mut self) -> (String, Vec<u8>) {
         match self.next().await {
             Incoming::Message { from, body, .. } => (from.to_string(), body.to_vec()),

@@ -1,4 +1,4 @@
-//! What somebody sends who has a host's certificate, or has none, and is no host.
+//! Tests of invalid input from clients that are not hosts, with or without a host's certificate.
 
 use super::*;
 use crate::os::network::TcpStream;
@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// Connects to alpha in the name of another host.
+/// Connects to alpha as another host.
 async fn connect(scene: &Scene, alpha: &Node, config: Arc<ClientConfig>) -> TlsStream<TcpStream> {
     let stream = scene.os.network.connect(alpha.address).await;
     let name = alpha.credentials.server_name(&scene::host("alpha"));
@@ -17,9 +17,9 @@ async fn connect(scene: &Scene, alpha: &Node, config: Arc<ClientConfig>) -> TlsS
     connected.expect("alpha shows its certificate")
 }
 
-/// Sends bytes, and waits until the other end closes the connection; what it says before is returned.
+/// Sends bytes and returns everything received until the other end closes the connection.
 async fn throw(stream: &mut TlsStream<TcpStream>, bytes: &[u8]) -> Vec<u8> {
-    // The other end may close at any byte.
+    // The other end may close at any point.
     let _ = stream.write_all(bytes).await;
     let _ = stream.flush().await;
     let mut said = Vec::new();
@@ -27,7 +27,7 @@ async fn throw(stream: &mut TlsStream<TcpStream>, bytes: &[u8]) -> Vec<u8> {
     said
 }
 
-/// Alpha, connected with beta; gamma's papers are the stranger's.
+/// Alpha, connected to beta. The misbehaving client uses gamma's certificate.
 struct Attacked {
     scene: Scene,
     alpha: Node,
@@ -65,7 +65,7 @@ impl Attacked {
         assert!(is_there, "{logged:?} is not in {lines:?}");
     }
 
-    /// What is connected goes on.
+    /// Checks that the existing connections still work.
     async fn check_works(&mut self) {
         for lane in LANES {
             self.beta.send("alpha", lane, b"works");
@@ -116,7 +116,7 @@ async fn a_frame_that_makes_no_sense_ends_its_connection_and_nothing_else() {
 #[tokio::test]
 async fn strangers_are_refused() {
     let mut attacked = Attacked::new("strangers").await;
-    // Of another authority, with the right names.
+    // A certificate with the right names from another CA.
     let other = Scene::new("strangers-other");
     let credulous = attacked.gamma();
     let mut config = ClientConfig::clone(&credulous);
@@ -130,7 +130,7 @@ async fn strangers_are_refused() {
     let said = throw(&mut stream, &frame::greeting("test", ReplicaLane::Control)).await;
     assert_eq!(said, b"");
     attacked.check_logged("as a replica: ");
-    // A host that wants to speak HTTP with replicas.
+    // A host that negotiates HTTP on a replica connection.
     let http = attacked.scene.credentials(&scene::host("gamma")).client();
     let mut stream = connect(&attacked.scene, &attacked.alpha, http).await;
     assert_eq!(throw(&mut stream, b"").await, b"");

@@ -1,8 +1,8 @@
-//! Nothing that the bytes say makes a decoder take more than it may.
+//! Tests that no input makes the decoder exceed its bounds.
 
 use super::*;
 
-/// The limit on arguments unless it is set.
+/// The default argument limit.
 const BYTES_MAX: usize = 1 << 20;
 
 fn unnamed(shape: Shape) -> MessageType {
@@ -12,12 +12,12 @@ fn unnamed(shape: Shape) -> MessageType {
 #[track_caller]
 fn check(shape: Shape, bytes: &[u8], bytes_max: usize, expected: Expect) {
     let decoded = unnamed(shape).decode(bytes, bytes_max);
-    // What was not refused is not printed: it would be long.
+    // Discard a successful result, which would be too long to print.
     let error = decoded.map(|_| ()).expect_err("refused");
     expected.assert_eq(&error.to_string());
 }
 
-/// A count, and as many bytes that are one element each.
+/// Returns a count followed by that many one-byte elements.
 fn counted(count: u32, element: u8) -> Vec<u8> {
     let mut bytes = Vec::new();
     number::write_unsigned(&mut bytes, u64::from(count));
@@ -155,7 +155,7 @@ fn a_variant_without_cases_has_no_values() {
 
 #[test]
 fn a_type_with_too_much_structure_is_refused() {
-    // Each names the one before it twice.
+    // Each type uses the previous one twice.
     let mut types = String::from("(type $t0 (tuple u8 u8))");
     for index in 1..16 {
         let before = index - 1;

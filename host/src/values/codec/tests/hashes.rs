@@ -1,4 +1,4 @@
-//! Two functions that may be linked have the same hashes, any others do not.
+//! Tests that two functions have equal hashes exactly if they can be linked.
 
 use super::*;
 use std::collections::BTreeMap;
@@ -83,7 +83,7 @@ fn names_of_fields_cases_and_flags_count_and_their_order_does() {
         variant(&["b", "a"]),
         Shape::Enum(names(&["a", "b"])),
         Shape::Enum(names(&["a", "b", "c"])),
-        // Names may hold anything in a description from elsewhere.
+        // Names in a received description may contain any characters.
         Shape::Enum(names(&["a=,1:b"])),
         Shape::Flags(names(&["a", "b"])),
         Shape::Flags(names(&["ab"])),
@@ -99,7 +99,7 @@ fn names_of_fields_cases_and_flags_count_and_their_order_does() {
 #[test]
 fn a_hash_is_written_as_32_characters() {
     let (hash, _) = hashes(r#"(param "order" $item)"#);
-    // Hosts of different versions compare it: it may only change together with the format.
+    // Hosts of different versions compare this hash, so it may change only with the format.
     expect!["77a14c5d6ab6ff5096f4287e64ca76a7"].assert_eq(&hash.to_string());
     assert_eq!(hash.to_string().parse(), Ok(hash));
     for text in [

@@ -1,8 +1,8 @@
-//! What is no message: each refusal says where and why.
+//! Tests of invalid messages. Each error gives the location and the reason.
 
 use super::*;
 
-/// The limit of these tests, in bytes of values.
+/// The size limit for values in these tests.
 const BYTES_MAX: usize = 1000;
 
 #[track_caller]

@@ -1,4 +1,4 @@
-//! The record of decisions: one file that one thread appends to, and syncs once for all that came meanwhile.
+//! The decision journal: one thread appends to one file and syncs once per batch.
 
 use anyhow::{Context, Result};
 use std::fs::File;
@@ -6,17 +6,17 @@ use std::io::Write;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use tokio::sync::oneshot;
 
-/// Bytes of one write and sync, at most.
+/// Maximum bytes per write and sync.
 const BATCH_BYTES_MAX: usize = 4 << 20;
 
-/// A decision, and who waits until it is on the disk.
+/// A decision, and the channel that signals its durability.
 type Record = (Vec<u8>, oneshot::Sender<()>);
 
-/// A handle to the thread.
+/// A handle to the journal thread.
 pub struct Journal(Sender<Record>);
 
 impl Journal {
-    /// Starts with an empty file where the environment variable `JOURNAL` says.
+    /// Starts the journal with an empty file at the path in the `JOURNAL` environment variable.
     pub fn start() -> Result<Self> {
         let path = std::env::var("JOURNAL").context("JOURNAL names no file for the decisions")?;
         let file = File::create(&path).with_context(|| format!("cannot write {path}"))?;
@@ -25,7 +25,7 @@ impl Journal {
         Ok(Self(sender))
     }
 
-    /// Returns once the record is on the disk.
+    /// Appends a record and returns once it is durable.
     pub async fn append(&self, record: Vec<u8>) -> Result<()> {
         let (done, durable) = oneshot::channel();
         self.0.send((record, done)).context("the journal ended")?;
@@ -46,7 +46,7 @@ fn keep(mut file: File, records: &Receiver<Record>) {
             .expect("the disk takes the decisions");
         file.sync_data().expect("the disk keeps the decisions");
         for done in waiting {
-            // Whoever asked may have gone.
+            // The caller may be gone.
             let _ = done.send(());
         }
     }

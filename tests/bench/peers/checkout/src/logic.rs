@@ -1,4 +1,5 @@
-//! What each service decides. Pure: the same functions run behind gRPC and in one process.
+//! Each service's business logic. The functions are pure, so the gRPC and single-process versions
+//! share them.
 
 use crate::proto::{Book, Decision, Order};
 
@@ -18,10 +19,10 @@ const CATALOGUE: [(&str, &str, &str); 8] = [
     ("108", "A Philosophy of Software Design", "John Ousterhout"),
 ];
 const SUGGESTIONS: usize = 3;
-/// The first month, counted from year 0, in which a card is still valid.
+/// The earliest valid card expiry, in months since year 0.
 const THIS_MONTH: u32 = 2026 * 12 + 10;
 
-/// Verifies basket, user and card. The error is the reason to reject.
+/// Verifies the basket, user and card. The error is the rejection reason.
 pub fn verify(order: &Order) -> Result<(), String> {
     verify_items(order)?;
     verify_user(order)?;
@@ -105,13 +106,13 @@ fn luhn(digits: &[u32]) -> bool {
     sum.is_multiple_of(10)
 }
 
-/// Looks for fraud by the user and with the card. The error is the reason to reject.
+/// Checks the user and the card for fraud. The error is the rejection reason.
 pub fn check_fraud(order: &Order) -> Result<(), String> {
     check_user_fraud(order)?;
     check_card_fraud(order)
 }
 
-/// Rejects what a small logistic regression takes for fraud.
+/// Rejects orders that a small logistic regression classifies as fraud.
 pub fn check_user_fraud(order: &Order) -> Result<(), String> {
     if score(order) > 0.8 {
         Err("FRAUD_SCORE".into())
@@ -157,7 +158,8 @@ fn score(order: &Order) -> f64 {
     1.0 / (1.0 + (3.0 - sum).exp())
 }
 
-/// Three books that are not in the basket, beginning at a place that depends on it.
+/// Suggests three books that are not in the basket. The basket determines where in the catalogue to
+/// start.
 pub fn suggest(order: &Order) -> Vec<Book> {
     let start = order
         .items
@@ -179,7 +181,7 @@ pub fn suggest(order: &Order) -> Vec<Book> {
         .collect()
 }
 
-/// Puts the three answers together.
+/// Combines the three results into a decision.
 pub fn decide(
     order_id: String,
     verified: Result<(), String>,

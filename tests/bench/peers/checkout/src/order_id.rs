@@ -1,11 +1,11 @@
-//! Gives an order its id.
+//! Generates order IDs.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 static ORDERS: AtomicU64 = AtomicU64::new(0);
 
-/// A new order id: the time and a counter.
+/// Returns a new order ID made of the time and a counter.
 pub fn new_order_id() -> String {
     let now = SystemTime::now()
         .duration_since(UNIX_EPOCH)

@@ -1,6 +1,7 @@
-//! Starts a process: its runtime, its address and the addresses of those it calls.
+//! Process startup: the runtime, the listen address and the addresses of downstream services.
 //!
-//! A process is given its own address first and then the addresses of the services it calls, as `127.0.0.1:PORT`.
+//! The arguments are the process's own address, followed by those of the services that it calls, as
+//! `127.0.0.1:PORT`.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -9,7 +10,8 @@ use anyhow::{Context, Result};
 use axum::Router;
 use tonic::transport::{Channel, Endpoint};
 
-/// Runs `service` on tokio's default runtime, or on a single-threaded one if the variable `THREADS` is `1`.
+/// Runs `service` on tokio's default runtime, or on a single-threaded one if the variable `THREADS`
+/// is `1`.
 pub fn run(service: impl Future<Output = Result<()>>) -> Result<()> {
     let single = std::env::var("THREADS").is_ok_and(|threads| threads == "1");
     let mut builder = if single {
@@ -20,7 +22,7 @@ pub fn run(service: impl Future<Output = Result<()>>) -> Result<()> {
     builder.enable_all().build()?.block_on(service)
 }
 
-/// The address that argument `index` names; 0 is this process itself.
+/// Returns the address in argument `index`. Index 0 is this process.
 pub fn address(index: usize) -> Result<SocketAddr> {
     let argument = std::env::args()
         .nth(index + 1)
@@ -30,7 +32,7 @@ pub fn address(index: usize) -> Result<SocketAddr> {
         .with_context(|| format!("{argument} is not an address"))
 }
 
-/// A connection, opened at its first use, to the service that argument `index` names.
+/// Returns a lazily opened connection to the service in argument `index`.
 pub fn channel(index: usize) -> Result<Channel> {
     Ok(
         Endpoint::from_shared(format!("http://{}", address(index)?))?

@@ -1,32 +1,34 @@
-//! Closed-loop load, shared by the clients: each of N tasks repeats one operation until the time is up.
+//! Closed-loop load shared by the clients: each of N tasks repeats one operation until the time is
+//! up.
 //!
-//! One thread runs all tasks, so that the client takes as little as possible of the machine that it shares with the servers.
+//! All tasks run on one thread, to minimize the client's use of the machine that it shares with the
+//! servers.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// Operations that begin in this first part of a run are left out of the latencies and the rate.
+/// Operations that start during this initial period are excluded from the latencies and the rate.
 pub const WARM_UP: Duration = Duration::from_secs(2);
 
 /// The value that every write carries.
 pub const VALUE: [u8; 256] = [b'v'; 256];
 
-/// What a run did.
+/// The results of a run.
 #[derive(Default)]
 pub struct Tally {
-    /// Of the operations that count.
+    /// Latencies of the measured operations.
     pub latencies: Vec<Duration>,
-    /// Operations, those of the warm-up included: what the CPU time of the whole run is divided by.
+    /// All operations, including the warm-up. The whole run's CPU time is divided by this.
     pub done: u32,
 }
 
 impl Tally {
-    /// As one line of JSON, for operations that began within `time`.
+    /// Summarizes the operations that started within `time` as JSON.
     ///
     /// # Errors
-    /// No operation counts.
+    /// No operation was measured.
     pub fn report(mut self, time: Duration) -> Result<Value> {
         self.latencies.sort_unstable();
         let last = self.latencies.len().checked_sub(1);
@@ -42,10 +44,11 @@ impl Tally {
     }
 }
 
-/// Runs `clients` tasks for [`WARM_UP`] and then for `time`. Each calls `operation` with its own number and its turn.
+/// Runs `clients` tasks for [`WARM_UP`] and then for `time`. Each calls `operation` with its client
+/// number and iteration.
 ///
 /// # Errors
-/// An operation fails: a rate with errors in it compares with nothing.
+/// An operation failed. A rate that includes errors would not be comparable.
 pub async fn closed_loop<Running>(
     clients: usize,
     time: Duration,
@@ -81,23 +84,23 @@ where
     all.report(time)
 }
 
-/// What every load client is started with: `WHAT URL[,URL…] CLIENTS SECONDS`.
+/// The arguments of every load client: `WHAT URL[,URL…] CLIENTS SECONDS`.
 pub struct Arguments {
     /// The operation.
     pub what: String,
-    /// The servers.
+    /// The server URLs.
     pub urls: Vec<String>,
-    /// Operations under way.
+    /// Number of concurrent operations.
     pub clients: usize,
-    /// How long it is measured.
+    /// The measurement duration.
     pub time: Duration,
 }
 
 impl Arguments {
-    /// Those of this process.
+    /// Parses this process's arguments.
     ///
     /// # Errors
-    /// They are not these four.
+    /// They are not four valid arguments.
     pub fn parse() -> Result<Self> {
         let arguments: Vec<String> = std::env::args().skip(1).collect();
         let arguments = <[String; 4]>::try_from(arguments).ok();

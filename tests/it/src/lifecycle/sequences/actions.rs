@@ -113,7 +113,8 @@ impl Sequence {
         self.contents.remove(name);
     }
 
-    /// Shrinks a group to `host`, or grows it to all hosts. A single replica elsewhere moves to `host` by way of both.
+    /// Shrinks a group to `host`, or grows it to all hosts. A single replica on another host moves
+    /// to `host` by growing and then shrinking.
     async fn relocate(&mut self, name: &'static str, host: &'static str) {
         let before = self.layout[name].hosts.clone();
         if before.len() == 1 {
@@ -217,7 +218,8 @@ impl Sequence {
         self.bring_back(host).await;
     }
 
-    /// Stops all hosts and continues with the replica that led. The others return with their disks.
+    /// Stops all hosts and recovers the group from the former leader. The other hosts return with
+    /// their disks.
     async fn recover(&mut self, name: &str) {
         let survivor = self.operator.until_one_leader(name).await;
         self.say(&format!("recover {name} on {survivor}"));

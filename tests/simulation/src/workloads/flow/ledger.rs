@@ -1,5 +1,5 @@
-//! What became of each order, by what the services did in their order: nobody is charged before it is decided, nothing is shipped before it is paid for, and
-//! nothing is done twice.
+//! Tracks each order through the services' commits. No order is charged before it is decided or
+//! shipped before it is paid, and nothing happens twice.
 
 use bookshop_host::simulation::{Committed, Look, Request};
 use order_execution::{KEY_PREFIX, Order, Record, State};
@@ -10,32 +10,32 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone)]
 struct Account {
     order: Order,
-    /// The record said once that it is carried out.
+    /// Whether the execution record has ever been in the committed state.
     is_decided: bool,
     is_paid: bool,
     is_refunded: bool,
     /// The tracking number of its parcel.
     parcel: Option<Value>,
-    /// What `orders` was last told of it, and by which attempt.
+    /// The last final status sent to `orders`, and the attempt that sent it.
     end: Option<(u64, Value)>,
-    /// The customer was told that it will fail.
+    /// Whether the customer received a confirmation of the cancellation.
     is_cancelled: bool,
 }
 
 impl Account {
-    /// Whether a customer who paid has the books or the money.
+    /// Returns whether a customer who paid has the books or a refund.
     fn is_settled(&self) -> bool {
         self.parcel.is_some() || self.is_refunded
     }
 }
 
-/// All of them.
+/// The accounts of all approved orders.
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
     accounts: BTreeMap<String, Account>,
 }
 
-/// How many there are of each outcome.
+/// Totals of the completed orders.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Sums {
     completed: u64,
@@ -43,7 +43,7 @@ struct Sums {
 }
 
 impl Ledger {
-    /// The shop has approved an order.
+    /// Records that the shop approved an order.
     pub fn approved(&mut self, order: Order) {
         let account = Account {
             order: order.clone(),
@@ -57,19 +57,19 @@ impl Ledger {
         self.accounts.entry(order.id).or_insert(account);
     }
 
-    /// A customer has heard that the order fails.
+    /// Records that a customer's cancellation was confirmed.
     pub fn cancelled(&mut self, id: &str) {
         if let Some(account) = self.accounts.get_mut(id) {
             account.is_cancelled = true;
         }
     }
 
-    /// Orders that there are.
+    /// Returns all approved orders.
     pub fn orders(&self) -> impl Iterator<Item = &Order> {
         self.accounts.values().map(|account| &account.order)
     }
 
-    /// The database has given a key a value.
+    /// Records a write to a database key.
     pub fn written(&mut self, key: &str, value: &Value) {
         let bytes = value.as_array().into_iter().flatten();
         let bytes: Vec<u8> = bytes.filter_map(|it| Some(it.as_u64()? as u8)).collect();
@@ -81,10 +81,10 @@ impl Ledger {
         }
     }
 
-    /// Payment, fulfilment or orders have done something.
+    /// Records a commit of payment, fulfilment or orders.
     ///
     /// # Errors
-    /// It was not its turn.
+    /// The commit happened out of order.
     pub fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
         let Some((
             _,
@@ -152,10 +152,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// No order was charged twice, whether or not all are finished.
+    /// Checks that no order was charged twice, even if some orders are unfinished.
     ///
     /// # Errors
-    /// There are more charges than orders that were charged.
+    /// The number of charges differs from the number of charged orders.
     pub fn check_charges(&self, look: &mut dyn Look) -> Result<(), String> {
         let totals = ask(look, "payment", "totals", json!([]))?;
         let paid = self.accounts.values().filter(|it| it.is_paid).count();
@@ -167,10 +167,11 @@ impl Ledger {
         }
     }
 
-    /// Everything is at rest: every order came to one end, and money, parcels and books say the same. `stock` is what there was of each book at first.
+    /// Checks the final state: every order has one outcome, and payments, parcels and stock agree.
+    /// `stock` is the initial number of copies of each book.
     ///
     /// # Errors
-    /// What is not so.
+    /// Describes the violated invariant.
     pub fn settled(
         &self,
         look: &mut dyn Look,
@@ -227,7 +228,7 @@ impl Ledger {
                     }
                 }
                 Some("failed") if is_paid => return says("has failed, and is paid for"),
-                // One that had all its attempts stays among the dead, for somebody to look at.
+                // An order that used all its attempts remains as a dead letter for inspection.
                 Some("failed") if !queued.is_null() && !is_dead => {
                     return says("has failed, and is in the queue");
                 }
@@ -244,7 +245,7 @@ impl Ledger {
     }
 }
 
-/// What a service knows; the payload of its `ok`.
+/// Queries a service and returns the payload of its `ok`.
 fn ask(
     look: &mut dyn Look,
     service: &str,

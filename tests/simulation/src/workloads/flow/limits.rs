@@ -1,10 +1,10 @@
-//! Storage limits that a seed draws, so small that a few orders fill them.
+//! Random per-seed storage limits, small enough that a few orders fill them.
 
 use bookshop_host::simulation::Random;
 use std::collections::BTreeMap;
 
-/// The smallest limit of each service: room for two or three orders, and in the database for the stock too. The queue keeps its configured limit,
-/// because its model predicts every answer.
+/// The smallest limit of each service: enough for two or three orders, plus the stock in the
+/// database. The queue keeps its configured limit, because its model predicts every result.
 const SMALLEST: [(&str, u64); 4] = [
     ("orders", 2 << 10),
     ("payment", 1 << 10),
@@ -12,7 +12,8 @@ const SMALLEST: [(&str, u64); 4] = [
     ("database", 24 << 10),
 ];
 
-/// Limits in bytes by service. Each has the smallest, twice or four times that, or the one of the configuration.
+/// Draws a limit in bytes for each service: the smallest, twice or four times that, or the
+/// configured one.
 pub fn draw(random: &mut Random) -> BTreeMap<&'static str, u64> {
     let limit = |(service, bytes): (&'static str, u64)| match random.below(5) {
         0 | 1 => Some((service, bytes)),

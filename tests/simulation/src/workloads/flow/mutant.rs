@@ -1,5 +1,6 @@
-//! Deliberate bugs of the coordinator, which the simulator must find. They are between it and the services: what it asks for is left out, put off or changed,
-//! and what it hears is not what was said. What ships has none of them.
+//! Deliberate coordinator bugs that the simulator must find. They sit between the coordinator and
+//! the services: they drop, delay or alter its calls, and falsify the results. The shipped code
+//! contains none of them.
 
 use super::wire::{Wired, wired};
 use order_execution::{Answer, Call, Order, Record, State};
@@ -8,34 +9,36 @@ use serde_json::{Value, json};
 /// A deliberate bug of the coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
-    /// The decision is recorded after it was carried out.
+    /// The decision is recorded after it is executed.
     DecideLate,
-    /// The customer is charged before it is decided that the order is carried out.
+    /// The customer is charged before the decision to execute the order.
     ChargeUndecided,
-    /// The parcel leaves before the customer has paid.
+    /// The parcel ships before the customer has paid.
     ShipUnpaid,
-    /// Nobody makes sure that the lease is still out, and payment is not told which attempt it is. Either alone is made up for by the other.
+    /// The lease is not checked, and payment does not receive the attempt's token. Either safeguard
+    /// alone would compensate for the other.
     TrustLease,
-    /// What a crashed worker had reserved is not given back.
+    /// A crashed worker's reservation is not released.
     ForgetReservation,
-    /// The record of the decision is deleted before it is carried out.
+    /// The decision record is deleted before the decision is executed.
     ForgetRecord,
-    /// The decision of another attempt, or of the customer, counts as that of this one.
+    /// The decision of another attempt, or of the customer, is mistaken for this attempt's.
     MistakeDecision,
-    /// Giving books back twice gives them back twice.
+    /// Releasing a reservation twice returns the books twice.
     ReleaseTwice,
-    /// An order goes on although there are too few books.
+    /// An order proceeds despite insufficient stock.
     IgnoreRefusal,
-    /// What somebody else has decided meanwhile is written over.
+    /// A concurrent decision is overwritten.
     OverwriteDecision,
-    /// An order that the courier refuses stays paid for.
+    /// An order that the courier refuses is not refunded.
     ForgetRefund,
-    /// The payment is unpinned as soon as it is charged, so it may be evicted before the order is shipped.
+    /// The payment is unpinned as soon as it is charged, so it may be evicted before the order is
+    /// shipped.
     UnpinEarly,
 }
 
 impl Mutant {
-    /// All of them.
+    /// All mutants.
     pub const ALL: [Self; 12] = [
         Self::DecideLate,
         Self::ChargeUndecided,
@@ -51,7 +54,7 @@ impl Mutant {
         Self::UnpinEarly,
     ];
 
-    /// Its name on the command line.
+    /// Returns the mutant's command-line name.
     pub fn name(self) -> &'static str {
         match self {
             Self::DecideLate => "decide-late",
@@ -73,22 +76,22 @@ impl Mutant {
 /// A token later than all leases.
 const ANY_ATTEMPT: u64 = 1 << 40;
 
-/// What becomes of a call that the coordinator wants made.
+/// How a mutant alters a call of the coordinator.
 pub enum Twist {
-    /// It is made.
+    /// Make the call unchanged.
     Make,
-    /// Another one is made in its place.
+    /// Make a different call instead.
     Instead(Call),
-    /// It is not made, and this is said to be its answer. These are made without anybody listening.
+    /// Skip the call and return this result. Also make the listed calls, ignoring their results.
     Pretend(Answer, Vec<Wired>),
 }
 
-/// A mutant at work on one order.
+/// A mutant's state for one order.
 #[derive(Debug, Clone, Default)]
 pub struct Mistakes {
     pub mutant: Option<Mutant>,
     put_off: Vec<Wired>,
-    /// The revision of a record that somebody else has written.
+    /// The revision of a record that another writer wrote.
     overtaken: Option<u64>,
     has_charged: bool,
     has_unpinned: bool,
@@ -105,7 +108,7 @@ fn is_commitment(call: &Call) -> bool {
     record.is_ok_and(|record| matches!(record.state, State::Committed { .. }))
 }
 
-/// Gives the books of an order back whether they are reserved or not.
+/// Returns an order's books to stock, whether or not they are reserved.
 fn raw_release(order: &Order) -> Wired {
     let back = |item: &order_execution::Item| {
         let id = catalogue::find(&item.name).map_or("", |book| book.id);
@@ -124,7 +127,7 @@ impl Mistakes {
         }
     }
 
-    /// What becomes of a call.
+    /// Decides how to alter a call.
     pub fn twist(&mut self, order: &Order, call: &Call, now_ms: u64) -> Twist {
         let pretend = |answer| Twist::Pretend(answer, Vec::new());
         let wire = |call: &Call| wired(order, call).into_iter();
@@ -140,7 +143,7 @@ impl Mistakes {
             (Some(Mutant::DecideLate), Call::CommitPayment | Call::Ship { .. })
             | (Some(Mutant::ShipUnpaid), Call::Ship { .. }) => Twist::Make,
             (Some(Mutant::DecideLate | Mutant::ShipUnpaid), _) if !self.put_off.is_empty() => {
-                // The coordinator asks again, and the call is made then.
+                // The coordinator retries, and the call is made then.
                 Twist::Pretend(
                     Answer::Failed("put off".into()),
                     std::mem::take(&mut self.put_off),
@@ -195,7 +198,8 @@ impl Mistakes {
         }
     }
 
-    /// What the coordinator hears in place of an answer, and what is done besides.
+    /// Returns the result that the coordinator receives instead of `answer`, and any extra calls to
+    /// make.
     pub fn mishear(&mut self, order: &Order, call: &Call, answer: Answer) -> (Answer, Vec<Wired>) {
         let answer = match (self.mutant, call, answer) {
             (Some(Mutant::ForgetRecord), _, Answer::Written(revision)) if is_commitment(call) => {

@@ -1,44 +1,45 @@
-//! Inventory at work: the transactions of the database that `components/inventory` makes, as calls of a simulated client.
+//! The database transactions of `components/inventory`, as calls of a simulated client.
 //!
-//! It keeps nothing itself, and services do not call each other in a simulation, so it is no service here. Its own code needs bindings, with which the engine
-//! would be compiled a second time; this does the same by its interface, in the same transactions.
+//! Inventory is not a simulated service, because it is stateless and services do not call each
+//! other in a simulation. Its own code needs bindings that would compile wasmtime a second time, so
+//! this module implements its interface with the same transactions.
 
 use bookshop_host::simulation::Heard;
 use order_execution::{Answer, Call, Order, key};
 use serde_json::{Value, json};
 
-/// A function of the database, and its arguments.
+/// A database function and its arguments.
 pub type Asked = (&'static str, Value);
 
-/// A call of inventory under way.
+/// An inventory call in flight.
 pub struct StockCall {
-    /// What it was called for.
+    /// The coordinator's call.
     pub call: Call,
     order: Order,
     stage: Stage,
 }
 
 enum Stage {
-    /// Has copies reserved.
+    /// Reserves the copies.
     Takes,
-    /// Gives all books their numbers.
+    /// Loads the initial stock of all books.
     Loads,
-    /// Reads what is reserved.
+    /// Reads the reservation.
     Reads,
-    /// Sells what is reserved, or gives it back: these copies, by this revision.
+    /// Sells or releases the reserved copies, if the reservation still has this revision.
     Settles(u64, Lines),
     Over(Answer),
 }
 
-/// What it does next.
+/// The next step of an inventory call.
 pub enum Turn {
-    /// It waits for the database.
+    /// Call the database.
     Asks(Asked),
-    /// It has an answer.
+    /// The call has finished with this result.
     Done(Answer),
 }
 
-/// Keys of books, and how many copies of each.
+/// Stock keys and the number of copies of each.
 type Lines = Vec<(String, i64)>;
 
 fn lines(order: &Order) -> Lines {
@@ -50,7 +51,7 @@ fn lines(order: &Order) -> Lines {
 }
 
 impl StockCall {
-    /// Begins; nothing is asked yet.
+    /// Creates the call. No database call is made yet.
     pub fn new(order: &Order, call: &Call) -> Self {
         let stage = match call {
             Call::PrepareStock { .. } => Stage::Takes,
@@ -67,7 +68,8 @@ impl StockCall {
         format!("reservation/{}", self.order.id)
     }
 
-    /// Proof that the attempt is still under way; what is sold needs none, since that is decided.
+    /// Returns the condition that the attempt is still current. A sale needs none, because it is
+    /// already decided.
     fn guard(&self) -> Option<Value> {
         match self.call {
             Call::PrepareStock { revision } | Call::AbortStock { revision } => {
@@ -78,7 +80,7 @@ impl StockCall {
         }
     }
 
-    /// What it does next.
+    /// Returns the next step.
     pub fn next(&self) -> Turn {
         let add = |(key, copies): (String, i64)| json!({ "add": { "key": key, "amount": copies } });
         Turn::Asks(match &self.stage {
@@ -91,7 +93,7 @@ impl StockCall {
                     json!({ "get": self.reservation() }),
                 ];
                 let lines = lines(&self.order);
-                // Whoever clears up knows no more of the order than this.
+                // Cleanup has no other information about the order.
                 let value = json!(lines).to_string().into_bytes();
                 let mut take =
                     vec![json!({ "set": { "key": self.reservation(), "value": value } })];
@@ -122,7 +124,7 @@ impl StockCall {
         })
     }
 
-    /// What the database said.
+    /// Handles the database's result.
     pub fn heard(&mut self, heard: &Heard) {
         let ok = match heard {
             Heard::Result(result) => result.get("ok"),
@@ -156,7 +158,7 @@ impl StockCall {
                 Stage::Loads
             }
             Stage::Takes => Stage::Over(Answer::Refused("There are too few copies.".into())),
-            // Somebody else has settled it.
+            // Another worker has settled the reservation.
             Stage::Settles(..) | Stage::Over(_) => Stage::Reads,
         };
     }

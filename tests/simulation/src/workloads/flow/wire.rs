@@ -1,20 +1,20 @@
-//! Calls of the coordinator as the services take them, and their answers as it hears them.
+//! Converts the coordinator's calls to service calls, and their results back.
 
 use bookshop_host::simulation::Heard;
 use order_execution::{Answer, Call, Entry, Order, ShippingMethod, Standing, Status, key};
 use serde_json::{Value, json};
 
-/// A call of a service: its name, the function, the arguments.
+/// A service call: service name, function and arguments.
 pub type Wired = (&'static str, &'static str, Value);
 
-/// The basket as the shop's interfaces have it.
+/// Returns the basket in the format of the shop's interfaces.
 pub fn items(order: &Order) -> Value {
     let item =
         |item: &order_execution::Item| json!({ "name": item.name, "quantity": item.quantity });
     order.items.iter().map(item).collect()
 }
 
-/// How fast it travels.
+/// Returns the name of the shipping method.
 pub fn method(order: &Order) -> &'static str {
     match order.shipping_method {
         ShippingMethod::Standard => "standard",
@@ -23,7 +23,7 @@ pub fn method(order: &Order) -> &'static str {
     }
 }
 
-/// An order of the queue, or of the shop's records.
+/// Parses an order from the queue or from the shop's records.
 pub fn order(id: &Value, items: &Value, method: &Value) -> Order {
     let item = |item: &Value| order_execution::Item {
         name: item["name"].as_str().unwrap_or_default().into(),
@@ -40,7 +40,8 @@ pub fn order(id: &Value, items: &Value, method: &Value) -> Order {
     }
 }
 
-/// The call of a service that is meant; none for those of inventory, which is no service here.
+/// Converts a coordinator call to a service call. Returns `None` for calls to inventory, which is
+/// not a simulated service.
 pub fn wired(about: &Order, call: &Call) -> Option<Wired> {
     let id = &about.id;
     Some(match call {
@@ -90,7 +91,7 @@ pub fn wired(about: &Order, call: &Call) -> Option<Wired> {
     })
 }
 
-/// A value of the database.
+/// Parses a database entry.
 pub fn entry(value: &Value) -> Option<Entry> {
     let bytes = value["value"].as_array()?.iter();
     Some(Entry {
@@ -111,7 +112,8 @@ fn standing(found: &Value) -> Standing {
     }
 }
 
-/// What a client heard, as the coordinator takes it. What it does not know is a failure, as it is to the service that drives it.
+/// Converts a client's outcome to a result for the coordinator. Anything unrecognized is a failure,
+/// as in the service that drives the coordinator.
 pub fn answer(call: &Call, heard: &Heard) -> Answer {
     let failed = || Answer::Failed(heard.to_string());
     let Heard::Result(result) = heard else {

@@ -1,4 +1,5 @@
-//! Somebody who carries out an order, or clears up behind one: the shipped coordinator, with a simulated client to make its calls.
+//! A worker that executes an order or cleans up after one: the shipped coordinator, with a
+//! simulated client that makes its calls.
 
 use super::mutant::{Mistakes, Mutant, Twist};
 use super::stock::{self, StockCall};
@@ -8,26 +9,26 @@ use bookshop_host::simulation::{Heard, Random};
 use order_execution::{Answer, Call, Execution, Step};
 use std::collections::VecDeque;
 
-/// Of a thousand answers of inventory, so many get lost while it is still at work.
+/// Per-mille share of inventory responses that are lost while the call is still running.
 const LOST: u32 = 20;
 
-/// What a worker does next.
+/// A worker's next step.
 pub enum Turn {
-    /// It makes a call.
+    /// Make a call.
     Calls(Wired),
-    /// It waits for so many milliseconds.
+    /// Wait for this many milliseconds.
     Waits(u64),
-    /// It is done.
+    /// The worker has finished.
     Done,
 }
 
-/// Whose answer is awaited.
+/// The call whose result is pending.
 enum Open {
-    /// That of the coordinator's call. The first is as it asked for it, the second as it was made.
+    /// A coordinator call: first as requested, then as actually made.
     Own(Call, Call),
-    /// That of inventory's call of the database.
+    /// One of inventory's database calls.
     Stock,
-    /// Nobody listens.
+    /// A call whose result is ignored.
     Ignored,
 }
 
@@ -51,12 +52,13 @@ impl Worker {
         }
     }
 
-    /// The call of inventory that is still at work when nobody waits for it any more.
+    /// Consumes the worker and returns its inventory call, if one is still running.
     pub fn lost(self) -> Option<StockCall> {
         self.stock
     }
 
-    /// What it does next. A call of inventory that it gives up goes on by itself, as one of `lost`.
+    /// Returns the next step. An inventory call that the worker abandons is added to `lost` and
+    /// continues independently.
     pub fn next(&mut self, now_ms: u64, random: &mut Random, lost: &mut Vec<StockCall>) -> Turn {
         loop {
             if let Some(call) = self.unheard.pop_front() {
@@ -87,7 +89,7 @@ impl Worker {
                 Step::Wait(time_ms) => return Turn::Waits(time_ms),
                 Step::Calls(calls) => calls,
             };
-            // All of them may be made at the same time, so any order may happen.
+            // The calls may run concurrently, so any order is possible.
             let Some(call) = choose(random, &calls) else {
                 return Turn::Waits(1);
             };
@@ -111,7 +113,7 @@ impl Worker {
         }
     }
 
-    /// The answer to the call that it made last.
+    /// Handles the result of the last call.
     pub fn heard(&mut self, now_ms: u64, heard: &Heard) {
         match self.open.take() {
             Some(Open::Own(asked, made)) => {
@@ -134,12 +136,12 @@ impl Worker {
         self.execution.heard(now_ms, call, answer);
     }
 
-    /// The time that it waited for is over.
+    /// Notifies the worker that its wait is over.
     pub fn waited(&mut self, now_ms: u64) {
         self.execution.waited(now_ms);
     }
 
-    /// It has to finish.
+    /// Requests that the worker finish.
     pub fn stop(&mut self) {
         self.execution.stop();
     }

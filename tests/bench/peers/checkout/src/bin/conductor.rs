@@ -1,7 +1,9 @@
-//! The orchestrator when a checkout is a sequence of events: init of all three, a to f in partial order, clear of all three.
+//! The orchestrator of the event-based checkout: init on all three services, events a to f in
+//! partial order, then clear on all three.
 //!
-//! Twelve calls an order, whose decision is on the disk before it is answered. Arguments: own address, then verification's, fraud's and suggestions'.
-//! The variable `JOURNAL` names the file for the decisions.
+//! Each order takes twelve calls, and its decision is synced to disk before the response.
+//! Arguments: this process's address, then those of verification, fraud and suggestions. The
+//! `JOURNAL` variable names the decision file.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -16,7 +18,7 @@ use prost::Message;
 use tonic::transport::{Channel, Server};
 use tonic::{Request, Response, Status};
 
-/// Of the whole checkout.
+/// The deadline for the whole checkout.
 const DEADLINE: Duration = Duration::from_secs(5);
 
 type Client = ParticipantClient<Channel>;
@@ -26,13 +28,13 @@ struct Service {
     journal: Journal,
 }
 
-/// One order on its way: what its events have in common.
+/// State shared by the events of one order.
 struct Checkout {
     order_id: String,
     clock: Mutex<Vec<u32>>,
 }
 
-/// Why a checkout ended early: the order was rejected, or a call failed.
+/// The reason that a checkout ended early: the order was rejected, or a call failed.
 enum Stop {
     Rejected(String),
     Failed(Status),
@@ -60,7 +62,7 @@ impl Orchestrator for Service {
             clock: Mutex::new(vec![0; clock::PLACES]),
         };
         let order = request.into_inner();
-        // The number of a card is nobody's to keep.
+        // Never store the card number.
         let kept = Order {
             credit_card: None,
             ..order.clone()
@@ -124,7 +126,7 @@ impl Checkout {
         self.on(suggestions, "suggest", None).await
     }
 
-    /// Sends one event with the clock as it is, and merges the clock of the answer.
+    /// Sends one event with the current clock, and merges the clock from the response.
     async fn on(
         &self,
         participant: &Client,

@@ -1,4 +1,4 @@
-//! HTTP and JSON outside, gRPC inside. Arguments: own address, orchestrator's address.
+//! Translates HTTP and JSON to gRPC. Arguments: this process's address, then the orchestrator's.
 
 use anyhow::Result;
 use axum::extract::State;

@@ -1,4 +1,4 @@
-//! The same checkout in one process, with function calls. Argument: own address.
+//! The same checkout in one process, using function calls. Argument: this process's address.
 
 use anyhow::Result;
 use axum::routing::post;

@@ -1,6 +1,7 @@
-//! One of the three services when a checkout is a sequence of events: keeps the order's data and clock from `init` to `clear`.
+//! One of the three services of the event-based checkout. It holds an order's data and clock from
+//! `init` to `clear`.
 //!
-//! Arguments: own address. The variable `PLACE` is its place in the vector clock.
+//! Argument: this process's address. The `PLACE` variable is its index in the vector clock.
 
 use std::collections::HashMap;
 use std::sync::Mutex;

@@ -1,7 +1,9 @@
-//! Load for etcd: `etcd-load put|get|gap URL[,URL…] CLIENTS SECONDS` prints one line of JSON.
+//! A load generator for etcd: `etcd-load put|get|gap URL[,URL…] CLIENTS SECONDS` prints one line of
+//! JSON.
 //!
-//! `put` and `get` (linearizable, of keys that `put` wrote) go to the first URL. `gap` writes without pause, goes on to the next member after an error or 100 ms,
-//! and reports the longest time in which no write was acknowledged.
+//! `put` and `get` use the first URL, and `get` does linearizable reads of the keys that `put`
+//! wrote. `gap` writes continuously, switches to the next member after an error or 100 ms, and
+//! reports the longest interval without an acknowledged write.
 
 use anyhow::{Context, Result, bail, ensure};
 use etcd::{PutRequest, RangeRequest};
@@ -20,7 +22,8 @@ type Connection = etcd::kv_client::KvClient<tonic::transport::Channel>;
 const KEYS: u64 = 10_000;
 /// Clients that share one HTTP/2 connection.
 const CLIENTS_PER_CONNECTION: usize = 32;
-/// A follower holds a write for the dead leader back for seconds, so a patient client would measure its own patience.
+/// A follower holds a write for a dead leader for seconds, so a longer timeout would measure only
+/// the timeout itself.
 const PATIENCE: Duration = Duration::from_millis(100);
 const PAUSE: Duration = Duration::from_millis(2);
 
@@ -69,7 +72,7 @@ fn key(number: u64) -> Vec<u8> {
     format!("key/{number:08}").into()
 }
 
-/// Walks over all keys in an order that differs by client and looks random to the server.
+/// Visits all keys in a per-client order that looks random to the server.
 fn scattered(client: usize, turn: u64) -> u64 {
     (client as u64 * 7_919 + turn).wrapping_mul(2_654_435_761) % KEYS
 }

@@ -1,7 +1,9 @@
-//! Load for NATS JetStream: `nats-load cycle URL,URL,URL CLIENTS SECONDS` prints one line of JSON.
+//! A load generator for NATS JetStream: `nats-load cycle URL,URL,URL CLIENTS SECONDS` prints one
+//! line of JSON.
 //!
-//! A cycle publishes to a work queue, pulls one message, and waits until its acknowledgement is confirmed. Stream and consumer have three replicas in files.
-//! The servers must be named n0, n1, n2 in the order of the URLs.
+//! A cycle publishes to a work queue, pulls one message, and waits for its acknowledgement to be
+//! confirmed. The stream and the consumer have three file-backed replicas. The servers must be
+//! named n0, n1 and n2, in URL order.
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use async_nats::jetstream::consumer::{AckPolicy, PullConsumer, pull};
@@ -14,7 +16,7 @@ use std::time::Duration;
 const QUEUE: &str = "queue";
 const CONSUMER: &str = "worker";
 const REPLICAS: usize = 3;
-/// A pull that found nothing within this time is an error.
+/// A pull that returns nothing within this time is an error.
 const PULL_EXPIRES: Duration = Duration::from_secs(3);
 
 #[tokio::main(flavor = "current_thread")]
@@ -39,7 +41,7 @@ async fn cycle(context: Context, consumer: PullConsumer) -> Result<()> {
     message.double_ack().await.map_err(|error| anyhow!(error))
 }
 
-/// Connects to the leader of the stream, which is created if it is missing.
+/// Connects to the stream's leader, creating the stream if needed.
 async fn at_leader(urls: &[String]) -> Result<Context> {
     let config = Config {
         name: QUEUE.into(),

@@ -1,7 +1,8 @@
-//! Unary calls with tonic over mutual TLS, from this process to one that it starts. Each has one thread, and they share one connection.
+//! Unary tonic calls over mutual TLS, from this process to a child process. Each has one thread,
+//! and they share one connection.
 //!
-//! `tonic-unary calls|load REQUEST_BYTES ANSWER_BYTES …` prints one line of JSON. `calls … COUNT` makes so many calls, one at a time;
-//! `load … CLIENTS SECONDS` keeps so many under way.
+//! `tonic-unary calls|load REQUEST_BYTES ANSWER_BYTES …` prints one line of JSON. `calls …
+//! COUNT` makes COUNT sequential calls. `load … CLIENTS SECONDS` keeps CLIENTS calls in flight.
 
 use anyhow::{Context, Result, bail};
 use peer_clients::{Tally, closed_loop};
@@ -21,9 +22,9 @@ mod unary {
     tonic::include_proto!("unary");
 }
 
-/// The name in the certificate, which both sides show and trust. It is made for one run.
+/// The name in the per-run certificate that both sides present and trust.
 const NAME: &str = "peer";
-/// The variables that hand certificate and key to the server.
+/// The environment variables that pass the certificate and key to the server.
 const CERTIFICATE: &str = "UNARY_CERTIFICATE";
 const KEY: &str = "UNARY_KEY";
 const WARM_UP_CALLS: usize = 200;
@@ -73,7 +74,7 @@ async fn call(mut client: UnaryClient<Channel>, bytes: usize) -> Result<()> {
     Ok(())
 }
 
-/// Starts the server, which lives as long as its handle, and connects to it.
+/// Starts the server and connects to it. The server exits when its handle is dropped.
 async fn start(answer_bytes: usize) -> Result<(Child, UnaryClient<Channel>)> {
     let CertifiedKey { cert, signing_key } = rcgen::generate_simple_self_signed([NAME.into()])?;
     let (certificate, key) = (cert.pem(), signing_key.serialize_pem());
@@ -94,7 +95,7 @@ async fn start(answer_bytes: usize) -> Result<(Child, UnaryClient<Channel>)> {
     Ok((server, UnaryClient::new(channel)))
 }
 
-/// Answers with so many bytes.
+/// Responds with this many bytes.
 struct Answer(usize);
 
 #[tonic::async_trait]
@@ -105,7 +106,7 @@ impl Unary for Answer {
     }
 }
 
-/// Prints its address, and serves until its standard input ends.
+/// Prints the listen address and serves until stdin closes.
 async fn serve(answer_bytes: usize) -> Result<()> {
     let (certificate, key) = (std::env::var(CERTIFICATE)?, std::env::var(KEY)?);
     let tls = ServerTlsConfig::new()
@@ -122,7 +123,7 @@ async fn serve(answer_bytes: usize) -> Result<()> {
     Ok(router.serve_with_incoming(incoming).await?)
 }
 
-/// CPU time of the first thread of a process.
+/// Returns the CPU time of a process's main thread.
 fn cpu_ms(pid: u32) -> Result<f64> {
     let text = std::fs::read_to_string(format!("/proc/{pid}/schedstat"))?;
     let (running_ns, _) = text.split_once(' ').context("schedstat has no fields")?;
