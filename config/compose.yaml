@@ -1,8 +1,9 @@
-# The bookshop in three containers. In the folder of the repository, with the image that `cargo xtask package image` makes:
+# The bookshop in three containers. Build the image with `cargo xtask package image`, then run this
+# in the repository root:
 #   podman load --input target/dist/bookshop-host-0.1.0-x86_64-image.tar
 #   bookshop-host pack config/cluster.toml --machines alpha,beta,gamma --output config/bookshop.tar
 #   docker compose --file config/compose.yaml up       (or: podman-compose)
-# Then: http://localhost:8080. One host may be stopped, and the others go on: docker compose stop beta
+# Then open http://localhost:8080. The shop survives stopping one host: docker compose stop beta
 name: bookshop
 
 x-host: &host
@@ -11,13 +12,14 @@ x-host: &host
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   restart: always
-  # Longer than cluster.drain-timeout, within which calls under way finish.
+  # Longer than cluster.drain-timeout, so that calls in flight can finish.
   stop_grace_period: 30s
   depends_on:
     certificates: { condition: service_completed_successfully }
 
 services:
-  # Makes what is missing, and ends. All containers see all keys: for machines of their own, see docs/deploy.md.
+  # Generates any missing certificates, then exits. All containers can read all keys. For separate
+  # machines, see docs/deploy.md.
   certificates:
     image: ${IMAGE:-localhost/bookshop-host:0.1.0}
     command: [certs, init, /bookshop.tar, --missing, --data, /data]

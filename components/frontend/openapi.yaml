@@ -5,15 +5,15 @@ info:
   license:
     name: Apache-2.0 OR MIT
   description: |
-    The online bookshop: a catalogue, checkouts, and the orders that came of them.
+    The online bookshop: a catalogue, checkouts, and the resulting orders.
 
-    Every answer may be read by pages from elsewhere (`Access-Control-Allow-Origin: *`). Every path answers `OPTIONS` with 204, and,
-    where there is `GET`, `HEAD` as `GET` without a body. Another method is answered with 405 and `Allow`. What cannot be answered
-    is told as `{"error": {"code", "message"}}`.
+    All responses allow cross-origin reads (`Access-Control-Allow-Origin: *`). Every path responds to `OPTIONS` with 204. A path that
+    supports `GET` also supports `HEAD`. Other methods get 405 with `Allow`. Errors have the form
+    `{"error": {"code", "message"}}`.
 
-    Whoever logs in gets a token, which is given as `Authorization: Bearer`, or by browsers as a cookie. The cookie counts for the shop's
-    own page only. A session is needed below `/me`, and for an order that was placed with one: to everybody but its
-    owner such an order is unknown.
+    Logging in returns a token. Clients send it as `Authorization: Bearer`, and browsers as a cookie. The cookie is accepted only from the
+    shop's own page. A session is required under `/me`, and for an order that was placed with a session. Such an order appears
+    unknown to all clients except its owner.
 servers:
   - url: /
 paths:
@@ -23,13 +23,13 @@ paths:
       summary: The shop page
       responses:
         '200':
-          description: A page for people. Its other files are below `/page/`.
+          description: The HTML page. Its assets are under `/page/`.
           content:
             text/html: {}
   /openapi.yaml:
     get:
       operationId: description
-      summary: This description
+      summary: This OpenAPI document
       responses:
         '200':
           description: An OpenAPI document.
@@ -53,19 +53,19 @@ paths:
                     type: array
                     items: {$ref: '#/components/schemas/CatalogueBook'}
                   stockIsLive:
-                    description: Whether `stock` is what can be ordered now. Otherwise that is not known, and `stock` is what the shop opened with.
+                    description: Whether `stock` is the current stock. If false, the current stock is unknown and `stock` is the initial stock.
                     type: boolean
         '503': {$ref: '#/components/responses/Unavailable'}
   /orders/{orderId}:
     get:
       operationId: order
-      summary: What is known of an order
-      description: An order that was answered for survives whatever happens to the hosts. Room for orders is bounded; when there is none left the oldest finished ones go.
+      summary: The record of an order
+      description: An acknowledged order survives host failures. Storage is bounded, and the oldest finished orders are evicted when it is full.
       parameters:
         - {$ref: '#/components/parameters/OrderId'}
       responses:
         '200':
-          description: The order is known.
+          description: The order exists.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/OrderRecord'}
@@ -77,18 +77,18 @@ paths:
       operationId: checkout
       summary: Orders books
       description: |
-        Decides an order. A rejection is an answer too: 200 with `Order Rejected` and the reason.
+        Decides an order. A rejection is a normal response: 200 with `Order Rejected` and the reason.
 
-        The body is read as JSON whatever its `Content-Type` says, nested at most 32 levels. Fields that are not listed are ignored; a
-        field that is `null` is as good as left out. Only types are checked before the order is decided: an order without books, say,
-        is rejected, not refused. An order with a session is among those of its customer; a session that is over does not matter.
+        The body is parsed as JSON regardless of `Content-Type`, with at most 32 levels of nesting. Unknown fields are ignored, and `null`
+        is treated as an omitted field. Only types are validated before the decision: an order without books, for example, gets
+        `Order Rejected` rather than an HTTP error. An order with a session is added to that customer's orders. An expired session is ignored.
       parameters:
         - name: Idempotency-Key
           in: header
           required: false
           description: |
-            A text that the client chooses for this order. The same request with the same key gets the same answer within 24
-            hours, and no second order.
+            A string that the client chooses for this order. Within 24 hours, the same request with the same key gets the same response
+            and creates no second order.
           schema:
             type: string
             pattern: '^[!-~]{1,255}$'
@@ -110,7 +110,7 @@ paths:
                   giftWrapping: false
                   termsAccepted: true
               badCard:
-                summary: An order whose card number has a digit wrong
+                summary: An order whose card number has a wrong digit
                 value:
                   user: {name: John Doe, contact: john.doe@example.com}
                   creditCard: {number: 4111 1111 1111 1112, expirationDate: 12/2035, cvv: '123'}
@@ -134,19 +134,19 @@ paths:
         '400':
           description: |
             The body is not JSON, a field has the wrong type, or the key is malformed (`INVALID_REQUEST`). The message names the
-            place as a JSON path, such as `$.items[0].quantity`.
+            location as a JSON path, such as `$.items[0].quantity`.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Failure'}
         '409':
           description: |
-            The key was sent so long ago that its answer is no longer kept; nothing was done again (`IDEMPOTENCY_KEY_EXPIRED`).
+            The stored response for this key has expired. The request was not executed again (`IDEMPOTENCY_KEY_EXPIRED`).
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Failure'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '422':
-          description: The key was sent with another body within the last 24 hours (`IDEMPOTENCY_KEY_REUSED`).
+          description: The key was sent with a different body within the last 24 hours (`IDEMPOTENCY_KEY_REUSED`).
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Failure'}
@@ -155,25 +155,25 @@ paths:
   /orders/{orderId}/events:
     get:
       operationId: events
-      summary: An order, live
+      summary: Live updates of an order
       description: |
-        Server-sent events: the order as `GET /orders/{orderId}` tells it, at once and after every change, then the event `end` when nothing
-        more will happen: it is rejected, failed or delivered. A line comes at least every ten seconds. A stream ends after five minutes;
-        browsers come back by themselves.
+        Server-sent events. The stream sends the order, in the format of `GET /orders/{orderId}`, immediately and after every change. It sends
+        the event `end` once the order is rejected, failed or delivered. A line is sent at least every ten seconds. A stream ends after five
+        minutes, and browsers reconnect automatically.
       parameters:
         - {$ref: '#/components/parameters/OrderId'}
         - name: Last-Event-ID
           in: header
           required: false
-          description: What a browser sends that comes back.
+          description: Sent by a browser when it reconnects.
           schema: {type: string, maxLength: 100, pattern: '^[!-~]*$'}
       responses:
         '200':
-          description: The order is known.
+          description: The order exists.
           content:
             text/event-stream: {}
         '204':
-          description: The last event was `end`. A browser stays away after this.
+          description: The last event was `end`. Browsers stop reconnecting after this response.
         '404': {$ref: '#/components/responses/UnknownOrder'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Late'}
@@ -181,20 +181,20 @@ paths:
     post:
       operationId: cancel
       summary: Cancels an order
-      description: The order then fails, and nothing of it is paid. `canCancel` of the order says whether it is worth trying.
+      description: The order then fails, and nothing is charged. The order's `canCancel` indicates whether cancelling may succeed.
       parameters:
         - {$ref: '#/components/parameters/OrderId'}
       responses:
         '200':
-          description: It is cancelled.
+          description: The order is cancelled.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/OrderRecord'}
         '404': {$ref: '#/components/responses/UnknownOrder'}
         '409':
           description: |
-            It is decided that the order is carried out (`TOO_LATE_TO_CANCEL`), or it does not wait for that: it is done with, or the queue does
-            not have it yet (`ORDER_NOT_OPEN`).
+            The decision to execute the order has already been made (`TOO_LATE_TO_CANCEL`), or the order is finished or not yet in the
+            queue (`ORDER_NOT_OPEN`).
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Failure'}
@@ -203,7 +203,7 @@ paths:
   /users:
     post:
       operationId: register
-      summary: Makes an account and logs it in
+      summary: Creates an account and logs it in
       requestBody:
         required: true
         content:
@@ -218,7 +218,7 @@ paths:
                   type: string
                   format: email
                 password:
-                  description: Not a common password, and not the name or the address. Any Unicode normal form of it logs in.
+                  description: Not a common password, and not the name or the address. Login accepts any Unicode normal form of the password.
                   type: string
                   minLength: 8
                   maxLength: 200
@@ -227,7 +227,7 @@ paths:
         '201': {$ref: '#/components/responses/Session'}
         '400': {$ref: '#/components/responses/Invalid'}
         '409':
-          description: There is an account with this address (`ACCOUNT_EXISTS`).
+          description: An account with this address already exists (`ACCOUNT_EXISTS`).
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Failure'}
@@ -240,7 +240,7 @@ paths:
       summary: Logs a customer in
       description: |
         Five wrong passwords lock the address for unknown clients. A client that sends the token of an earlier session of the account, even an
-        ended one, has five tries of its own. Browsers do that by themselves.
+        ended one, has a separate budget of five attempts. Browsers do this automatically.
       requestBody:
         required: true
         content:
@@ -276,17 +276,17 @@ paths:
       security: [{}, {token: []}, {cookie: []}]
       responses:
         '204':
-          description: There is no session any more, if there was one.
+          description: The session has ended, or there was no session.
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/Late'}
   /me:
     get:
       operationId: me
-      summary: Whose session it is
+      summary: The logged-in customer
       security: [{token: []}, {cookie: []}]
       responses:
         '200':
-          description: Somebody is logged in.
+          description: The session is valid.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Account'}
@@ -296,18 +296,18 @@ paths:
   /me/orders:
     get:
       operationId: myOrders
-      summary: The orders of whose session it is
-      description: The newest first, up to 20 at once. Orders that are placed while somebody is logged in are here.
+      summary: The orders of the logged-in customer
+      description: Lists the orders that the customer placed while logged in, newest first, up to 20 per page.
       security: [{token: []}, {cookie: []}]
       parameters:
         - name: before
           in: query
           required: false
-          description: Where to go on, `next` of the answer before.
+          description: The pagination cursor, from `next` in the previous response.
           schema: {type: string, minLength: 1, maxLength: 200}
       responses:
         '200':
-          description: Somebody is logged in.
+          description: The session is valid.
           content:
             application/json:
               schema:
@@ -319,7 +319,7 @@ paths:
                     type: array
                     items: {$ref: '#/components/schemas/Purchase'}
                   next:
-                    description: It is there if there are more.
+                    description: The cursor for the next page. Present only if there are more orders.
                     type: string
         '400': {$ref: '#/components/responses/Invalid'}
         '401': {$ref: '#/components/responses/NoSession'}
@@ -331,21 +331,21 @@ components:
     cookie: {type: apiKey, in: cookie, name: bookshop-session}
   headers:
     RetryAfter:
-      description: After how many seconds trying again may succeed.
+      description: The number of seconds after which a retry may succeed.
       schema: {type: integer, minimum: 1}
   parameters:
     OrderId:
       name: orderId
       in: path
       required: true
-      description: The order's identity. No order has one of another form.
+      description: The order ID. An ID in any other format matches no order.
       schema:
         type: string
         minLength: 1
       example: 3f8e2b1c-7d54-4a0e-9c1b-2f6d8e0a4b57
   responses:
     UnknownOrder:
-      description: There is no such order or it belongs to another customer (`UNKNOWN_ORDER`), or the path is none (`NOT_FOUND`).
+      description: There is no such order or it belongs to another customer (`UNKNOWN_ORDER`), or the path is invalid (`NOT_FOUND`).
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Failure'}
@@ -353,7 +353,7 @@ components:
       description: The customer is logged in.
       headers:
         Set-Cookie:
-          description: The token for browsers, unless another page than the shop's asked.
+          description: The token for browsers, unless the request came from another site's page.
           schema: {type: string}
       content:
         application/json:
@@ -363,17 +363,17 @@ components:
             additionalProperties: false
             properties:
               token:
-                description: Proves who it is. Keep it secret.
+                description: The session token. Keep it secret.
                 type: string
               expiresAt: {type: string, format: date-time}
               account: {$ref: '#/components/schemas/Account'}
     NoSession:
-      description: Nobody is logged in, or no longer (`NO_SESSION`).
+      description: The session is missing or has ended (`NO_SESSION`).
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Failure'}
     Invalid:
-      description: Something in the request is not as it has to be (`INVALID_REQUEST`). The message says what.
+      description: The request is invalid (`INVALID_REQUEST`). The message describes the problem.
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Failure'}
@@ -384,8 +384,8 @@ components:
           schema: {$ref: '#/components/schemas/Failure'}
     Unavailable:
       description: |
-        A service that is needed has too much to do (`OVERLOADED`, with `Retry-After`) or cannot be reached
-        (`SERVICE_UNAVAILABLE`). The message names it. Try again.
+        A required service is overloaded (`OVERLOADED`, with `Retry-After`) or unreachable
+        (`SERVICE_UNAVAILABLE`). The message names the service. Retry the request.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
       content:
@@ -393,8 +393,8 @@ components:
           schema: {$ref: '#/components/schemas/Failure'}
     Late:
       description: |
-        A service did not answer in time (`DEADLINE_EXCEEDED`). The message names it. Try again; with the same `Idempotency-Key` it
-        counts once.
+        A service timed out (`DEADLINE_EXCEEDED`). The message names the service. Retry the request. With the same
+        `Idempotency-Key`, it takes effect only once.
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Failure'}
@@ -405,7 +405,7 @@ components:
       type: object
       properties:
         user:
-          description: Who buys. An order without a name or without an e-mail address as contact is rejected.
+          description: The customer. An order without a name or without an e-mail address as contact is rejected.
           type: [object, 'null']
           properties:
             name: {$ref: '#/components/schemas/Text'}
@@ -413,25 +413,25 @@ components:
             creditCard: {$ref: '#/components/schemas/CreditCard'}
         creditCard: {$ref: '#/components/schemas/CreditCard'}
         items:
-          description: The basket. An order with no line, or with more than 100, is rejected.
+          description: The basket. An order with no lines, or with more than 100, is rejected.
           type: [array, 'null']
           maxItems: 1000
           items:
             type: object
             properties:
               name:
-                description: A book's title. A book that the shop does not sell is rejected.
+                description: A book's title. An order for a book that the shop does not sell is rejected.
                 type: [string, 'null']
               bookId:
-                description: A book's identity, in place of `name`.
+                description: A book's ID, as an alternative to `name`.
                 type: [string, 'null']
               quantity:
-                description: How many copies. An order of less than one is rejected.
+                description: The number of copies. An order with fewer than one is rejected.
                 type: [integer, 'null']
                 minimum: -2147483648
                 maximum: 2147483647
         billingAddress:
-          description: Where the bill goes. If it is there, an order with an empty field in it is rejected.
+          description: The billing address. If it is present and has an empty field, the order is rejected.
           type: [object, 'null']
           properties:
             street: {$ref: '#/components/schemas/Text'}
@@ -440,27 +440,27 @@ components:
             zip: {$ref: '#/components/schemas/Text'}
             country: {$ref: '#/components/schemas/Text'}
         shippingMethod:
-          description: How fast the books travel; `Standard` if it is left out.
+          description: The shipping method. Defaults to `Standard`.
           enum: [Standard, Express, Next-Day, null]
         giftWrapping:
-          description: Whether the books are wrapped as a gift; `false` if it is left out.
+          description: Whether the books are wrapped as a gift. Defaults to `false`.
           type: [boolean, 'null']
         termsAccepted:
-          description: Whether the customer accepts the terms and conditions. An order without is rejected.
+          description: Whether the customer accepts the terms and conditions. The order is rejected otherwise.
           type: [boolean, 'null']
         termsAndConditionsAccepted:
-          description: Another name of `termsAccepted`. What is denied under one name is not accepted under the other.
+          description: An alias of `termsAccepted`. If either is false, the terms count as not accepted.
           type: [boolean, 'null']
         userComment: {$ref: '#/components/schemas/Text'}
         discountCode: {$ref: '#/components/schemas/Text'}
         giftMessage: {$ref: '#/components/schemas/Text'}
         notificationPreferences:
-          description: How the customer wants to hear about the order, such as `email`.
+          description: The customer's preferred notification channels, such as `email`.
           type: [array, 'null']
           maxItems: 1000
           items: {type: string}
         device:
-          description: The machine that the order is placed from.
+          description: The device that the order is placed from.
           type: [object, 'null']
           properties:
             type: {$ref: '#/components/schemas/Text'}
@@ -478,15 +478,15 @@ components:
         deviceLanguage: {$ref: '#/components/schemas/Text'}
     CreditCard:
       description: |
-        How the customer pays: beside the user or within it; beside counts if it is in both. `number`: 12 to 19 digits with spaces or
-        dashes; `expirationDate`: `MM/YY` or `MM/YYYY`, not past; `cvv`: 3 or 4 digits. An order with another card is rejected.
+        The customer's card, at the top level or inside `user`. The top level takes precedence. `number`: 12 to 19 digits with optional spaces or
+        dashes; `expirationDate`: `MM/YY` or `MM/YYYY`, not in the past; `cvv`: 3 or 4 digits. An order with an invalid card is rejected.
       type: [object, 'null']
       properties:
         number: {$ref: '#/components/schemas/Text'}
         expirationDate: {$ref: '#/components/schemas/Text'}
         cvv: {$ref: '#/components/schemas/Text'}
     Decision:
-      description: What was decided. An approval has up to three suggestions; a rejection has none, but a reason.
+      description: The decision. An approval has up to three suggestions. A rejection has a reason and no suggestions.
       type: object
       required: [orderId, status, suggestedBooks, clock]
       additionalProperties: false
@@ -516,7 +516,7 @@ components:
       additionalProperties: false
       properties:
         code:
-          description: A stable name for programs.
+          description: A stable, machine-readable code.
           type: string
           pattern: '^[A-Z][A-Z0-9_]*$'
         message:
@@ -527,7 +527,7 @@ components:
           description: The service that rejected it.
           enum: [transaction-verification, fraud-detection, suggestions, orchestrator]
     OrderRecord:
-      description: What is known of an order. Nothing of the customer and the card is kept.
+      description: The record of an order. Contains no customer or card data.
       type: object
       required: [orderId, status, items, shippingMethod, decision, canCancel, history, events]
       additionalProperties: false
@@ -538,30 +538,30 @@ components:
         shippingMethod: {enum: [Standard, Express, Next-Day]}
         decision: {$ref: '#/components/schemas/Decision'}
         assessment:
-          description: What the fraud model thought, if it was asked.
+          description: The fraud model's assessment, if the model ran.
           type: object
           required: [score, reasons]
           additionalProperties: false
           properties:
             score:
-              description: How likely the order is fraud.
+              description: The probability of fraud.
               type: number
               minimum: 0
               maximum: 1
             reasons:
-              description: What moved the score most, the strongest first.
+              description: The factors that affected the score most, strongest first.
               type: array
               maxItems: 3
               items: {type: string}
         shipment:
-          description: Its parcel, if there is one. It is missing while the service for shipping does not answer.
+          description: The order's parcel, if any. Omitted while the shipping service is unavailable.
           type: object
           required: [trackingNumber, legs]
           additionalProperties: false
           properties:
             trackingNumber: {type: string, minLength: 1}
             legs:
-              description: The parcel's steps so far, the oldest first.
+              description: The parcel's steps so far, oldest first.
               type: array
               minItems: 1
               items:
@@ -572,10 +572,10 @@ components:
                   state: {enum: [announced, picked-up, out-for-delivery, delivered]}
                   at: {type: string, format: date-time}
         canCancel:
-          description: Whether it is worth trying to cancel it.
+          description: Whether cancelling the order may succeed.
           type: boolean
         history:
-          description: The changes of its status, the oldest first.
+          description: The status changes, oldest first.
           type: array
           minItems: 1
           items:
@@ -588,11 +588,11 @@ components:
               service: {type: string}
               clock: {$ref: '#/components/schemas/Clock'}
               reason:
-                description: Why, where that is not plain from the status.
+                description: The reason, if the status does not make it obvious.
                 type: string
                 maxLength: 1024
         events:
-          description: What the services did to decide it, in the order in which the orchestrator heard of it.
+          description: The events that led to the decision, in the order in which the orchestrator received them.
           type: array
           items:
             type: object
@@ -612,7 +612,7 @@ components:
           name: {type: string}
           quantity: {type: integer}
     Purchase:
-      description: What a list needs of an order.
+      description: The summary of an order in a list.
       type: object
       required: [orderId, status, placedAt, items]
       additionalProperties: false
@@ -633,13 +633,13 @@ components:
         contact: {type: string}
         createdAt: {type: string, format: date-time}
     OrderId:
-      description: An order's identity, a random UUID.
+      description: An order's ID, a random UUID.
       type: string
       pattern: '^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$'
     Status:
       enum: [approved, rejected, queued, processing, completed, failed]
     Clock:
-      description: A vector clock, how many events of each service are known to have happened.
+      description: A vector clock. Counts how many events of each service are known to have happened.
       type: object
       required: [orchestrator, transaction-verification, fraud-detection, suggestions]
       additionalProperties: false
@@ -673,11 +673,11 @@ components:
         author: {type: string, minLength: 1}
         genre: {type: string, minLength: 1}
         price:
-          description: What one copy costs, in euros.
+          description: The price of one copy, in euros.
           type: number
           exclusiveMinimum: 0
         stock:
-          description: Copies that can be ordered now, if `stockIsLive`; otherwise those that the shop opened with.
+          description: Copies that can be ordered now, if `stockIsLive`; otherwise the initial stock.
           type: integer
           minimum: 0
     Failure:
@@ -691,7 +691,7 @@ components:
           additionalProperties: false
           properties:
             code:
-              description: A stable name for programs.
+              description: A stable, machine-readable code.
               enum:
                 - ACCOUNT_EXISTS
                 - BODY_TOO_LARGE
@@ -710,6 +710,6 @@ components:
                 - UNKNOWN_ORDER
                 - WRONG_CREDENTIALS
             message:
-              description: A sentence for people.
+              description: A human-readable message.
               type: string
               minLength: 1

@@ -1,6 +1,8 @@
-# What the chart beside this gives: helm template shop config/kubernetes/chart. Its values.yaml says what has to be prepared.
+# The output of `helm template shop config/kubernetes/chart`. The chart's values.yaml lists the
+# prerequisites.
 ---
-# Customers reach http; only hosts of this application reach peer and api. The probes of the node are always allowed.
+# The http port is open to all clients. Only this application's hosts can reach peer and api. The
+# node's probes are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -31,7 +33,7 @@ spec:
         - port: metrics
 
 ---
-# A replicated service works while more than half of its hosts are there: maintenance takes one at a time.
+# A replicated service needs a majority of its hosts, so maintenance evicts one pod at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -47,7 +49,7 @@ spec:
       app.kubernetes.io/instance: shop
 
 ---
-# By these names the hosts find one another, also before they are ready.
+# Headless service through which the hosts find each other, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -70,7 +72,7 @@ spec:
       port: 9100
 
 ---
-# For customers: an Ingress or a Gateway comes before it.
+# The service for clients. Put an Ingress or a Gateway in front of it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -98,7 +100,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: shop
-  # Replicated services begin once all of their hosts answer.
+  # Replicated services start only when all their hosts respond, so start the pods together.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -110,7 +112,7 @@ spec:
         app.kubernetes.io/name: bookshop-host
         app.kubernetes.io/instance: shop
     spec:
-      # Longer than preStop and cluster.drain-timeout together, within which calls under way finish.
+      # Longer than preStop plus cluster.drain-timeout, so that calls in flight can finish.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -136,14 +138,14 @@ spec:
         - name: host
           image: registry.example.org/bookshop-host:0.1.0
           imagePullPolicy: IfNotPresent
-          # The volume keeps a copy of the application, with which the pod starts while the registry is down.
+          # The volume caches the application, so the pod can start while the registry is down.
           args: [run, "oci://registry.example.org/bookshop:1.0", --data, /data, --host, $(HOST)]
           env:
             - name: HOST
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Whom its commands ask, here and by kubectl exec.
+            # The host that CLI commands connect to, in probes and in kubectl exec.
             - name: BOOKSHOP_ADMIN
               value: $(HOST)@/data/cluster.toml
             - name: BOOKSHOP_METRICS_ADDRESS
@@ -157,7 +159,7 @@ spec:
               containerPort: 7201
             - name: metrics
               containerPort: 9100
-          # Until every node knows that the pod ends, customers are still sent to it.
+          # Traffic still reaches the pod until every node knows that it is terminating.
           lifecycle:
             preStop:
               sleep:
@@ -169,13 +171,13 @@ spec:
               port: metrics
             periodSeconds: 2
             failureThreshold: 300
-          # A host that the others do not know yet has to wait for them.
+          # A new host is not ready until the other hosts know about it.
           readinessProbe:
             exec:
               command: [/bookshop-host, status, --ready]
             periodSeconds: 3
             timeoutSeconds: 5
-          # A request, because the kernel accepts connections for a frozen process too.
+          # An HTTP probe, because the kernel accepts TCP connections even for a frozen process.
           livenessProbe:
             httpGet:
               path: /livez

@@ -1,8 +1,10 @@
-# What should wake somebody (critical) or be looked at today (warning). docs/operate.md has a section for each.
+# Alerts that should page an operator (critical) or be investigated the same day (warning).
+# docs/operate.md has a section for each.
 # Tested by alerts_test.yml: promtool test rules config/prometheus/alerts_test.yml
 
 groups:
-  # The list that `bookshop-host status` shows, where each entry has its details and a remedy. Every host reports the whole cluster.
+  # The problems that `bookshop-host status` lists, with details and a remedy for each. Every host
+  # reports on the whole cluster.
   - name: problems
     rules:
       - alert: PeerUnreachable
@@ -22,31 +24,32 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.about }} takes no calls on one of its hosts"
-      # The list covers the last 10 to 20 s, so a service with few calls is in it only now and then.
+          summary: "{{ $labels.about }} is down on one of its hosts"
+      # The problem list covers the last 10 to 20 s, so a service with few calls appears in it only
+      # intermittently.
       - alert: ServiceFails
         expr: max by (about) (max_over_time(bookshop_problems{kind="calls-fail"}[2m])) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "calls of {{ $labels.about }} fail"
+          summary: "calls to {{ $labels.about }} are failing"
       - alert: MessagesGivenUp
         expr: max by (about) (bookshop_problems{kind="messages-given-up"}) > 0
         labels: { severity: warning }
         annotations:
-          summary: "messages of {{ $labels.about }} were given up"
+          summary: "messages from {{ $labels.about }} were abandoned"
       - alert: NoLeader
         expr: max by (about) (bookshop_problems{kind="no-leader"}) > 0
         for: 15s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.about }} has no leader, and answers nothing"
+          summary: "{{ $labels.about }} has no leader and cannot serve calls"
       - alert: ReplicaLags
         expr: max by (about) (bookshop_problems{kind="replica-behind"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "a replica of {{ $labels.about }} does not catch up"
+          summary: "a replica of {{ $labels.about }} is not catching up"
       - alert: StateDiverged
         expr: max by (about) (bookshop_problems{kind="diverged"}) > 0
         labels: { severity: critical }
@@ -69,8 +72,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.about }} has dead entries"
-      # Every other kind, with the severity that the host gives it.
+          summary: "{{ $labels.about }} has dead letters"
+      # All other kinds, with the severity that the host assigns.
       - alert: Problem
         expr: |
           max by (kind, about, severity) (bookshop_problems{
@@ -87,13 +90,13 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
       - alert: FilesRunOut
         expr: process_open_fds{job="bookshop"} / process_max_fds{job="bookshop"} > 0.9
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may have (ulimit -n)"
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptor limit in use (ulimit -n)"
 
   - name: services
     rules:
@@ -103,12 +106,12 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "1 % of the calls of {{ $labels.service }} take longer than {{ $value | humanizeDuration }}"
+          summary: "1 % of calls to {{ $labels.service }} take longer than {{ $value | humanizeDuration }}"
       - alert: CallsWait
         expr: min_over_time(bookshop_service_calls_waiting[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "calls of {{ $labels.service }} on {{ $labels.instance }} wait all the time: limits.concurrency run"
+          summary: "calls to {{ $labels.service }} on {{ $labels.instance }} are constantly queued: limits.concurrency is reached"
 
   - name: state
     rules:
@@ -122,7 +125,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.group }} works without its replica on {{ $labels.replica }}"
+          summary: "{{ $labels.group }} is running without its replica on {{ $labels.replica }}"
 
   - name: queues
     rules:
@@ -133,4 +136,4 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "entries of {{ $labels.service }} come faster than they are carried out"
+          summary: "entries of {{ $labels.service }} arrive faster than they are processed"

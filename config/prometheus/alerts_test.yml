@@ -1,4 +1,4 @@
-# Each alert of alerts.yml as it begins, and what is no reason for it.
+# Tests that each alert of alerts.yml fires when it should, and not otherwise.
 
 rule_files: [alerts.yml]
 evaluation_interval: 15s
@@ -21,7 +21,7 @@ tests:
       # Two hosts report the same problem.
       - { series: 'bookshop_problems{instance="alpha", kind="group-waiting", about="carts", severity="warning"}', values: "1+0x60" }
       - { series: 'bookshop_problems{instance="beta", kind="group-waiting", about="carts", severity="warning"}', values: "1+0x60" }
-      # A restart, and the calls that failed with it.
+      # A restart, and the calls that failed because of it.
       - { series: 'bookshop_problems{instance="alpha", kind="host-down", about="beta", severity="critical"}', values: "_x40 1 1 stale" }
       - { series: 'bookshop_problems{instance="alpha", kind="calls-fail", about="payment", severity="critical"}', values: "_x40 1 1 stale" }
     alert_rule_test:
@@ -39,27 +39,27 @@ tests:
         alertname: ServiceDown
         exp_alerts:
           - exp_labels: { severity: warning, about: orders }
-            exp_annotations: { summary: "orders takes no calls on one of its hosts" }
+            exp_annotations: { summary: "orders is down on one of its hosts" }
       - eval_time: 12m
         alertname: ServiceFails
         exp_alerts:
           - exp_labels: { severity: critical, about: orders }
-            exp_annotations: { summary: "calls of orders fail" }
+            exp_annotations: { summary: "calls to orders are failing" }
       - eval_time: 12m
         alertname: MessagesGivenUp
         exp_alerts:
           - exp_labels: { severity: warning, about: orders }
-            exp_annotations: { summary: "messages of orders were given up" }
+            exp_annotations: { summary: "messages from orders were abandoned" }
       - eval_time: 12m
         alertname: NoLeader
         exp_alerts:
           - exp_labels: { severity: critical, about: orders }
-            exp_annotations: { summary: "orders has no leader, and answers nothing" }
+            exp_annotations: { summary: "orders has no leader and cannot serve calls" }
       - eval_time: 12m
         alertname: ReplicaLags
         exp_alerts:
           - exp_labels: { severity: warning, about: orders }
-            exp_annotations: { summary: "a replica of orders does not catch up" }
+            exp_annotations: { summary: "a replica of orders is not catching up" }
       - eval_time: 12m
         alertname: StateDiverged
         exp_alerts:
@@ -79,7 +79,7 @@ tests:
         alertname: DeadLetters
         exp_alerts:
           - exp_labels: { severity: warning, about: orders }
-            exp_annotations: { summary: "orders has dead entries" }
+            exp_annotations: { summary: "orders has dead letters" }
       - eval_time: 12m
         alertname: Problem
         exp_alerts:
@@ -94,18 +94,18 @@ tests:
       - { series: 'process_open_fds{job="bookshop", instance="alpha"}', values: "950+0x40" }
       - { series: 'process_max_fds{job="bookshop", instance="alpha"}', values: "1000+0x40" }
     alert_rule_test:
-      # A host that restarts is away for less.
+      # A restart takes less time than this, so it raises no alert.
       - { eval_time: 90s, alertname: HostDown }
       - eval_time: 3m
         alertname: HostDown
         exp_alerts:
           - exp_labels: { severity: critical, job: bookshop, instance: beta }
-            exp_annotations: { summary: "beta does not answer" }
+            exp_annotations: { summary: "beta is not responding" }
       - eval_time: 6m
         alertname: FilesRunOut
         exp_alerts:
           - exp_labels: { severity: warning, job: bookshop, instance: alpha }
-            exp_annotations: { summary: "alpha has 95% of the files open that it may have (ulimit -n)" }
+            exp_annotations: { summary: "alpha has 95% of its file descriptor limit in use (ulimit -n)" }
 
   - name: services
     interval: 15s
@@ -122,12 +122,12 @@ tests:
         alertname: ServiceSlow
         exp_alerts:
           - exp_labels: { severity: warning, service: payment }
-            exp_annotations: { summary: "1 % of the calls of payment take longer than 2.47s" }
+            exp_annotations: { summary: "1 % of calls to payment take longer than 2.47s" }
       - eval_time: 6m
         alertname: CallsWait
         exp_alerts:
           - exp_labels: { severity: warning, instance: alpha, service: payment }
-            exp_annotations: { summary: "calls of payment on alpha wait all the time: limits.concurrency run" }
+            exp_annotations: { summary: "calls to payment on alpha are constantly queued: limits.concurrency is reached" }
 
   - name: state
     interval: 15s
@@ -146,17 +146,17 @@ tests:
         alertname: ReplicaMissing
         exp_alerts:
           - exp_labels: { severity: warning, instance: alpha, group: orders, replica: gamma }
-            exp_annotations: { summary: "orders works without its replica on gamma" }
+            exp_annotations: { summary: "orders is running without its replica on gamma" }
 
   - name: queues
     interval: 15s
     input_series:
       - { series: 'bookshop_queue_entries{instance="alpha", service="order-queue", state="ready"}', values: "200+10x120" }
-      # Deep, and getting shorter.
+      # A deep queue that is shrinking.
       - { series: 'bookshop_queue_entries{instance="alpha", service="mail", state="ready"}', values: "9000-10x120" }
     alert_rule_test:
       - eval_time: 25m
         alertname: QueueGrows
         exp_alerts:
           - exp_labels: { severity: warning, instance: alpha, service: order-queue, state: ready }
-            exp_annotations: { summary: "entries of order-queue come faster than they are carried out" }
+            exp_annotations: { summary: "entries of order-queue arrive faster than they are processed" }

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DESKTOP, add, buy, picture, result, visit } from "./shop.js";
 
-/** An address that no earlier run has used. */
+/** An e-mail address that no earlier run has used. */
 const newAddress = () => `ann.${Date.now().toString(36)}${Math.random().toString(36).slice(2)}@example.com`;
 
 const PASSWORD = "correct horse";
 
-/** Fills in one of the two forms, and sends it. */
+/** Fills in and submits the login or registration form. */
 async function enter(page, name, fields) {
   const form = page.getByRole("form", { name });
   for (const [label, text] of Object.entries(fields)) {
@@ -19,7 +19,7 @@ async function enter(page, name, fields) {
 test("a customer registers, buys, finds the order again, and logs out and in", () =>
   visit(DESKTOP, async (page) => {
     const contact = newAddress();
-    // Whatever a customer is called, it is text.
+    // The customer's name must be rendered as text, never as HTML.
     const name = "<img src=x onerror=alert(1)> Ann";
     await page.getByRole("link", { name: "Log in" }).click();
     await enter(page, "Register", { Name: name, "E-mail": contact, Password: PASSWORD });
@@ -43,14 +43,14 @@ test("a customer registers, buys, finds the order again, and logs out and in", (
     await page.getByRole("link", { name: "1 × Emma" }).waitFor();
   }));
 
-test("a wrong password is refused in words", async () => {
+test("a wrong password shows an error message", async () => {
   await assert.rejects(
     visit(DESKTOP, async (page) => {
       await page.getByRole("link", { name: "Log in" }).click();
       await enter(page, "Log in", { "E-mail": newAddress(), Password: PASSWORD });
       await page.getByRole("alert").filter({ hasText: "The e-mail address or the password is wrong." }).waitFor();
     }),
-    // The browser itself writes the 401 to its console; nothing else may be there.
+    // The browser itself logs the 401 to its console. No other error is allowed.
     /401/,
   );
 });

@@ -52,14 +52,14 @@ test("an order page shows status, history and the events with their clocks", () 
     assert.equal(drawn, 7, "six events and the decision");
     assert.equal(await page.locator("tbody tr").count(), 7);
     await picture(page, "order");
-    // The address is the order's own: it can be opened again, and left again.
+    // The order has a URL that survives a reload and leads back to the shop.
     await page.reload();
     await page.getByText("1 × Ulysses").waitFor();
     await page.getByRole("link", { name: "Back to the shop" }).click();
     await page.getByRole("heading", { name: "Books" }).waitFor();
   }));
 
-test("an order that is not there is said not to be", async () => {
+test("an unknown order shows an error message", async () => {
   const id = "00000000-0000-4000-8000-000000000000";
   await assert.rejects(
     visit(DESKTOP, async (page) => {
@@ -67,7 +67,7 @@ test("an order that is not there is said not to be", async () => {
       await page.getByRole("alert").waitFor();
       assert.match(await page.getByRole("alert").innerText(), /no order with this identity/);
     }),
-    // The browser itself writes the 404 to its console; nothing else may be there.
+    // The browser itself logs the 404 to its console. No other error is allowed.
     /404/,
   );
 });
@@ -85,13 +85,13 @@ test("nothing is ordered with an empty basket or without consent", () =>
     assert.ok(missing && !asked);
   }));
 
-test("an order that got no answer is sent again under the same key", () =>
+test("an order that got no response is retried with the same idempotency key", () =>
   visit(DESKTOP, async (page) => {
     const keys = [];
     await page.route("**/checkout", (route) => {
       keys.push(route.request().headers()["idempotency-key"]);
       const error = { error: { code: "DEADLINE_EXCEEDED", message: "fraud-detection did not answer in time" } };
-      // Answered with 200 here, so that the browser has nothing to write to its console.
+      // Respond with 200, so that the browser logs no error to its console.
       return keys.length === 1 ? route.fulfill({ json: error }) : route.continue();
     });
     await add(page, "Emma");

@@ -6,7 +6,7 @@ import { DESKTOP, add, assertFits, buy, picture, result, visit } from "./shop.js
 
 const LAPTOP = { viewport: { width: 1440, height: 900 } };
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true, deviceScaleFactor: 2 };
-const VIEWS = { Cluster: "Services", Replicas: "Who led when", Orders: "Depth", Traces: "Latest", Changes: "Revisions", Logs: "Lines, newest last", Faults: "Links" };
+const VIEWS = { Cluster: "Services", Replicas: "Leader history", Orders: "Depth", Traces: "Latest", Changes: "Revisions", Logs: "Log lines, newest last", Faults: "Links" };
 
 async function order() {
   await visit(DESKTOP, async (page) => {
@@ -32,7 +32,7 @@ for (const [name, device] of Object.entries({ laptop: LAPTOP, phone: PHONE })) {
   }
 }
 
-test("the cluster shows its hosts, and who called whom", async () => {
+test("the cluster shows its hosts and the call graph", async () => {
   await order();
   await watch(LAPTOP, "cluster", async (page) => {
     for (const host of ["alpha", "beta", "gamma"]) {
@@ -61,11 +61,11 @@ test("a leader that is killed is replaced, its election is shown, and it comes b
     await picture(page, "console-election");
     await go(page, "Cluster");
     await page.getByRole("region", { name: leader, exact: true }).getByText(/^running/).waitFor(SOON);
-    await page.getByRole("region", { name: "What happened" }).getByText(/ leads .*orders/).waitFor(SOON);
+    await page.getByRole("region", { name: "Recent events" }).getByText(/ leads .*orders/).waitFor(SOON);
   });
 });
 
-test("a host that is stopped stays away until it is started", () =>
+test("a stopped host stays stopped until it is started", () =>
   watch(LAPTOP, "faults", async (page) => {
     await confirm(page, "Stop gamma", "Stop");
     const start = page.getByRole("button", { name: "Start gamma", exact: true });
@@ -75,7 +75,7 @@ test("a host that is stopped stays away until it is started", () =>
     await page.getByRole("button", { name: "Kill gamma", exact: true, disabled: false }).waitFor(SOON);
   }));
 
-test("a fault on a link is seen, and healed", () =>
+test("a fault on a link is shown and can be healed", () =>
   watch(LAPTOP, "faults", async (page) => {
     await page.getByLabel(/^From/).selectOption("beta");
     await page.getByLabel(/^To/).selectOption("gamma");
@@ -119,7 +119,7 @@ test("a dead order is redriven, and another one discarded", async () => {
   }
 });
 
-test("the way of a request is a waterfall, and a space-time diagram", async () => {
+test("a trace is shown as a waterfall and as a space-time diagram", async () => {
   await order();
   await watch(LAPTOP, "traces", async (page) => {
     const bought = page.getByRole("row").filter({ hasText: "POST /checkout" }).first();
@@ -134,12 +134,12 @@ test("the way of a request is a waterfall, and a space-time diagram", async () =
     const trace = new URL(page.url()).hash.match(/[0-9a-f]{32}/)[0];
     await page.getByRole("link", { name: "← Traces" }).click();
     await page.getByRole("searchbox", { name: "Order or trace" }).fill(trace);
-    await page.getByRole("button", { name: "Show its way" }).click();
+    await page.getByRole("button", { name: "Show trace" }).click();
     await calls.getByRole("link", { name: /^POST \/checkout/ }).waitFor(SOON);
   });
 });
 
-test("a version on trial stands beside the other, and is rolled back with one button", async () => {
+test("a canary is compared with the active version and rolled back with one button", async () => {
   const file = join(process.env.COMPONENTS ?? "target/wasm32-wasip2/component", "fraud_detection_v2.wasm");
   await type("swap", "fraud-detection", file, "--canary", "25%", "--no-wait");
   await watch(LAPTOP, "changes", async (page) => {
@@ -149,25 +149,25 @@ test("a version on trial stands beside the other, and is rolled back with one bu
     await trial.getByRole("row", { name: /^Calls/ }).filter({ hasText: /[1-9]/ }).waitFor(SOON);
     await picture(page, "console-trial");
     await confirm(page, "Roll back", "Roll back");
-    await page.getByRole("region", { name: "No trial in progress" }).waitFor(SOON);
+    await page.getByRole("region", { name: "No canary in progress" }).waitFor(SOON);
     await page.getByText(/^All hosts run revision \d+$/).waitFor(SOON);
   });
 });
 
-test("logs of all hosts are filtered by what is in the address", () =>
+test("logs of all hosts are filtered by the URL", () =>
   watch(LAPTOP, "logs?service=host&host=beta", async (page) => {
-    const lines = page.getByRole("region", { name: "Lines, newest last" }).getByRole("listitem");
+    const lines = page.getByRole("region", { name: "Log lines, newest last" }).getByRole("listitem");
     await lines.first().waitFor(SOON);
     const [hosts, services] = await Promise.all([lines.locator(".host-name").allInnerTexts(), lines.locator(".service").allInnerTexts()]);
     assert.deepEqual([[...new Set(hosts)], [...new Set(services)]], [["beta"], ["host"]]);
-    await page.getByRole("searchbox", { name: "Contains" }).fill("no line says this");
-    await page.getByText("No line fits").waitFor();
+    await page.getByRole("searchbox", { name: "Contains" }).fill("no line contains this");
+    await page.getByText("No matching lines").waitFor();
   }));
 
 test("the keyboard reaches every view", () =>
   watch(LAPTOP, "cluster", async (page) => {
     await page.keyboard.press("2");
-    await page.getByRole("region", { name: "Who led when" }).waitFor();
+    await page.getByRole("region", { name: "Leader history" }).waitFor();
     await page.keyboard.press("?");
     await page.getByRole("dialog").getByRole("heading", { name: "Keyboard" }).waitFor();
     await page.keyboard.press("Escape");
@@ -175,10 +175,10 @@ test("the keyboard reaches every view", () =>
     await page.getByRole("searchbox", { name: "Contains" }).waitFor();
   }));
 
-test("a key counts that is pressed as soon as a dialog has closed", () =>
+test("a shortcut works immediately after a dialog closes", () =>
   watch(LAPTOP, "cluster", async (page) => {
     await page.keyboard.press("?");
-    // In one task, so before the browser's next frame, in which it takes the focus out of the dialog.
+    // Do both in one task, before the next frame moves the focus out of the dialog.
     await page.getByRole("dialog").evaluate((dialog) => {
       const { activeElement, defaultView } = dialog.ownerDocument;
       dialog.close();

@@ -11,14 +11,14 @@ const clock = (...counts) => ({
 
 const at = (service, ...counts) => ({ service, clock: clock(...counts) });
 
-/** Lays events out; `rows` and `edges` (as `cause effect`) are what is expected. */
+/** Lays out the events and expects `rows` and `edges` (written as `cause effect`). */
 function check(events, rows, edges) {
   const laid = layout(events);
   assert.deepEqual(laid.rows, rows);
   assert.deepEqual(laid.edges.map(({ cause, effect }) => `${cause} ${effect}`), edges);
 }
 
-test("a clock is before another if no place is larger and one is smaller", () => {
+test("a clock is before another if no entry is larger and one is smaller", () => {
   assert.ok(happenedBefore(clock(1, 1, 0, 0), clock(1, 2, 0, 0)));
   assert.ok(!happenedBefore(clock(1, 2, 0, 0), clock(1, 1, 0, 0)));
   assert.ok(!happenedBefore(clock(1, 1, 0, 0), clock(1, 1, 0, 0)));
@@ -35,7 +35,7 @@ test("concurrent events of two services are side by side", () => {
   check(events, [0, 1, 1, 2], ["0 1", "0 2", "1 3", "2 3"]);
 });
 
-test("concurrent events of one service are below each other, and so is what follows them", () => {
+test("concurrent events of one service get separate rows, above their effects", () => {
   const events = [at("fraud-detection", 1, 0, 1, 0), at("fraud-detection", 0, 1, 1, 0), at("orchestrator", 2, 1, 1, 0)];
   check(events, [0, 1, 2], ["0 2", "1 2"]);
 });

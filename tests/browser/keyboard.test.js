@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DESKTOP, result, visit } from "./shop.js";
 
-/** Longest way from one thing to the next, in steps of the tabulator key. */
+/** The maximum number of Tab presses between two targets. */
 const STEPS_MAX = 60;
 
-/** What is in focus, as it is called. */
+/** The accessible name of the focused element. */
 const inFocus = (page) =>
   page.evaluate(() => {
     const element = document.activeElement;
@@ -13,7 +13,7 @@ const inFocus = (page) =>
     return element.getAttribute("aria-label") ?? label ?? element.textContent.trim();
   });
 
-/** Goes on with the tabulator key until the thing with this name is in focus. */
+/** Presses Tab until the element with this name has focus. */
 async function tabTo(page, name) {
   for (let step = 0; step < STEPS_MAX; step += 1) {
     await page.keyboard.press("Tab");
@@ -35,13 +35,13 @@ test("a book can be bought with the keyboard alone", () =>
     await tabTo(page, "Place order");
     await page.keyboard.press("Enter");
     await result(page, "Order Approved").waitFor();
-    assert.equal(await inFocus(page), "Order Approved", "the result is where the reader is");
+    assert.equal(await inFocus(page), "Order Approved", "the result has focus");
     await tabTo(page, "See this order");
     await page.keyboard.press("Enter");
     await page.getByText("1 × Moby-Dick").waitFor();
   }));
 
-test("what is in focus can be seen", () =>
+test("the focused element has a visible outline", () =>
   visit(DESKTOP, async (page) => {
     await page.getByRole("searchbox", { name: "Search" }).fill("Emma");
     for (const name of ["Genre", "Add Emma", "Name", "Shipping", "I accept the terms", "Place order"]) {
@@ -59,7 +59,7 @@ test("the first link leads to basket and checkout", () =>
     assert.equal(await inFocus(page), "Basket");
   }));
 
-test("whoever removes a line is not lost", () =>
+test("removing a line moves the focus to the basket", () =>
   visit(DESKTOP, async (page) => {
     await tabTo(page, "Search");
     await page.keyboard.type("book a");

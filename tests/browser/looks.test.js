@@ -30,7 +30,7 @@ for (const [name, device] of Object.entries({ desktop: DESKTOP, phone: PHONE }))
   }
 }
 
-test("everything that is touched on a phone is large enough", () =>
+test("every touch target on a phone is large enough", () =>
   visit(PHONE, async (page) => {
     await add(page, "Emma");
     const small = await page.evaluate(() =>
@@ -52,5 +52,5 @@ test("search finds by title, author and genre, with and without accents", () =>
     assert.deepEqual(await found("bronte gothic"), ["Jane Eyre", "Wuthering Heights"]);
     assert.deepEqual(await found("Brontë JANE"), ["Jane Eyre"]);
     assert.deepEqual(await found("no such book"), []);
-    await page.getByText("No book fits").waitFor();
+    await page.getByText("No books match").waitFor();
   }));

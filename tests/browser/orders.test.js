@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DESKTOP, add, buy, picture, result, visit } from "./shop.js";
 
-/** How long the simulated courier may take, with all that comes before. */
+/** The time allowed for processing an order and for the simulated delivery. */
 const DELIVERY_MS = 60_000;
 
-/** What the page says of where the order stands. */
+/** The heading that shows the order's status. */
 const standing = (page, name) => page.locator("#order").getByRole("heading", { name, exact: true });
 
 test("an order is followed live until it is delivered", () =>
@@ -28,9 +28,9 @@ test("an order is followed live until it is delivered", () =>
     await picture(page, "delivered");
   }));
 
-test("without the stream the page asks every few seconds", () =>
+test("without the stream the page polls every few seconds", () =>
   visit(DESKTOP, async (page) => {
-    // An answer that is no stream is an end for the browser, and no error in its console.
+    // A 204 response ends the event stream without an error in the browser's console.
     await page.route("**/events", (route) => route.fulfill({ status: 204 }));
     await add(page, "Emma");
     await buy(page);
@@ -39,7 +39,7 @@ test("without the stream the page asks every few seconds", () =>
     await standing(page, "delivered").waitFor({ timeout: DELIVERY_MS });
   }));
 
-test("an order of more copies than there are fails, and says why", () =>
+test("an order that exceeds the stock fails and shows the reason", () =>
   visit(DESKTOP, async (page) => {
     const { books } = await page.evaluate(async () => (await fetch("/books")).json());
     const { stock } = books.find(({ title }) => title === "Dracula");
@@ -56,9 +56,9 @@ test("an order of more copies than there are fails, and says why", () =>
     await picture(page, "failed");
   }));
 
-test("an order is cancelled where the shop says that it can be", () =>
+test("an order can be cancelled when the shop allows it", () =>
   visit(DESKTOP, async (page) => {
-    // Orders are carried out too fast to wait for a chance, so the shop's answers are those of one that still waits.
+    // Orders are processed too quickly to cancel, so mock the responses for a queued order.
     const waiting = async (route) => {
       const order = await (await route.fetch()).json();
       await route.fulfill({ json: { ...order, status: "queued", canCancel: true, shipment: undefined, history: order.history.slice(0, 1) } });
@@ -93,8 +93,8 @@ test("a book that is sold out cannot be put into the basket", () =>
     await page.getByText(/^\d+ books$/).waitFor();
     await page.getByRole("searchbox", { name: "Search" }).fill("Emma");
     await page.getByText("Sold out").waitFor();
-    // It is marked as disabled, which a press of a key does not look at.
+    // The button is only marked `aria-disabled`, which does not block a key press.
     await page.getByRole("button", { name: "Add Emma" }).press("Enter");
-    assert.equal(await page.locator("#announcement").innerText(), "There is no other copy of Emma.");
+    assert.equal(await page.locator("#announcement").innerText(), "No more copies of Emma are available.");
     assert.equal(await page.locator("#basket li").count(), 0);
   }));

@@ -1,6 +1,7 @@
-// Opens the shop in a browser and knows its page: what people read and touch, not how it is made.
+// Helpers that open the shop in a browser. They find elements by role and label, not by markup.
 //
-// SHOP_URL says where the shop is, CHROMIUM which browser to use, SCREENSHOTS where pictures go.
+// Environment: SHOP_URL is the shop's URL, CHROMIUM the browser binary, and SCREENSHOTS the output
+// directory.
 
 import assert from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
@@ -10,7 +11,7 @@ import { chromium } from "playwright-core";
 const url = process.env.SHOP_URL ?? "http://127.0.0.1:8080";
 const screenshots = process.env.SCREENSHOTS ?? fileURLToPath(new URL("../../target/screenshots", import.meta.url));
 
-/** Longest that anything may take. */
+/** The default timeout. */
 const PATIENCE_MS = 15_000;
 
 export const DESKTOP = { viewport: { width: 1280, height: 900 } };
@@ -24,12 +25,13 @@ export const visit = (options, visit) =>
   });
 
 /**
- * Runs `visit` on a page in a new browser; fails if the page wrote an error that is not `expected`, or asked for anything from elsewhere.
+ * Runs `visit` on a page in a new browser. Fails if the page logs an error that does not match
+ * `expected`, or sends a request to another origin.
  */
 export async function visitAt(address, options, visit, expected = /$^/) {
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-    // Chromium's own sandbox does not work for root; the page under test is our own.
+    // Chromium's sandbox does not work as root, and the page under test is trusted.
     args: process.getuid?.() === 0 ? ["--no-sandbox"] : [],
   });
   try {
@@ -38,7 +40,7 @@ export async function visitAt(address, options, visit, expected = /$^/) {
     const complaints = [];
     page.on("pageerror", (error) => complaints.push(String(error)));
     page.on("console", (message) => message.type() === "error" && !expected.test(message.text()) && complaints.push(message.text()));
-    page.on("request", (request) => request.url().startsWith(new URL(address).origin) || complaints.push(`asked for ${request.url()}`));
+    page.on("request", (request) => request.url().startsWith(new URL(address).origin) || complaints.push(`requested ${request.url()}`));
     await page.goto(address);
     await visit(page);
     assert.deepEqual(complaints, []);
@@ -59,7 +61,7 @@ export async function buy(page) {
   await page.getByRole("button", { name: "Place order" }).click();
 }
 
-/** The heading of the result, once there is one with this text. */
+/** Locates the result heading with this text. */
 export const result = (page, text) => page.locator("#result").getByRole("heading", { name: text });
 
 /** Expects that nothing is wider than the screen. */
@@ -68,7 +70,7 @@ export async function assertFits(page) {
   assert.ok(needed <= there, `the page is ${needed} pixels wide on a screen of ${there}`);
 }
 
-/** Takes a picture of the whole page. */
+/** Takes a screenshot of the whole page. */
 export async function picture(page, name) {
   await mkdir(screenshots, { recursive: true });
   await page.evaluate(() => window.scrollTo(0, 0));

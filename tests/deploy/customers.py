@@ -1,4 +1,4 @@
-"""Customers who order all the time and never try again, behind what a load balancer does."""
+"""Simulated customers who order continuously through a simulated load balancer and never retry."""
 
 import http.client
 import json
@@ -14,7 +14,7 @@ PAUSE_S = 0.1
 
 
 def request(address, path, body=None):
-    """Status and text; the status is 0 where there was no answer."""
+    """Returns the status and the body. The status is 0 if there was no response."""
     connection = http.client.HTTPConnection(address, timeout=30)
     try:
         connection.request("POST" if body else "GET", path, body, {"Idempotency-Key": str(uuid.uuid4())})
@@ -31,7 +31,9 @@ def sells(address):
 
 
 class Customers:
-    """Order from `endpoints` for the time of a `with`. At its end no order may have failed, and none may be missing."""
+    """Places orders at `endpoints` during a `with` block. On exit, asserts that no order failed or
+    was lost.
+    """
 
     def __init__(self, endpoints):
         self.endpoints, self.under_way = list(endpoints), []
@@ -61,12 +63,12 @@ class Customers:
     def remove(self, address):
         with self.lock:
             self.endpoints.remove(address)
-        until(f"{address} has answered", lambda: address not in self.under_way)
+        until(f"{address} has responded", lambda: address not in self.under_way)
 
     def go_on(self, when, late_max=0):
         """Waits for further orders, of which `late_max` may time out."""
         wanted = len(self.approved) + 40
-        until(f"orders go on {when}", lambda: len(self.failed) > late_max or len(self.approved) >= wanted)
+        until(f"orders succeed {when}", lambda: len(self.failed) > late_max or len(self.approved) >= wanted)
         for late in [it for it in self.failed if it[1] == 504][:late_max]:
             self.failed.remove(late)
         assert not self.failed, f"{when}: {self.failed[:5]}"

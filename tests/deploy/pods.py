@@ -1,15 +1,17 @@
-"""Stands in for Kubernetes: runs the pods of a StatefulSet in podman, with the arguments, variables, user, limits and readiness probe of its template."""
+"""A stand-in for Kubernetes. Runs the pods of a StatefulSet in podman with the arguments,
+variables, user, limits and readiness probe of its template.
+"""
 
 from tools import TARGET, address_of, attempt, run, succeeds, until
 
 NETWORK = "bookshop-test"
-# Not "localhost", which would be asked without TLS.
+# Not "localhost", which would be contacted without TLS.
 REGISTRY_HOST = "registry.test"
 
 
 class Pod:
     def __init__(self, stateful_set, ordinal, folders):
-        """`folders` has what secrets and config maps would have, by the names of their volumes."""
+        """`folders` maps volume names to the content of secrets and config maps."""
         self.name = f"{stateful_set['metadata']['name']}-{ordinal}"
         self.alias = f"{self.name}.{stateful_set['spec']['serviceName']}"
         self.spec = stateful_set["spec"]["template"]["spec"]
@@ -18,9 +20,10 @@ class Pod:
         self.volumes = {"data": self.container, **folders}
 
     def pull(self):
-        """Leaves the application on the volume: a `run` fetches and unpacks it, and then ends because it has no such host.
+        """Caches the application on the volume with a `run` for a host that does not exist.
 
-        The test's registry listens on loopback only, so for the pod itself the registry is always down.
+        That command fetches and unpacks the application, then exits. The test's registry listens on
+        loopback only, so the pod itself always sees the registry as down.
         """
         network = ["--network=host", f"--add-host={REGISTRY_HOST}:127.0.0.1"]
         said = attempt("podman", "run", "--rm", *network, *self._arguments(self.host)[:-1], "nobody").stderr
@@ -33,7 +36,7 @@ class Pod:
         run("podman", "run", "--detach", f"--name={self.container}", f"--memory={memory}", *network, *self._arguments(self.host))
 
     def ready(self):
-        """Waits for its probe; returns its address for customers."""
+        """Waits for the readiness probe. Returns the pod's HTTP address."""
         probe = self.host["readinessProbe"]["exec"]["command"]
         until(f"{self.name} is ready", lambda: succeeds("podman", "exec", self.container, *probe))
         return self.address()

@@ -1,4 +1,4 @@
-"""The Helm chart: what it gives is valid, and its pods serve through what happens to pods."""
+"""Tests that the Helm chart renders valid manifests and that its pods serve through disruptions."""
 
 import json
 import os
@@ -60,7 +60,9 @@ class Pods(unittest.TestCase):
         self.addresses = [pod.ready() for pod in self.pods]
 
     def start_registry(self):
-        """Two servers of one folder: with TLS for the pods, and without for `push`."""
+        """Starts two registry servers on one directory: with TLS for the pods, and without for
+        `push`.
+        """
         certificate, key = self.folder / "authority/ca.crt", self.folder / "registry.key"
         certificate.parent.mkdir()
         names = ["-subj", f"/CN={REGISTRY_HOST}", "-addext", f"subjectAltName=DNS:{REGISTRY_HOST}", "-addext", "basicConstraints=CA:FALSE"]
@@ -73,7 +75,7 @@ class Pods(unittest.TestCase):
             until("the registry listens", lambda port=port: succeeds("curl", "--noproxy", "*", f"127.0.0.1:{port}"))
 
     def publish(self, hosts):
-        """What values.yaml says has to be prepared."""
+        """Sets up the prerequisites that values.yaml lists."""
         archive, secret = self.folder / "bookshop.tar", self.folder / "secret"
         machines = ",".join(f"shop-{ordinal}.shop" for ordinal in range(hosts))
         run(PROGRAM, "pack", "config/cluster.toml", "--machines", machines, "--output", archive, cwd=ROOT)
@@ -99,7 +101,8 @@ class Pods(unittest.TestCase):
             for what, pod, leave, come_back in events:
                 customers.remove(pod.address())
                 leave(pod)
-                # Silence looks like slowness until `probe-timeout` is over, which is time for two orders of each customer.
+                # An unreachable host looks slow until `probe-timeout` expires, which can delay two
+                # orders per customer.
                 customers.go_on(f"while {pod.name} is {what}", late_max=2 * AT_ONCE if what == "cut off" else 0)
                 come_back(pod)
                 customers.add(pod.ready())
@@ -121,7 +124,7 @@ class Pods(unittest.TestCase):
             for pod in self.further:
                 pod.stop()
             customers.go_on("on three again")
-            # With five voters left over, two hosts would be no majority of the cluster's own state.
+            # If the control group still had five voters, two hosts would not be a majority.
             customers.remove(self.pods[2].address())
             self.pods[2].stop()
             self.assertEqual(json.loads(self.pods[0].command("revisions", "--json"))["current"]["revision"], 3)

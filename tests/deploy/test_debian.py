@@ -1,4 +1,4 @@
-"""The Debian package, on a Debian with systemd and without any compiler."""
+"""Tests the Debian package on a Debian system with systemd and no compiler."""
 
 import time
 import unittest
@@ -15,13 +15,13 @@ def shell(command):
 
 
 def until_said(command, expected):
-    until(f"{command} says {expected}", lambda: expected in attempt("podman", "exec", MACHINE, "sh", "-c", command).stdout)
+    until(f"{command} prints {expected}", lambda: expected in attempt("podman", "exec", MACHINE, "sh", "-c", command).stdout)
 
 
 class Debian(unittest.TestCase):
     def setUp(self):
         if not succeeds("podman", "image", "exists", MACHINE):
-            # The same Debian as this machine, for whose C library the program is built.
+            # Use this machine's Debian release, because the binary is built for its C library.
             release = run("sh", "-c", ". /etc/os-release; echo $VERSION_CODENAME")
             sources = [it for it in ("/etc/apt/sources.list", "/etc/apt/sources.list.d/debian.sources") if Path(it).exists()]
             run("mmdebstrap", "--variant=apt", "--include=systemd,systemd-sysv,dbus,curl", release, TARGET / "debian.tar", *sources)
@@ -67,11 +67,11 @@ class Debian(unittest.TestCase):
             for restart in ("systemctl restart bookshop-host", "bookshop-host restart-host alpha"):
                 shell(restart)
                 for _ in range(5):
-                    customers.go_on(f"after {restart}, for longer than the watchdog waits")
+                    customers.go_on(f"after {restart}, for longer than the watchdog timeout")
         self.assertEqual(shell(restarts), "0")
         shell(f"kill -STOP $({pid})")
         until_said(restarts, "1")
-        until("it sells again", lambda: sells(self.shop))
+        until("the shop accepts orders again", lambda: sells(self.shop))
 
     def install_shop_of_one_host(self):
         text = (ROOT / "config/local.toml").read_text()

@@ -1,4 +1,4 @@
-"""Hosts of a release and of this checkout serve together, while one after another gets the new program."""
+"""Tests a rolling upgrade, during which hosts of a release and of this checkout serve together."""
 
 import json
 import lzma
@@ -70,7 +70,7 @@ class Upgrade(unittest.TestCase):
 
         processes = [launch(released, host) for host in HOSTS]
         shops = [f"127.0.0.1:{first_port + place}" for place in range(3)]
-        until("all sell", lambda: all(map(sells, shops)))
+        until("all hosts accept orders", lambda: all(map(sells, shops)))
         with Customers(shops) as customers:
             customers.go_on("on the release")
             verify()

@@ -1,4 +1,4 @@
-"""Where the packages are, and how the tests run commands and wait."""
+"""Package locations, and helpers that run commands and wait for conditions."""
 
 import os
 import subprocess
@@ -9,7 +9,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
 PROGRAM = TARGET / "dist/bookshop-host"
-# A first start compiles the components, on five hosts at once.
+# Allows for a first start, which compiles the components on five hosts concurrently.
 PATIENCE_S = 180
 
 os.environ.setdefault("CONTAINERS_CONF", str(HERE / "containers.conf"))
@@ -24,14 +24,14 @@ def succeeds(*command, **options):
 
 
 def run(*command, **options):
-    """Returns what it prints, and fails with that if it does."""
+    """Runs a command and returns its output. Fails with that output if the command fails."""
     done = attempt(*command, **options)
     assert done.returncode == 0, f"{done.args}: {done.stdout}{done.stderr}"
     return done.stdout.strip()
 
 
 def start(test, *command, **options):
-    """A process that ends with the test."""
+    """Starts a process that is stopped when the test ends."""
     process = subprocess.Popen([str(word) for word in command], **options)
     test.addCleanup(process.wait)
     test.addCleanup(process.terminate)
@@ -52,7 +52,7 @@ def package(pattern):
 
 
 def load_image():
-    """Returns its name."""
+    """Loads the image and returns its name."""
     return run("podman", "load", "--quiet", "--input", package("*-image.tar")).split()[-1]
 
 

@@ -1,4 +1,4 @@
-// The customer's own page: to log in or register, and then the orders.
+// The account page: login and registration forms, then the customer's orders.
 
 import { ask } from "./ask.js";
 import * as customer from "./customer.js";
@@ -7,7 +7,7 @@ import { badge } from "./standing.js";
 
 const page = byId("account");
 
-/** Makes the page follow who is logged in. */
+/** Re-renders the page whenever the customer logs in or out. */
 export function open() {
   customer.onChange((account) => {
     byId("to-account").textContent = account ? "My orders" : "Log in";
@@ -18,7 +18,7 @@ export function open() {
   });
 }
 
-/** Shows what there is now. */
+/** Focuses the page and reloads the order list. */
 export function show() {
   page.focus({ preventScroll: true });
   if (byId("orders")) {
@@ -36,7 +36,7 @@ function doors() {
   return [
     back(),
     html("h1", {}, "Your account"),
-    html("p", {}, "With an account you find your orders again. You can buy without one."),
+    html("p", {}, "An account keeps your order history. You can also buy without one."),
     html(
       "div",
       { class: "columns" },
@@ -65,7 +65,7 @@ function door(title, path, ...fields) {
   return html("form", { class: "card", "aria-label": title, onsubmit: enter }, html("h2", {}, title), html("fieldset", {}, ...fields), button, problem);
 }
 
-/** The shop's messages are parts of sentences. */
+/** Capitalizes and punctuates a message from the shop, which is a sentence fragment. */
 const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${text.endsWith(".") ? "" : "."}`;
 
 function own({ name, contact }) {
@@ -94,7 +94,7 @@ function own({ name, contact }) {
   ];
 }
 
-/** Fills the list from its beginning, or goes on after what it has. */
+/** Loads the first page of orders, or appends the page that follows the cursor `before`. */
 async function showOrders(before) {
   const hint = byId("orders-hint");
   const { orders, next, error } = await ask("GET", `/me/orders${before ? `?before=${encodeURIComponent(before)}` : ""}`);
@@ -117,7 +117,7 @@ async function showOrders(before) {
     hint.append(html("button", { type: "button", onclick: () => showOrders(next) }, "Show earlier orders"));
   }
   if (before) {
-    // The button that was in focus is gone.
+    // The focused button has been removed.
     entries[0]?.querySelector("a").focus();
   }
 }

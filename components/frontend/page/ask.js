@@ -1,14 +1,17 @@
-// Asks the shop, and makes one kind of answer of whatever comes back.
+// Sends requests to the shop and returns responses and failures in one shape.
 
-/** What is said if there is no answer that could be read. */
-const SILENCE = { message: "The shop did not answer. Try again in a moment." };
+/** The error for a missing or unreadable response. */
+const SILENCE = { message: "The shop did not respond. Try again in a moment." };
 
-/** Tells the shop that its own page asks, also behind a proxy that replaces `Host`. @type {Record<string, string>} */
+/**
+ * Marks a request as coming from the shop's page, even behind a proxy that rewrites `Host`.
+ * @type {Record<string, string>}
+ */
 export const OWN_PAGE = { "Bookshop-Page-Host": location.host };
 
 /**
- * The JSON that the shop answers with; nothing if it has nothing to say. `error` is there if it refuses, with a `message` for people and,
- * if the shop said it, a `code`.
+ * Returns the JSON body of the response, or an empty object for 204. On failure, `error` holds a
+ * human-readable `message` and, if the shop sent one, a `code`.
  */
 export async function ask(method, path, content) {
   const body = content && JSON.stringify(content);

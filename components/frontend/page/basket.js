@@ -1,12 +1,12 @@
-// What the customer wants to buy. Lives as long as the browser's tab.
+// The shopping basket. It lasts as long as the browser tab.
 
 const KEY = "basket";
 
-/** Copies by title. */
+/** Quantities by title. */
 const copies = new Map(remembered());
 const listeners = [];
 
-/** What an earlier visit to this tab left; nothing if the browser keeps nothing, or kept something else. */
+/** Loads the basket saved in this tab. Returns no lines if storage is unavailable or invalid. */
 function remembered() {
   try {
     const lines = JSON.parse(sessionStorage.getItem(KEY) ?? "[]");
@@ -20,24 +20,24 @@ function changed() {
   try {
     sessionStorage.setItem(KEY, JSON.stringify([...copies]));
   } catch {
-    // A browser that keeps nothing still has the basket of this page.
+    // Without storage, the basket lasts until the page is reloaded.
   }
   touch();
 }
 
-/** The lines of an order. */
+/** The basket as order lines. */
 export const lines = () => [...copies].map(([name, quantity]) => ({ name, quantity }));
 
 /** How many copies of a title are in the basket. */
 export const quantityOf = (title) => copies.get(title) ?? 0;
 
-/** Copies of all titles together. */
+/** The total number of copies. */
 export const size = () => [...copies.values()].reduce((sum, quantity) => sum + quantity, 0);
 
-/** One copy more. */
+/** Adds one copy. */
 export const add = (title) => set(title, quantityOf(title) + 1);
 
-/** That many copies; none takes the line away. */
+/** Sets the quantity. Zero removes the line. */
 export function set(title, quantity) {
   if (quantity > 0) {
     copies.set(title, quantity);
@@ -47,13 +47,13 @@ export function set(title, quantity) {
   changed();
 }
 
-/** Takes everything out. */
+/** Removes all lines. */
 export function empty() {
   copies.clear();
   changed();
 }
 
-/** Has everything that shows the basket look at it again: what it knows of the books has changed. */
+/** Notifies all listeners, for example after the stock levels have changed. */
 export const touch = () => listeners.forEach((listener) => listener());
 
 /** Calls `listener` now and after every change. */

@@ -1,29 +1,29 @@
-// The shelves: every book, found by words and by genre, and put into the basket.
+// The catalogue: lists the books, filters them by keyword and genre, and adds them to the basket.
 
 import * as basket from "./basket.js";
 import { ask } from "./ask.js";
 import { announce, byId, counted, html, money } from "./elements.js";
 
-/** How often the numbers of copies are brought up to date while somebody looks at them. */
+/** How often stock levels are refreshed while the catalogue is visible. */
 const REFRESH_EVERY_MS = 20_000;
 
-/** From so many copies on down it is said more clearly. */
+/** Stock at or below this level is highlighted. */
 const FEW = 5;
 
-/** Books by title, once they are there. */
+/** Books by title, once loaded. */
 const books = new Map();
-/** What is shown of each book: its card, and what changes with the basket and the stock. */
+/** The elements of each book: its card, and the parts that depend on the basket and the stock. */
 const shown = new Map();
-/** Whether the numbers of copies are those of now. */
+/** Whether the stock levels are current. */
 let isLive = false;
 
-/** The price of a title; none if the catalogue does not have it. */
+/** The price of a title, or `undefined` if it is not in the catalogue. */
 export const priceOf = (title) => books.get(title)?.price;
 
-/** How many copies of a title can be ordered, as far as is known. */
+/** How many copies of a title can be ordered. `Infinity` if unknown. */
 export const stockOf = (title) => (isLive ? (books.get(title)?.stock ?? Infinity) : Infinity);
 
-/** Asks for the books; returns whether they came. */
+/** Fetches the books. Returns whether the request succeeded. */
 async function fetchBooks() {
   const answer = await ask("GET", "/books");
   for (const book of answer.books ?? []) {
@@ -33,7 +33,7 @@ async function fetchBooks() {
   return answer.books !== undefined;
 }
 
-/** Brings the numbers of copies up to date, if the books are there. */
+/** Refreshes the stock levels if the catalogue is loaded and visible. */
 export async function refresh() {
   if (shown.size > 0 && !document.hidden && !byId("shop").hidden && (await fetchBooks())) {
     basket.touch();
@@ -62,7 +62,7 @@ export async function load() {
 
 function card(book, shade) {
   const cover = html("div", { class: "cover", "aria-hidden": "true" }, initials(book.title));
-  // Books of one genre look alike, but not the same.
+  // Books of one genre get similar but different hues.
   cover.style.setProperty("--hue", Math.round(shade * 360) + (book.title.length % 5) * 6);
   const button = html("button", { type: "button", onclick: () => put(book.title) });
   const stock = html("span", { class: "stock" });
@@ -82,19 +82,19 @@ function card(book, shade) {
   return { title: book.title, genre: book.genre, element, stock, button, words: plain(words) };
 }
 
-/** The first letters of the first two words that matter. */
+/** The initials of the first two significant words. */
 function initials(title) {
   const words = title.split(/[\s-]+/).filter((word) => /^\p{L}/u.test(word) && !/^(the|a|an|of|in|to)$/i.test(word));
   return words.slice(0, 2).map((word) => word[0].toUpperCase()).join("");
 }
 
-/** Without accents: who searches for Bronte finds Brontë. */
+/** Strips accents, so that a search for Bronte finds Brontë. */
 const plain = (text) => text.normalize("NFD").replace(/\p{Diacritic}/gu, "");
 
-/** Puts a title into the basket, if there is a copy left for it, and says so. */
+/** Adds a title to the basket if a copy is left, and announces the result. */
 export function put(title) {
   if (basket.quantityOf(title) >= stockOf(title)) {
-    announce(`There is no other copy of ${title}.`);
+    announce(`No more copies of ${title} are available.`);
     return;
   }
   basket.add(title);
@@ -110,7 +110,7 @@ function filter() {
     element.hidden = !fits;
     count += fits ? 1 : 0;
   }
-  byId("found").textContent = count > 0 ? counted(count, "book") : "No book fits. Try fewer words or another genre.";
+  byId("found").textContent = count > 0 ? counted(count, "book") : "No books match. Try fewer words or another genre.";
 }
 
 function showChosen() {
@@ -118,7 +118,7 @@ function showChosen() {
     const [quantity, copies] = [basket.quantityOf(title), stockOf(title)];
     stock.textContent = copies === Infinity ? "" : copies > 0 ? `${copies} left` : "Sold out";
     stock.classList.toggle("few", copies <= FEW);
-    // Not disabled: who has just taken the last copy by the keyboard stays where he is.
+    // A disabled button would lose focus when a keyboard user adds the last copy.
     button.setAttribute("aria-disabled", quantity >= copies);
     button.className = quantity > 0 ? "chosen" : "";
     button.textContent = quantity > 0 ? `In basket: ${quantity}` : "Add";

@@ -1,4 +1,4 @@
-// The counter: basket, form, and what became of the order.
+// Checkout: the basket, the order form and the result.
 
 import { OWN_PAGE } from "./ask.js";
 import * as basket from "./basket.js";
@@ -8,10 +8,10 @@ import { announce, byId, counted, goTo, html, money } from "./elements.js";
 
 const form = byId("checkout");
 
-/** The last order that was sent and got no answer, with its key: sent again, it must not become a second order. */
+/** The last order that got no response, with its idempotency key. A retry must not create a second order. */
 let unanswered = { body: "", key: "" };
 
-/** Makes the counter work. */
+/** Sets up the checkout form and the basket. */
 export function open() {
   // December of the year after next never expires while this page is in use.
   form.elements.expirationDate.value = `12/${String(new Date().getFullYear() + 2).slice(-2)}`;
@@ -28,7 +28,7 @@ export function open() {
   });
 }
 
-/** Shows the basket again, once prices are known. */
+/** Renders the basket. Called again once prices are known. */
 export function showBasket() {
   const lines = basket.lines();
   byId("basket-count").textContent = basket.size();
@@ -37,13 +37,13 @@ export function showBasket() {
   const sum = lines.reduce((sum, { name, quantity }) => sum + (priceOf(name) ?? 0) * quantity, 0);
   byId("total-sum").textContent = money(sum);
   const list = byId("basket");
-  // A line that stays is not made anew: it may be in focus.
+  // Reuse the elements of existing lines, because one of them may have focus.
   const present = new Map([...list.children].map((element) => [element.dataset.title, element]));
   list.replaceChildren(
     ...lines.map(({ name, quantity }) => {
       const element = present.get(name) ?? line(name);
       const input = element.querySelector("input");
-      // What is being typed is left alone until it is a quantity.
+      // Overwrite the input only when the quantity has changed, so that typing is not disturbed.
       if (input.dataset.quantity !== String(quantity)) {
         input.dataset.quantity = input.value = quantity;
       }
@@ -53,7 +53,7 @@ export function showBasket() {
   );
 }
 
-/** What is in the way of so many copies, if only so many are left. */
+/** The warning to show when the quantity exceeds the stock. */
 const shortage = (quantity, copies) => (quantity <= copies ? "" : copies > 0 ? `Only ${copies} left` : "Sold out");
 
 function line(title) {
@@ -74,7 +74,7 @@ function line(title) {
 function remove(title) {
   basket.set(title, 0);
   announce(`${title} is no longer in the basket.`);
-  // The button that was in focus is gone.
+  // The focused button has been removed.
   byId("basket-heading").focus();
 }
 
@@ -99,7 +99,7 @@ function order() {
   };
 }
 
-/** A random text that no other order has. */
+/** Generates a random idempotency key. */
 function newKey() {
   return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 }
@@ -127,7 +127,7 @@ async function buy() {
       refresh();
     }
   } catch {
-    showError({ message: "The shop did not answer." });
+    showError({ message: "The shop did not respond." });
   } finally {
     byId("buy").disabled = false;
     byId("buy").textContent = "Place order";
@@ -155,10 +155,13 @@ function showDecision({ orderId, status, reason, suggestedBooks }) {
   }
 }
 
-/** Nothing was decided, as far as is known. The same order may be placed again: it counts once. @param {{code?: string, message: string}} error */
+/**
+ * Reports that no decision is known. The order is safe to retry, because it counts only once.
+ * @param {{code?: string, message: string}} error
+ */
 function showError({ code, message }) {
   const name = code ? html("p", { class: "hint" }, html("code", {}, code)) : undefined;
-  show("bad", "The order was not placed", html("p", {}, message), name, html("p", {}, "You can place it again; it will count once."));
+  show("bad", "The order was not placed", html("p", {}, message), name, html("p", {}, "You can place it again; this will not create a duplicate."));
 }
 
 function show(kind, heading, ...parts) {
@@ -167,7 +170,7 @@ function show(kind, heading, ...parts) {
   goTo(title);
 }
 
-/** Takes the reader to the basket. */
+/** Scrolls to the basket and focuses it. */
 export function goToBasket() {
   goTo(byId("basket-heading"));
   announce(`The basket has ${counted(basket.size(), "copy", "copies")}.`);

@@ -1,10 +1,11 @@
-// Who is logged in. The browser keeps the proof in a cookie that no script can read, so this only remembers whether it is worth asking.
+// The logged-in customer. The session token is in a cookie that scripts cannot read, so this module
+// only records whether a session may exist.
 
 import { ask } from "./ask.js";
 
 const KEY = "has-session";
 
-/** The customer's account; none if nobody is logged in. */
+/** The customer's account, or `undefined` when logged out. */
 let account;
 const listeners = [];
 
@@ -17,7 +18,7 @@ function set(customer) {
       localStorage.removeItem(KEY);
     }
   } catch {
-    // A browser that keeps nothing asks for the password again on the next page.
+    // Without storage, the customer must log in again after the next page load.
   }
   listeners.forEach((listener) => listener(account));
 }
@@ -30,7 +31,7 @@ function mayBeLoggedIn() {
   }
 }
 
-/** Finds out who is logged in from an earlier visit. */
+/** Restores the session of an earlier visit. */
 export async function load() {
   if (mayBeLoggedIn()) {
     const answer = await ask("GET", "/me");
@@ -42,7 +43,7 @@ export async function load() {
   }
 }
 
-/** Logs in, at `/sessions`, or registers, at `/users`. Returns what is wrong, if something is. */
+/** Logs in (`/sessions`) or registers (`/users`). Returns the error, if any. */
 export async function enter(path, form) {
   const answer = await ask("POST", path, form);
   if (!answer.error) {
@@ -51,7 +52,7 @@ export async function enter(path, form) {
   return answer.error;
 }
 
-/** Logs out. Returns what is wrong, if something is. */
+/** Logs out. Returns the error, if any. */
 export async function leave() {
   const { error } = await ask("DELETE", "/sessions");
   if (!error) {
@@ -60,10 +61,10 @@ export async function leave() {
   return error;
 }
 
-/** The session is over, as the shop said. */
+/** Clears the account after the shop reports that the session has ended. */
 export const forget = () => set(undefined);
 
-/** Calls `listener` with the account, or nothing, now and after every change. */
+/** Calls `listener` with the account, or `undefined`, now and after every change. */
 export function onChange(listener) {
   listeners.push(listener);
   listener(account);

@@ -1,10 +1,10 @@
 // A space-time diagram: a lane for each service, time running down, lines from cause to effect.
 //
-// Everything is read off the vector clocks; the diagram knows no order of events of its own.
+// The order of events is derived from the vector clocks alone.
 
 import { svg } from "./elements.js";
 
-/** The places of a vector clock, in the order of the lanes, with the names that fit. */
+/** The entries of a vector clock in lane order, with names short enough for a lane. */
 export const SERVICES = [
   { service: "orchestrator", name: "Orchestrator" },
   { service: "transaction-verification", name: "Verification" },
@@ -17,22 +17,22 @@ const ROW_HEIGHT = 64;
 const TOP = 50;
 const BOX = { width: 91, height: 35 };
 
-/** Whether a clock happened before another: no place is larger and one is smaller. */
+/** Whether `one` happened before `other`: no entry is larger and at least one is smaller. */
 export function happenedBefore(one, other) {
   const places = SERVICES.map(({ service }) => [one[service], other[service]]);
   return places.every(([count, later]) => count <= later) && places.some(([count, later]) => count < later);
 }
 
 /**
- * Places events in rows, each as high as its causes allow, and finds the lines that are needed: from each event to those that it
- * could have caused and that no event between them explains.
+ * Assigns each event to the highest row below its causes. Also computes the edges: an edge joins a
+ * cause to an effect only if no other event lies causally between them.
  */
 export function layout(events) {
   const causes = events.map((event) => events.flatMap((other, index) => (happenedBefore(other.clock, event.clock) ? [index] : [])));
   const rows = [];
   const row = (index) => (rows[index] ??= Math.max(-1, ...causes[index].map(row)) + 1);
   events.forEach((_, index) => row(index));
-  // Two events of one service cannot be told apart in one row, so one of them goes further down.
+  // Two events of one service would overlap in the same row, so one of them moves down.
   const taken = new Set();
   const inOrder = events.map((_, index) => index).sort((one, other) => rows[one] - rows[other]);
   for (const index of inOrder) {
@@ -69,7 +69,7 @@ function laneOf(name, x, height) {
   return svg("g", {}, svg("text", { class: "lane-name", x, y: 16 }, name), svg("line", { class: "lane", x1: x, x2: x, y1: 26, y2: height }));
 }
 
-/** A line from the lower side of a cause to the upper side of its effect. */
+/** A line from the bottom of a cause to the top of its effect. */
 function edge(from, to) {
   const half = BOX.height / 2;
   return svg("line", { class: "edge", x1: from.x, y1: from.y + half, x2: to.x, y2: to.y - half - 1, "marker-end": "url(#tip)" });

@@ -1,4 +1,4 @@
-// Makes elements, and writes down what people read.
+// Helpers that create DOM elements and format text.
 
 const SVG = "http://www.w3.org/2000/svg";
 
@@ -16,29 +16,29 @@ function fill(element, attributes, children) {
   return element;
 }
 
-/** An HTML element. Attributes that begin with `on` are listeners; children are elements and texts. */
+/** Creates an HTML element. Attributes that start with `on` are listeners. Children are elements or strings. */
 export const html = (name, attributes = {}, ...children) => fill(document.createElement(name), attributes, children);
 
-/** The same for a part of a drawing. */
+/** Creates an SVG element, like `html`. */
 export const svg = (name, attributes = {}, ...children) => fill(document.createElementNS(SVG, name), attributes, children);
 
-/** The element with this identity. @returns {any} */
+/** The element with this ID. @returns {any} */
 export const byId = (id) => document.getElementById(id);
 
 const currency = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
 
-/** A price as the shop writes it. */
+/** Formats a price. */
 export const money = (amount) => currency.format(amount);
 
-/** A number of things, with the right form of their name. */
+/** Formats a count with the singular or plural noun. */
 export const counted = (count, one, many = `${one}s`) => `${count} ${count === 1 ? one : many}`;
 
-/** Tells those who do not see the page what has changed. */
+/** Announces a change to screen readers. */
 export function announce(text) {
   byId("announcement").textContent = text;
 }
 
-/** Takes the reader to an element, whatever was in focus before. */
+/** Scrolls to an element and focuses it. */
 export function goTo(element) {
   element.scrollIntoView({ block: "start" });
   element.focus({ preventScroll: true });

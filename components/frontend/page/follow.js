@@ -1,15 +1,15 @@
-// Follows an order: hears of each change as it happens or, where that does not work, asks every few seconds.
+// Follows an order through server-sent events. Falls back to polling when the stream fails.
 
 import { ask } from "./ask.js";
 import { isOver } from "./standing.js";
 
 const ASK_EVERY_MS = 3000;
 
-/** Calls `tell` with the order after each change, until nothing more will happen. Returns what ends it earlier. */
+/** Calls `tell` with the order after each change, until the order is final. Returns a function that stops earlier. */
 export function follow(id, tell) {
   let source;
   let timer;
-  /** Whether the stream works: it brought something, and did not break off since. */
+  /** Whether the stream has delivered a message and has not failed since. */
   let isLive = false;
 
   function stop() {
@@ -38,7 +38,7 @@ export function follow(id, tell) {
     }
   }
 
-  /** Browsers have few connections for one shop, so a page that nobody sees has none open. */
+  /** Browsers allow few connections per origin, so a hidden page closes its stream. */
   function look() {
     stop();
     if (document.hidden) {
@@ -50,7 +50,7 @@ export function follow(id, tell) {
       tell(JSON.parse(data));
     });
     source.addEventListener("end", end);
-    // The browser comes back by itself, unless the shop refused.
+    // The browser reconnects automatically, unless the shop rejected the request.
     source.addEventListener("error", () => (isLive = false));
     timer = setInterval(askInstead, ASK_EVERY_MS);
   }

@@ -1,4 +1,4 @@
-// The page begins here: which view is shown is in the address, so every view can be linked to.
+// Entry point. The URL selects the view, so every view can be linked to.
 
 import * as account from "./account.js";
 import * as catalogue from "./catalogue.js";
@@ -28,7 +28,7 @@ function showView() {
   }
 }
 
-/** To the basket from wherever the reader is. */
+/** Goes to the basket from any view. */
 function goToBasket(event) {
   event.preventDefault();
   if (byId("shop").hidden) {

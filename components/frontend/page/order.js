@@ -1,4 +1,4 @@
-// The page of one order: where it stands, live, why, and how the services came to it.
+// The order page: the live status, the reason for it, and how the services reached their decision.
 
 import { ask } from "./ask.js";
 import { announce, byId, html } from "./elements.js";
@@ -6,16 +6,16 @@ import { SERVICES, diagram } from "./diagram.js";
 import { follow } from "./follow.js";
 import { badge, isOver, progress, standing, told } from "./standing.js";
 
-/** Ends what follows the order that is shown. */
+/** Stops following the displayed order. */
 let stop = () => {};
 
-/** Nobody looks at the order any more. */
+/** Stops the updates when the user leaves the order page. */
 export function leave() {
   stop();
   stop = () => {};
 }
 
-/** Shows the order with this identity. */
+/** Shows the order with this ID. */
 export async function show(id) {
   leave();
   let isLeft = false;
@@ -41,7 +41,7 @@ export async function show(id) {
   page.focus({ preventScroll: true });
 }
 
-/** Fills `element` with what changes while the order goes on; returns what brings it up to date. */
+/** Renders the parts that change as the order progresses into `element`. Returns their update function. */
 function liveParts(element, order) {
   const [top, way] = [html("div"), html("div")];
   const problem = html("p", { class: "problem", role: "alert" });
@@ -67,11 +67,11 @@ function liveParts(element, order) {
     const answer = await ask("POST", `/orders/${order.orderId}/cancel`);
     cancel.disabled = false;
     if (!element.isConnected) {
-      // The reader has gone on to something else.
+      // The user has navigated away.
       return;
     }
     if (answer.error) {
-      problem.textContent = `It was not cancelled: ${answer.error.message}.`;
+      problem.textContent = `The order was not cancelled: ${answer.error.message}.`;
       cancel.focus();
     } else {
       leave();
@@ -92,8 +92,8 @@ function parts(order, live) {
       { class: "columns" },
       html("div", {}, live, assessment(order)),
       section(
-        "What happened before what",
-        html("p", { class: "hint" }, "Time runs down. A line means that the upper event could have caused the lower one; events without a way between them were concurrent."),
+        "Causal order",
+        html("p", { class: "hint" }, "Time runs down. A line means that the upper event could have caused the lower one; events with no path between them were concurrent."),
         diagram(events),
       ),
     ),
@@ -138,7 +138,7 @@ function assessment({ assessment }) {
   const percent = `${(assessment.score * 100).toFixed(1)} %`;
   return section(
     "Fraud assessment",
-    html("p", {}, "How likely this is fraud, by the model: ", html("strong", {}, percent)),
+    html("p", {}, "Probability of fraud, estimated by the model: ", html("strong", {}, percent)),
     html("meter", { min: 0, max: 1, low: 0.5, high: 0.8, optimum: 0, value: assessment.score, "aria-label": "Fraud score" }, percent),
     html("ul", { class: "reasons" }, ...assessment.reasons.map((reason) => html("li", {}, reason))),
   );

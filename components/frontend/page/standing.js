@@ -1,44 +1,44 @@
-// Where an order stands: what it went through, what is to come, and when nothing will.
+// Order status: past steps, remaining steps and final states.
 
 import { html } from "./elements.js";
 
 const KINDS = { approved: "good", completed: "good", delivered: "good", rejected: "bad", failed: "bad" };
 
-/** What an approved order goes through until the customer has it; its parcel from `announced` on. */
+/** The steps from approval to delivery. The steps of the parcel start at `announced`. */
 const WAY = ["approved", "queued", "processing", "announced", "completed", "picked-up", "out-for-delivery", "delivered"];
 
-/** Steps that are not called as programs call them. */
+/** Display names that differ from the names in the API. */
 const NAMES = { announced: "parcel announced", "picked-up": "picked up", "out-for-delivery": "out for delivery" };
 
 const nameOf = (state) => NAMES[state] ?? state;
 
-/** A state in words, with the colour that it has. */
+/** A coloured badge for a state. */
 export const badge = (state) => html("span", { class: `badge ${KINDS[state] ?? "open"}` }, nameOf(state));
 
-/** What an order went through, the first first: each with its `state`, the time `at`, and, if that is known, `service` and `reason`. */
+/** The past steps, oldest first. Each has `state`, the time `at` and, if known, `service` and `reason`. */
 export function steps({ history, shipment }) {
   const own = history.map(({ status, ...rest }) => ({ state: status, ...rest }));
-  // Dates of one form are in the order of their text.
+  // The timestamps share one format, so string order is chronological.
   return [...own, ...(shipment?.legs ?? [])].sort((one, other) => (one.at < other.at ? -1 : Number(one.at > other.at)));
 }
 
-/** Where it is now. */
+/** The current state. */
 export function standing({ status, shipment }) {
   const parcel = shipment?.legs.at(-1).state;
-  // An announced parcel says no more than the order itself.
+  // An announced parcel adds nothing to the order status.
   return status === "failed" || !parcel || parcel === "announced" ? status : parcel;
 }
 
-/** Whether nothing more will happen. */
+/** Whether the order is in a final state. */
 export const isOver = (order) => ["rejected", "failed", "delivered"].includes(standing(order));
 
-/** What is still to come, if all goes well. */
+/** The remaining steps, assuming success. */
 export function toCome(order) {
   const done = steps(order).map(({ state }) => WAY.indexOf(state));
   return isOver(order) ? [] : WAY.slice(Math.max(...done) + 1);
 }
 
-/** All of it as a list. */
+/** Renders the past and remaining steps as a list. */
 export function progress(order) {
   const done = steps(order).map(({ state, at, service, reason }) =>
     html(
@@ -50,9 +50,9 @@ export function progress(order) {
       reason && html("p", {}, reason),
     ),
   );
-  const coming = toCome(order).map((state) => html("li", { class: "coming" }, nameOf(state), html("span", { class: "unseen" }, ", to come")));
+  const coming = toCome(order).map((state) => html("li", { class: "coming" }, nameOf(state), html("span", { class: "unseen" }, ", upcoming")));
   return html("ol", { class: "history" }, ...done, ...coming);
 }
 
-/** Says it in a sentence. */
+/** Describes the current state in a sentence. */
 export const told = (order) => `The order is ${nameOf(standing(order))}.`;

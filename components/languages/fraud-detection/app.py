@@ -1,4 +1,4 @@
-"""`bookshop:shop/fraud-detection`: takes the place of the component in Rust, also while the shop serves."""
+"""`bookshop:shop/fraud-detection`: a hot-swappable replacement for the Rust component."""
 
 import checkout
 import fraud
@@ -8,7 +8,7 @@ from wit_world.exports.fraud_detection import Judgement
 from wit_world.imports import call_error, context, logging, scratch, store, types
 
 SERVICE = "fraud-detection"
-# Several times as long as a checkout may take.
+# Several times the time limit of a checkout.
 TTL_MS = 30_000
 RETRY_AFTER_MS = 1_000
 EVENTS = {event.name.lower().replace("_", "-"): event for event in types.Event}
@@ -16,7 +16,7 @@ NAMES = {event: name for name, event in EVENTS.items()}
 
 
 class Scratch:
-    """What the host keeps for a while, in the form that `checkout` knows."""
+    """Adapts the host's scratch cache to the store interface of `checkout`."""
 
     def get(self, key: str):
         found = scratch.get(key)
@@ -47,7 +47,7 @@ def busy() -> call_error.CallError:
 
 
 def subject(order: types.Order) -> dict:
-    """What is looked at of an order. Of its card nothing is kept but whether it is a test card."""
+    """Extracts the features to assess. Of the card, only whether it is a test card is stored."""
     return {
         "name": order.user.name,
         "contact": order.user.contact,

@@ -1,52 +1,53 @@
-"""An order from `init` to `clear`: what is kept of it, the clock of this service, and its answers so far.
+"""An order's state from `init` to `clear`: its data, this service's clock, and past results.
 
-Plain Python. A clock is a tuple with the counts of orchestrator, transaction verification, fraud detection and suggestions. `store` has three
-functions: `get(key)` is a text and its revision, or None; `replace(key, revision, text)` and `delete(key, revision)` say whether
-it still had that revision.
+Plain Python. A clock is a tuple with the counts of orchestrator, transaction verification, fraud
+detection and suggestions. `store` has three functions. `get(key)` returns a string and its
+revision, or None. `replace(key, revision, text)` and `delete(key, revision)` return whether the key
+still had that revision.
 """
 
 import json
 
-# The place of this service in a clock.
+# This service's index in a clock.
 OWN = 2
-# What has to be done before each event that is done here.
+# The predecessors of each event that this service runs.
 AFTER = {"check-user-fraud": ["verify-user"], "check-card-fraud": ["verify-card", "check-user-fraud"]}
-# How often a call tries to write what others write too. Two events of an order overlap at most.
+# The maximum number of attempts at a contended write. At most two events of an order overlap.
 ATTEMPTS_MAX = 16
 
 Clock = tuple[int, ...]
 
 
 class UnknownOrder(Exception):
-    """The order is not here, or another version has it in a form of its own. Whoever hears it hands the order over again."""
+    """The order is missing or in another version's format. The caller must send it again."""
 
 
 class TooEarly(Exception):
-    """It is not the event's turn: the argument has what is missing."""
+    """The event was requested too early. The argument lists the missing predecessors."""
 
 
 class Ahead(Exception):
-    """More has happened to the order than the caller knows: the argument is the clock here."""
+    """The order has events that the caller has not seen. The argument is the local clock."""
 
 
 class Busy(Exception):
-    """Others change the order all the time."""
+    """Every write attempt conflicted with a concurrent change."""
 
 
 def later(clock: Clock, other: Clock) -> Clock:
-    """The clock of an event here, for which both are known."""
+    """Merges both clocks and counts a local event."""
     merged = [max(pair) for pair in zip(clock, other)]
     merged[OWN] += 1
     return tuple(merged)
 
 
 def covers(clock: Clock, other: Clock) -> bool:
-    """Whether whoever has `clock` has heard of everything in `other`."""
+    """Whether `clock` includes every event in `other`."""
     return all(mine >= theirs for mine, theirs in zip(clock, other))
 
 
 def read(store, order_id: str):
-    """What is kept of an order, and its revision."""
+    """Returns the stored state of an order and its revision."""
     found = store.get("order/" + order_id)
     if found is None:
         return None, None
@@ -62,7 +63,7 @@ def write(store, order_id: str, revision, kept: dict) -> bool:
 
 
 def init(store, order_id: str, clock: Clock, subject: dict) -> Clock:
-    """Keeps an order. One that is there stays as it is, but its clock moves."""
+    """Stores an order. An existing order is unchanged, except that its clock advances."""
     for _ in range(ATTEMPTS_MAX):
         kept, revision = read(store, order_id)
         kept = kept or {"clock": clock, "answers": {}, "subject": subject}
@@ -73,7 +74,7 @@ def init(store, order_id: str, clock: Clock, subject: dict) -> Clock:
 
 
 def perform(store, event: str, order_id: str, clock: Clock, done: dict[str, Clock], work) -> tuple[dict, Clock]:
-    """Does an event: `work` makes an answer of the order's subject. Asked again, it gets the same answer."""
+    """Runs an event by calling `work` on the order's subject. A repeat gets the same result."""
     for _ in range(ATTEMPTS_MAX):
         kept, revision = read(store, order_id)
         if kept is None:
@@ -92,7 +93,7 @@ def perform(store, event: str, order_id: str, clock: Clock, done: dict[str, Cloc
 
 
 def clear(store, order_id: str, final: Clock) -> None:
-    """Forgets an order of which the caller knows everything."""
+    """Deletes an order if the caller has seen all its events."""
     for _ in range(ATTEMPTS_MAX):
         kept, revision = read(store, order_id)
         if revision is None:

@@ -1,13 +1,13 @@
-"""Signs of fraud in an order. Plain Python: an order is a dictionary, as `subject` of `app.py` makes it."""
+"""Fraud signals. Plain Python: an order is the dictionary that `subject` in `app.py` builds."""
 
 import math
 
-# The score from which an order is rejected, unless the configuration says otherwise.
+# The default score at or above which an order is rejected.
 THRESHOLD = 0.8
-# Reasons that are given at most.
+# The maximum number of reasons returned.
 REASONS_MAX = 3
 
-# Providers of throw-away addresses that are met most.
+# The most common disposable e-mail providers.
 DISPOSABLE = {
     "10minutemail.com",
     "discard.email",
@@ -29,25 +29,25 @@ DISPOSABLE = {
     "yopmail.com",
 }
 
-# Log-odds of an order that shows no sign.
+# The log-odds of fraud for an order without any signal.
 ORDINARY = -5.0
 
 
 def is_disposable(contact: str) -> bool:
-    """Whether an address is at one of these providers, or at a subdomain of theirs."""
+    """Whether an address is at one of these providers or their subdomains."""
     labels = contact.rpartition("@")[2].strip().lower().split(".")
     domains = {".".join(labels[start:]) for start in range(len(labels))}
     return "@" in contact and not DISPOSABLE.isdisjoint(domains)
 
 
 def is_test_card(number: str) -> bool:
-    """Whether the digits are those of well-known test cards."""
+    """Whether the number is that of a well-known test card."""
     digits = "".join(digit for digit in number if digit in "0123456789")
     return digits.startswith("999") or digits.endswith("0000")
 
 
 def signs(subject: dict, hour_utc: int) -> list[tuple[float, str]]:
-    """What each sign adds to the log-odds of fraud, and the sentence for it."""
+    """Returns each signal's explanation and its contribution to the log-odds of fraud."""
     local = subject["contact"].partition("@")[0].lower()
     digits = sum(letter.isdigit() for letter in local)
     words = [word for word in subject["name"].lower().split() if len(word) > 2]
@@ -64,14 +64,14 @@ def signs(subject: dict, hour_utc: int) -> list[tuple[float, str]]:
 
 
 def assess(subject: dict, hour_utc: int) -> tuple[float, list[str]]:
-    """How likely an order is fraud, from 0 to 1, and what speaks for that most."""
+    """Returns the probability of fraud, from 0 to 1, and the strongest reasons."""
     found = signs(subject, hour_utc)
     score = 1 / (1 + math.exp(-ORDINARY - sum(weight for weight, _ in found)))
     return score, [text for _, text in found[:REASONS_MAX]]
 
 
 def threshold(text: str | None) -> float:
-    """The threshold of the configuration; that of this module if it has none, or one that makes no sense."""
+    """Returns the configured threshold, or the default if it is missing or invalid."""
     try:
         value = float(text or THRESHOLD)
     except ValueError:

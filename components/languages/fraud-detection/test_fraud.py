@@ -14,7 +14,7 @@ CLEAN = {
 
 
 class Store:
-    """What the host keeps, as far as a test needs it."""
+    """A minimal fake of the host's scratch cache."""
 
     def __init__(self):
         self.values, self.revision = {}, 0

@@ -1,4 +1,4 @@
-// Says what it costs to send books. What decides is in the package rates; bindings is generated.
+// Quotes shipping costs. The logic is in the package rates. The package bindings is generated.
 package main
 
 import _ "shipping-rates/bindings/wit_exports"

@@ -1,15 +1,15 @@
-// `bookshop:shop/suggestions`: takes the place of the component in Rust, also while the shop serves.
+// `bookshop:shop/suggestions`: a hot-swappable replacement for the Rust component.
 
 import { deleteIf, get, putIf } from "bookshop:platform/scratch@0.1.0";
 import { catalogue } from "./catalogue.js";
 import * as checkout from "./checkout.js";
 import { choose } from "./suggestions.js";
 
-// Several times as long as a checkout may take.
+// Several times the time limit of a checkout.
 const TTL_MS = 30_000n;
 const BUSY = { tag: "overloaded", val: { service: "suggestions", retryAfterMs: 1_000n } };
 
-// The host keeps bytes. JSON can be written without any other characters than those of ASCII.
+// The host stores bytes, so escape the JSON to pure ASCII.
 const toBytes = (text) => {
   const ascii = text.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
   return Uint8Array.from(ascii, (character) => character.charCodeAt(0));
@@ -35,7 +35,7 @@ const store = {
   remove: (key, revision) => isDone(() => deleteIf(key, revision)),
 };
 
-// A service that has no room is a failed call to its callers.
+// Callers see a full cache as a failed call.
 const answering = (act, busy) => {
   try {
     return act();

@@ -1,13 +1,15 @@
-// An order from `init` to `clear`: the names of its books, the clock of this service, and its answer to the only event that is its own.
+// An order's state from `init` to `clear`: its book names, this service's clock, and the result of
+// this service's only event.
 //
-// Plain JavaScript. `store` has `get(key)`, which returns a text and its revision, or null; `replace(key, revision, text)` and
-// `remove(key, revision)` say whether it still had that revision.
+// Plain JavaScript. `store.get(key)` returns a string and its revision, or null.
+// `replace(key, revision, text)` and `remove(key, revision)` return whether the key still had that
+// revision.
 
 const PLACES = ["orchestrator", "transactionVerification", "fraudDetection", "suggestions"];
 const OWN = "suggestions";
-// What has to be done before.
+// The predecessors of the event.
 const BEFORE = "check-card-fraud";
-// How often a call tries to write what others write too.
+// The maximum number of attempts at a contended write.
 const ATTEMPTS_MAX = 16;
 
 const covers = (clock, other) => PLACES.every((place) => clock[place] >= other[place]);
@@ -25,7 +27,7 @@ const read = (store, orderId) => {
   try {
     return { kept: JSON.parse(found.text), revision: found.revision };
   } catch {
-    // Another version has it in a form of its own.
+    // Another version stored the order in a different format.
     return { revision: found.revision };
   }
 };
@@ -38,7 +40,7 @@ const attempt = (act) => {
   throw { tag: "busy" };
 };
 
-/// Keeps an order. One that is there stays as it is, but its clock moves.
+/// Stores an order. An existing order is unchanged, except that its clock advances.
 export const init = (store, orderId, names, clock) =>
   attempt(() => {
     const { kept = { clock, names }, revision = null } = read(store, orderId);
@@ -47,7 +49,7 @@ export const init = (store, orderId, names, clock) =>
     return store.replace(`order/${orderId}`, revision, text) ? next : undefined;
   });
 
-/// Does the event: `work` makes the answer of the names. Asked again, it gets the same answer.
+/// Runs the event by calling `work` on the names. A repeat gets the same result.
 export const perform = (store, orderId, { clock, done }, work) =>
   attempt(() => {
     const { kept, revision } = read(store, orderId);
@@ -61,7 +63,7 @@ export const perform = (store, orderId, { clock, done }, work) =>
     return store.replace(`order/${orderId}`, revision, text) ? answer : undefined;
   });
 
-/// Forgets an order of which the caller knows everything.
+/// Deletes an order if the caller has seen all its events.
 export const clear = (store, orderId, final) =>
   attempt(() => {
     const { kept, revision } = read(store, orderId);

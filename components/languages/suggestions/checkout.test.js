@@ -7,7 +7,7 @@ const clock = (...counts) => {
   return { orchestrator, transactionVerification, fraudDetection, suggestions };
 };
 
-// What the host keeps, as far as a test needs it.
+// A minimal fake of the host's scratch cache.
 const store = () => {
   const values = new Map();
   let last = 0;
@@ -20,7 +20,7 @@ const store = () => {
   };
 };
 
-test("an order gets one answer, in its turn", () => {
+test("an order gets one result, after the event's predecessors", () => {
   const kept = store();
   const start = clock(1, 0, 0, 0);
   const books = (names) => names.map((title) => ({ title }));
@@ -37,7 +37,7 @@ test("an order gets one answer, in its turn", () => {
   assert.equal(kept.values.size, 0);
 });
 
-test("what another version kept is handed over again", () => {
+test("an order stored by another version must be sent again", () => {
   const kept = store();
   kept.replace("order/1", null, "\u0001");
   const start = clock(1, 0, 0, 0);

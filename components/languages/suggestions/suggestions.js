@@ -1,11 +1,13 @@
-// Chooses what to suggest. Plain JavaScript: `catalogue` has the shop's books, and baskets of the past as lists of their identities.
+// Chooses the suggestions. Plain JavaScript: `catalogue` holds the shop's books, and past baskets
+// as lists of book IDs.
 
 // How many books are suggested.
 const SUGGESTIONS = 3;
 
 const plain = (text) => text.trim().normalize("NFC").toLowerCase();
 
-/// Up to three books that are not in the basket, the best first: what others bought with it, else something like it.
+/// Returns up to three books that are not in the basket, best first: books that were bought
+/// together with it, then similar books.
 export function choose(names, { books, baskets }) {
   const wanted = new Set(names.map(plain));
   const basket = books.filter(({ id, title }) => wanted.has(id) || wanted.has(plain(title)));
@@ -17,7 +19,7 @@ export function choose(names, { books, baskets }) {
     return [times, Number(isIn("author", book)), Number(isIn("genre", book))];
   };
   const ranked = books.filter(({ id }) => !ids.has(id)).map((book) => [affinity(book), book]);
-  // Stable, so that equals keep the order of the catalogue.
+  // The sort is stable, so ties stay in catalogue order.
   ranked.sort(([one], [other]) => other[0] - one[0] || other[1] - one[1] || other[2] - one[2]);
   return ranked.slice(0, SUGGESTIONS).map(([, { id, title, author }]) => ({ id, title, author }));
 }

@@ -18,12 +18,12 @@ const catalogue = {
 };
 const ids = (names) => choose(names, catalogue).map(({ id }) => id);
 
-test("what was bought together comes first, then what is alike", () => {
+test("books bought together come first, then similar books", () => {
   assert.deepEqual(ids(["The a"]), ["e", "b", "d"]);
   assert.deepEqual(ids([" THE C ", "b"]), ["a", "e", "d"]);
 });
 
-test("a basket without known books gets the first of the catalogue", () => {
+test("a basket without known books gets the first books of the catalogue", () => {
   assert.deepEqual(ids(["no such book"]), ["a", "b", "c"]);
   assert.deepEqual(ids(["a", "b", "c", "d", "e"]), []);
 });

@@ -1,4 +1,5 @@
-// Writes the catalogue of the shop as a module: a component reads no file. Usage: node tables.js FOLDER > catalogue.js
+// Writes the shop's catalogue as a module, because the component reads no files.
+// Usage: node tables.js FOLDER > catalogue.js
 
 import { readFileSync } from "node:fs";
 

@@ -1,4 +1,4 @@
-"""The functions of `wit/world.wit`, on a dictionary that the host keeps."""
+"""Implements `wit/world.wit` on a dictionary that the host stores."""
 
 import wishes
 from kept import Kept

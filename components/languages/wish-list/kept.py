@@ -1,6 +1,6 @@
-"""A dictionary that the host keeps: on several hosts and their disks, if the cluster file says so.
+"""A dictionary that the host stores, on the disks of several hosts if it is replicated.
 
-All that a call writes takes effect when it returns, or nothing of it.
+All writes of a call commit atomically when the call returns.
 """
 
 import json
@@ -9,12 +9,12 @@ from typing import Any
 
 from wit_world.imports import storage
 
-# As many as are read at once.
+# The number of keys read per scan.
 PAGE = 100
 
 
 class Kept(MutableMapping[str, Any]):
-    """Keys are texts, values whatever JSON has."""
+    """Keys are strings. Values are any JSON value."""
 
     def __getitem__(self, key: str) -> Any:
         value = storage.get(key.encode())
@@ -33,7 +33,7 @@ class Kept(MutableMapping[str, Any]):
         low = b""
         while page := storage.scan(low, None, PAGE, False):
             yield from (key.decode() for key, _ in page)
-            # The next key that there can be.
+            # The smallest possible next key.
             low = page[-1][0] + b"\0"
 
     def __len__(self) -> int:

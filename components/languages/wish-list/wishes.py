@@ -1,15 +1,15 @@
-"""Who wishes for which books. Plain Python: `wishes` is a dictionary, and who keeps it is not decided here."""
+"""Wish list logic. Plain Python: `wishes` is any dictionary, regardless of where it is stored."""
 
 from collections.abc import MutableMapping
 
-# Longer lists are for those who buy.
+# The maximum length of a wish list.
 BOOKS_MAX = 100
 
 Wishes = MutableMapping[str, list[str]]
 
 
 def add(wishes: Wishes, customer: str, book: str) -> list[str]:
-    """Puts a book at the end of a customer's list, once; returns the list."""
+    """Appends a book to a customer's list unless it is already listed. Returns the list."""
     books = wishes.get(customer, [])
     if book not in books and len(books) < BOOKS_MAX:
         books = [*books, book]
@@ -18,7 +18,7 @@ def add(wishes: Wishes, customer: str, book: str) -> list[str]:
 
 
 def remove(wishes: Wishes, customer: str, book: str) -> list[str]:
-    """Takes a book off a customer's list; returns the list."""
+    """Removes a book from a customer's list. Returns the list."""
     books = [other for other in wishes.get(customer, []) if other != book]
     if books:
         wishes[customer] = books
@@ -28,7 +28,7 @@ def remove(wishes: Wishes, customer: str, book: str) -> list[str]:
 
 
 def popular(wishes: Wishes, count: int) -> list[tuple[str, int]]:
-    """The books that most customers wish for, with how many they are."""
+    """Returns the most wished-for books, each with its number of customers."""
     numbers: dict[str, int] = {}
     for books in wishes.values():
         for book in books:

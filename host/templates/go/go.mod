@@ -1,4 +1,4 @@
-// With a dot, so that it is no name of Go itself, such as `time`.
+// The dot keeps the name from clashing with a standard package such as `time`.
 module service.local/{{name}}
 
 go 1.24

@@ -1,6 +1,7 @@
 //go:build wasip1
 
-// Where the host puts what it hands over, and when Go frees memory. There is no need to change it.
+// Allocates memory for values from the host and controls garbage collection. You do not need to
+// change this file.
 
 package main
 
@@ -10,23 +11,24 @@ import (
 	"unsafe"
 )
 
-// What the host has handed over, until it is taken.
+// Buffers allocated for the host, held until take claims them.
 var handed = map[uint32][]uint64{}
 
-// Bytes that it has handed over since Go freed memory because of them.
+// Bytes allocated for the host since the last forced collection.
 var reserved uint32
 
-// Whether Go runs. The host asks for some memory before that.
+// Whether the Go runtime has started. The host allocates some memory before that.
 var isReady bool
 
-// Go asks for the time when it gets memory, and more so when it frees some. Nobody may ask for anything while the host hands something over, so none is freed
-// then, and the time stands still.
+// Go reads the clock when it allocates, and more often when it collects garbage. A component must
+// not call imports while the host is passing values in, so the collector is off and the clock is
+// paused during that time.
 func init() {
 	isReady = true
 	debug.SetGCPercent(-1)
 }
 
-// freeing has Go free memory until the function that it returns is called.
+// freeing enables garbage collection until the returned function is called.
 func freeing() func() {
 	debug.SetGCPercent(100)
 	if reserved > 4<<20 {
@@ -57,7 +59,7 @@ func reserve(_ unsafe.Pointer, _, _, bytes uint32) unsafe.Pointer {
 	return at
 }
 
-// take returns what the host has handed over.
+// take claims a buffer that the host has filled.
 func take(at, bytes uint32) []byte {
 	room := handed[at]
 	delete(handed, at)

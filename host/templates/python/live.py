@@ -1,12 +1,14 @@
-"""Puts an edited `service.py` into a component that is already built: that takes a moment, and a whole build ten times as long.
+"""Patches an edited `service.py` into a built component, ten times faster than a full build.
 
-In the component, `service()` is `service.py` as it is now. On the command line, `python live.py hello.wasm` does the work, or
-fails if more changed than that: then the component has to be built.
+Inside the component, `service()` returns the current `service.py`. On the command line,
+`python live.py hello.wasm` applies the patch. It fails if anything else has changed, and the
+component then needs a full build.
 """
 
 import sys
 
-# The component keeps room for a source between these marks, and the names of its modules before the first.
+# The component reserves space for the source between these markers, and lists its module names
+# before the first.
 START, END = b"\n# edited service.py:\n", b"\n# end of service.py\n"
 ROOM_BYTES = 1 << 18
 
@@ -19,7 +21,7 @@ if __name__ != "__main__":
 
 
 def service():
-    """The module `service`, with what was edited since the component was built."""
+    """Returns the module `service`, including edits made since the component was built."""
     global is_read
     if not is_read:
         is_read = True
@@ -30,7 +32,7 @@ def service():
 
 
 def put_into(component: str) -> bool:
-    """Whether the component has `service.py` now."""
+    """Patches the component. Returns whether it now contains the current `service.py`."""
     import ast
     import runpy
     from importlib.util import find_spec
@@ -48,7 +50,7 @@ def put_into(component: str) -> bool:
     source = edited.read_bytes().strip()
     if start < 0 or len(source) > ROOM_BYTES:
         return False
-    # The component has no modules but those that it was built with.
+    # The component contains only the modules that it was built with.
     modules = content[content.rfind(b"\0", 0, start) : start].partition(b"\n")[2].decode().split("\n")
     for node in ast.walk(ast.parse(source)):
         names = [it.name for it in node.names] if isinstance(node, ast.Import) else []
@@ -71,6 +73,6 @@ def put_into(component: str) -> bool:
 if __name__ == "__main__":
     try:
         is_put = put_into(sys.argv[1])
-    except Exception:  # The build says what is wrong.
+    except Exception:  # The full build reports the error.
         is_put = False
     sys.exit(0 if is_put else 1)

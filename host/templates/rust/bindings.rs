@@ -1,3 +1,4 @@
-//! What `wit/world.wit` imports: `bindings::NAMESPACE::PACKAGE::INTERFACE::FUNCTION` calls it.
+//! The imports of `wit/world.wit`. Call them as
+//! `bindings::NAMESPACE::PACKAGE::INTERFACE::FUNCTION`.
 
 wit_bindgen::generate!({ path: "wit", generate_all });

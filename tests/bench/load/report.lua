@@ -1,4 +1,4 @@
--- For wrk: posts the body that the variable BODY names, if it is set, and prints its numbers as one line of JSON.
+-- A wrk script. Posts the file that BODY names, if set, and prints the results as one line of JSON.
 local path = os.getenv("BODY")
 if path then
   local file = assert(io.open(path))

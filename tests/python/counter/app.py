@@ -1,6 +1,6 @@
-"""A counter in the host's storage: the smallest service in Python that may be replicated.
+"""A counter in the host's storage: a minimal Python service that can be replicated.
 
-Nothing is kept in this module: the next call may get a fresh instance, or run on another host.
+The module holds no state, because the next call may get a fresh instance or run on another host.
 """
 
 from wit_world import exports
@@ -8,7 +8,8 @@ from wit_world.imports import storage
 
 COUNT = b"count"
 
-# A 64-bit number, the lowest byte first. A count beyond it raises OverflowError, which ends the call without effect.
+# A 64-bit little-endian integer. A larger count raises OverflowError, which aborts the call without
+# effect.
 COUNT_BYTES = 8
 
 

@@ -1,4 +1,4 @@
-// What other services call.
+// The functions that other services call.
 package export_bookshop_shop_shipping_rates
 
 import (
@@ -7,7 +7,7 @@ import (
 	"shipping-rates/rates"
 )
 
-// Quote says what it costs to send these books.
+// Quote returns the cost of shipping these books.
 func Quote(items []bookshop_shop_types.Item, method bookshop_shop_types.ShippingMethod) bookshop_shop_shipping_rates.Postage {
 	var books uint64
 	for _, item := range items {

@@ -1,9 +1,9 @@
-// Package rates is the tariff of the courier, who is simulated.
+// Package rates implements the tariff of the simulated courier.
 package rates
 
 import "math"
 
-// Method is how fast a parcel travels.
+// Method is a shipping method.
 type Method int
 
 const (
@@ -13,19 +13,19 @@ const (
 )
 
 const (
-	// A book with its wrapping.
+	// The weight of a book, including packaging.
 	bookGrams = 450
-	// What one parcel may weigh.
+	// The maximum weight of a parcel.
 	parcelGramsMax = 10_000
 	booksMax       = parcelGramsMax / bookGrams
-	// Each begun kilogram beyond the first.
+	// The surcharge for each started kilogram after the first.
 	centsPerKilogram = 60
 )
 
-// What a parcel costs up to one kilogram.
+// The price of a parcel of up to one kilogram.
 var baseCents = map[Method]uint64{Standard: 395, Express: 795, NextDay: 1295}
 
-// Postage says how many parcels so many books need, and what they cost together, in cents.
+// Postage returns the number of parcels that the books need, and their total cost in cents.
 func Postage(books uint64, method Method) (parcels, cents uint32) {
 	full, rest := books/booksMax, books%booksMax
 	sum := full * parcelCents(booksMax, method)

@@ -8,7 +8,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}
-  # Replicated services begin once all of their hosts answer.
+  # Replicated services start only when all their hosts respond, so start the pods together.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -18,7 +18,7 @@ spec:
       labels:
         {{- include "labels" . | nindent 8 }}
     spec:
-      # Longer than preStop and cluster.drain-timeout together, within which calls under way finish.
+      # Longer than preStop plus cluster.drain-timeout, so that calls in flight can finish.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -47,14 +47,14 @@ spec:
         - name: host
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy | default "IfNotPresent" }}
-          # The volume keeps a copy of the application, with which the pod starts while the registry is down.
+          # The volume caches the application, so the pod can start while the registry is down.
           args: [run, {{ print "oci://" (trimPrefix "oci://" .Values.application) | quote }}, --data, /data, --host, $(HOST)]
           env:
             - name: HOST
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Whom its commands ask, here and by kubectl exec.
+            # The host that CLI commands connect to, in probes and in kubectl exec.
             - name: BOOKSHOP_ADMIN
               value: $(HOST)@/data/cluster.toml
             - name: BOOKSHOP_METRICS_ADDRESS
@@ -84,7 +84,7 @@ spec:
               containerPort: {{ .Values.ports.api }}
             - name: metrics
               containerPort: {{ include "metricsPort" . }}
-          # Until every node knows that the pod ends, customers are still sent to it.
+          # Traffic still reaches the pod until every node knows that it is terminating.
           lifecycle:
             preStop:
               sleep:
@@ -96,13 +96,13 @@ spec:
               port: metrics
             periodSeconds: 2
             failureThreshold: 300
-          # A host that the others do not know yet has to wait for them.
+          # A new host is not ready until the other hosts know about it.
           readinessProbe:
             exec:
               command: [/bookshop-host, status, --ready]
             periodSeconds: 3
             timeoutSeconds: 5
-          # A request, because the kernel accepts connections for a frozen process too.
+          # An HTTP probe, because the kernel accepts TCP connections even for a frozen process.
           livenessProbe:
             httpGet:
               path: /livez

@@ -1,4 +1,4 @@
-# A replicated service works while more than half of its hosts are there: maintenance takes one at a time.
+# A replicated service needs a majority of its hosts, so maintenance evicts one pod at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -11,7 +11,8 @@ spec:
     matchLabels:
       {{- include "labels" . | nindent 6 }}
 ---
-# Customers reach http; only hosts of this application reach peer and api. The probes of the node are always allowed.
+# The http port is open to all clients. Only this application's hosts can reach peer and api. The
+# node's probes are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# By these names the hosts find one another, also before they are ready.
+# Headless service through which the hosts find each other, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,7 +18,7 @@ spec:
     - name: metrics
       port: {{ include "metricsPort" . }}
 ---
-# For customers: an Ingress or a Gateway comes before it.
+# The service for clients. Put an Ingress or a Gateway in front of it.
 apiVersion: v1
 kind: Service
 metadata:

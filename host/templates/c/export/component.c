@@ -1,5 +1,8 @@
-/* The functions of wit/world.wit: other services call them. A text is its address and its length, here and there; `bookshop-host wit bindings c`
-   writes such code for interfaces with types of their own. */
+/*
+ * Exports the functions of wit/world.wit to other services. Strings are passed in both directions
+ * as a pointer and a length. For interfaces that define types, generate this code with
+ * `bookshop-host wit bindings c`.
+ */
 
 #include "service.h"
 #include <stdlib.h>
@@ -10,7 +13,7 @@ struct text {
   size_t bytes;
 };
 
-/* The host asks for memory here when it hands something over. */
+/* The host calls this to allocate memory for the values that it passes in. */
 __attribute__((export_name("cabi_realloc"))) void *cabi_realloc(void *old, size_t old_bytes, size_t align,
                                                                 size_t bytes) {
   (void)old_bytes, (void)align;
@@ -28,7 +31,7 @@ __attribute__((export_name("{{id}}#greet"))) struct text *component_greet(char *
   return &answer;
 }
 
-/* The host has read the answer. */
+/* Called after the host has read the result. */
 __attribute__((export_name("cabi_post_{{id}}#greet"))) void component_greeted(struct text *answer) {
   free(answer->at);
 }

@@ -1,4 +1,4 @@
-/* What this service does. Change it; test/test_service.c tests it without WebAssembly. */
+/* The service's logic. Edit it here; test/test_service.c tests it without WebAssembly. */
 
 #include "service.h"
 

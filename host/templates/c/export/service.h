@@ -1,4 +1,4 @@
 #include <stdio.h>
 
-/* Writes a greeting for somebody. */
+/* Writes a greeting for the given name. */
 void greet(const char *name, FILE *text);

@@ -1,13 +1,14 @@
 //go:build wasip1
 
-// The functions of wit/world.wit: other services call them. A text is its address and its length, here and there;
-// `bookshop-host wit bindings go` writes such code for interfaces with types of their own.
+// Exports the functions of wit/world.wit to other services. Strings are passed in both directions
+// as a pointer and a length. For interfaces that define types, generate this code with
+// `bookshop-host wit bindings go`.
 
 package main
 
 import "unsafe"
 
-// The answer that the host reads after a call.
+// The result, which the host reads after a call.
 var answer struct {
 	text string
 	at   [2]uint32

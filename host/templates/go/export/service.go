@@ -1,6 +1,6 @@
 package main
 
-// greet is what this service does. `go test` tests it without WebAssembly.
+// greet is the service's logic. `go test` tests it without WebAssembly.
 func greet(name string) string {
 	return "Hello, " + name + "!"
 }

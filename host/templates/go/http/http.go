@@ -1,7 +1,7 @@
 //go:build wasip1
 
-// Hands each HTTP request to answer, and its answer back. This is wasi:http in the form that the component model
-// gives it in memory: there is no need to change it.
+// Passes each HTTP request to answer and sends the response. This file implements the canonical ABI
+// of wasi:http. You do not need to change it.
 
 package main
 
@@ -11,12 +11,12 @@ import (
 	"unsafe"
 )
 
-// As much as a stream takes at once.
+// The maximum size of one write to a stream.
 const pieceBytes = 4096
 
 var methods = []string{"GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH"}
 
-// A result, an option or a variant as the host writes it: which case it is, and what that holds.
+// The memory layout of a result, option or variant: the case and its payload.
 type returned struct {
 	_     structs.HostLayout
 	is    uint32
@@ -79,7 +79,7 @@ func streamWrite(stream int32, from unsafe.Pointer, bytes uint32, to *returned)
 //go:wasmimport wasi:io/streams@0.2.12 [resource-drop]output-stream
 func outputDrop(stream int32)
 
-// The bytes that the host has handed over.
+// The bytes that the host returned.
 func (it *returned) bytes() []byte {
 	return take(it.first, it.count)
 }

@@ -5,11 +5,11 @@ import (
 	"path"
 )
 
-// answer is what this service does: it returns the status and the text with which a request is answered.
+// answer handles a request and returns the status and the response body.
 // `go test` tests it without WebAssembly.
 func answer(method, url string, body []byte) (int, string) {
 	if method != "GET" {
-		return 405, fmt.Sprintf("%s is not answered here\n", method)
+		return 405, fmt.Sprintf("%s is not allowed\n", method)
 	}
 	name := path.Base(url)
 	if name == "/" {

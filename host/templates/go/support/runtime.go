@@ -78,7 +78,7 @@ func receive(old unsafe.Pointer, oldSize, _, size uintptr) unsafe.Pointer {
 		at := sbrk(size + 16)
 		return unsafe.Add(at, -uintptr(at)&15)
 	}
-	// Growing the heap reads the clock too. A paused adapter answers without calling the host.
+	// Growing the heap reads the clock too. A paused adapter returns without calling the host.
 	pauseClock(true)
 	room := words(size)
 	received = append(received, room)

@@ -1,4 +1,4 @@
-"""The functions of `wit/world.wit`: other services call them."""
+"""Exports the functions of `wit/world.wit` to other services."""
 
 from wit_world import exports
 

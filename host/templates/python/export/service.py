@@ -1,4 +1,4 @@
-"""What this service does. Change it; `python3 -m unittest` tests it without WebAssembly."""
+"""The service's logic. Edit it here; `python3 -m unittest` tests it without WebAssembly."""
 
 
 def greet(name: str) -> str:

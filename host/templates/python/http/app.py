@@ -1,4 +1,4 @@
-"""Hands each HTTP request to `answer` of `service.py`, and its answer back."""
+"""Passes each HTTP request to `answer` in `service.py` and sends the response."""
 
 from componentize_py_types import Err, Ok
 from live import service
@@ -12,7 +12,7 @@ from wit_world.imports.types import (
     ResponseOutparam,
 )
 
-# As much as a stream takes at once.
+# The maximum size of one write to a stream.
 PIECE_BYTES = 4096
 
 
@@ -41,5 +41,5 @@ def read(request: IncomingRequest) -> bytes:
         while True:
             try:
                 pieces.append(stream.blocking_read(PIECE_BYTES))
-            except Err:  # The end.
+            except Err:  # End of stream.
                 return b"".join(pieces)

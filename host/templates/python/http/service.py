@@ -1,9 +1,9 @@
-"""What this service answers. Change `answer`; `python3 -m unittest` tests it without WebAssembly."""
+"""The request handler. Edit `answer`; `python3 -m unittest` tests it without WebAssembly."""
 
 
 def answer(method: str, path: str, body: bytes) -> tuple[int, str]:
-    """The status and the text with which a request is answered."""
+    """Returns the status and the body of the response."""
     if method != "GET":
-        return 405, f"{method} is not answered here\n"
+        return 405, f"{method} is not allowed\n"
     name = path.split("/")[-1] or "world"
     return 200, f"Hello, {name}!\n"

@@ -1,4 +1,4 @@
-// What this service does. Change it; `npm test` tests it without WebAssembly.
+// The service's logic. Edit it here; `npm test` tests it without WebAssembly.
 
 export function greet(name: string): string {
   return `Hello, ${name}!`;

@@ -1,11 +1,12 @@
-// Who calls whom: a drawing for wide pages, the same tree as a list for narrow ones. It knows no service by name.
+// The call graph: a diagram on wide screens, a tree-shaped list on narrow ones. No service name is
+// hard-coded.
 
 import { html, svg } from "./elements.js";
 import { percent, rate, span } from "./format.js";
 import { mark, standing } from "./parts.js";
 
-/** Where calls come from that no service makes. */
-const WAYS_IN = { http: "HTTP", api: "Programs" };
+/** The sources of calls that do not come from a service. */
+const WAYS_IN = { http: "HTTP", api: "API" };
 const NODE = { width: 184, height: 48 };
 const SOURCE_WIDTH = 92;
 const GAP = 84;
@@ -13,13 +14,14 @@ const ROW = 68;
 const TOP = 18;
 
 /**
- * Places services: a column for each call deeper, a row for each end of the tree. A service belongs to its deepest caller.
+ * Lays out the services: one column per call depth, one row per leaf. A service is placed under its
+ * deepest caller.
  * @param {import("./types.js").Call[]} calls
  */
 export function layout(calls) {
   const names = [...new Set(calls.flatMap(({ from, to }) => [from, to]))];
   const callers = (name) => calls.filter(({ to }) => to === name).map(({ from }) => from);
-  // The first column is for ways in: a service that nobody calls stands beside those that are called from there.
+  // The first column is reserved for entry points. A service without callers goes in the second.
   const depth = (name, seen = []) => (seen.includes(name) ? 0 : Math.max(name in WAYS_IN ? -1 : 0, ...callers(name).map((from) => depth(from, [...seen, name]))) + 1);
   const column = Object.fromEntries(names.map((name) => [name, depth(name)]));
   const owner = (name) => callers(name).reduce((best, from) => (best === undefined || column[from] > column[best] ? from : best), undefined);
@@ -37,7 +39,7 @@ export function layout(calls) {
   return { order, column, row, rows: free, owner };
 }
 
-/** The drawing. */
+/** Renders the call graph as a diagram. */
 export function graph({ calls, services, hosts }) {
   const { order, column, row, rows } = layout(calls);
   const x = (name) => (column[name] === 0 ? 0 : SOURCE_WIDTH + GAP + (column[name] - 1) * (NODE.width + GAP));
@@ -56,20 +58,20 @@ export function graph({ calls, services, hosts }) {
   const nodes = order.map((name) => node(name, services.find((service) => service.name === name), hosts, x(name), y(name) - NODE.height / 2));
   const width = Math.max(...order.map(right)) + 2;
   const height = TOP + (rows - 1) * ROW + NODE.height + 6;
-  return svg("svg", { class: "graph", viewBox: `-1 0 ${width} ${height}`, role: "img", "aria-label": "Calls between services; the tables have the same figures" }, ...edges, ...nodes);
+  return svg("svg", { class: "graph", viewBox: `-1 0 ${width} ${height}`, role: "img", "aria-label": "Calls between services; the tables have the same metrics" }, ...edges, ...nodes);
 }
 
-/** Bends at once, so that the figure stands over a straight end. */
+/** An edge that bends early, so that its label sits above a straight segment. */
 const near = (from, to) => `M${from.x} ${from.y}C${from.x + 22} ${from.y} ${from.x + 12} ${to.y} ${from.x + 40} ${to.y}H${to.x}`;
 
-/** Past the services between: along the gap below the target's row, and up into it. */
+/** An edge that bypasses intermediate services: it follows the gap below the target's row, then turns up. */
 function around(from, to, below) {
   const lane = to.y + below;
   const end = to.y + 14;
   return `M${from.x} ${from.y}C${from.x + 30} ${from.y} ${from.x + 16} ${lane} ${from.x + 48} ${lane}H${to.x - 44}C${to.x - 18} ${lane} ${to.x - 26} ${end} ${to.x} ${end}`;
 }
 
-/** So few calls that their figure would be 0.0. */
+/** Whether the rate would be displayed as 0.0. */
 const isQuiet = (calls_per_s) => calls_per_s < 0.05;
 
 function edge({ from, to, calls_per_s, errors_percent }, path, figure) {
@@ -100,7 +102,7 @@ function node(name, service, hosts, x, y) {
   );
 }
 
-/** The same as a list, each call below its caller. */
+/** Renders the call graph as a list, with each call below its caller. */
 export function list({ calls, services }) {
   const { order, column, owner } = layout(calls);
   const rows = order.map((name) => {
@@ -110,5 +112,5 @@ export function list({ calls, services }) {
     const figures = call ? [html("span", {}, isQuiet(call.calls_per_s) ? "–" : rate(call.calls_per_s)), html("span", { class: isBad ? "bad" : "" }, isBad ? percent(service.errors_percent) : call.p99_us > 0 ? span(call.p99_us) : "–")] : [];
     return html("li", { "data-key": name, class: `depth-${Math.min(column[name], 6)}` }, html("span", { class: "name" }, isBad && mark("bad"), service ? name : (WAYS_IN[name] ?? name)), ...figures);
   });
-  return html("ul", { class: "call-list", "aria-label": "Calls: each below its caller, with calls a second and the 99th percentile" }, ...rows);
+  return html("ul", { class: "call-list", "aria-label": "Calls: each below its caller, with calls per second and the 99th percentile" }, ...rows);
 }

@@ -1,20 +1,20 @@
-// What changed, what is changing now, and the way back.
+// The Changes view: revision history, running canaries and rollback.
 
 import { bar } from "./chart.js";
 import { html } from "./elements.js";
 import { clock, count, lasting, percent, short, span } from "./format.js";
 import { badge, button, card, empty } from "./parts.js";
 
-/** Older than this, a day says more than a time. */
+/** Revisions older than this show a date instead of a time. */
 const DAY_MS = 86_400_000;
-/** A version on trial is worse if so much more of its calls fail. */
+/** A canary counts as worse if its failure rate is higher by more than this many percentage points. */
 const WORSE_PERCENT = 1;
 
 /** @param {import("./types.js").State} state */
 export function show({ changes, hosts, now }) {
   const title = html("h1", { class: "unseen" }, "Changes");
   if (!changes?.is_kept) {
-    return [title, card("Changes", {}, empty("This cluster keeps no history", "With this line it keeps its own file, and changes while it serves:", html("code", {}, "[cluster]\ncontrol = true")))];
+    return [title, card("Changes", {}, empty("This cluster keeps no history", "With this setting, the cluster stores its cluster file and applies changes without downtime:", html("code", {}, "[cluster]\ncontrol = true")))];
   }
   if (changes.problem) {
     return [title, card("Changes", {}, empty("The history cannot be read now", changes.problem))];
@@ -25,7 +25,7 @@ export function show({ changes, hosts, now }) {
 
 const active = ({ revisions: all }) => all.find(({ state }) => state === "active")?.revision;
 
-/** The hosts that run the active revision: they take it one after another. */
+/** The hosts that run the active revision. Hosts switch one at a time. */
 const runs = (changes) => changes.standings.filter(({ revision, outcome }) => revision === active(changes) && outcome === "running").map(({ host }) => host);
 
 function rest(changes, hosts) {
@@ -33,7 +33,7 @@ function rest(changes, hosts) {
   const failed = changes.standings.filter(({ revision, outcome }) => revision === active(changes) && outcome === "failed");
   const says = there.length === hosts.length ? `All hosts run revision ${active(changes)}` : `Revision ${active(changes)} is on ${there.length} of ${hosts.length} hosts`;
   const reasons = failed.map(({ host, reason }) => html("p", { class: "bad" }, badge("bad", `${host}: ${reason}`)));
-  return card("No trial in progress", {}, empty(says, "Give another version of a service a quarter of its calls:", html("code", {}, "bookshop-host swap SERVICE new.wasm --canary 25%,100%"), ...reasons));
+  return card("No canary in progress", {}, empty(says, "To send a quarter of a service's calls to a new version:", html("code", {}, "bookshop-host swap SERVICE new.wasm --canary 25%,100%"), ...reasons));
 }
 
 const failedPercent = ({ calls, failed }) => (100 * failed) / Math.max(1, calls);
@@ -41,10 +41,10 @@ const failedPercent = ({ calls, failed }) => (100 * failed) / Math.max(1, calls)
 function trialCard({ service, since_ms, percent: share, then, step_ends_ms, now: old, next }, now) {
   const isWorse = failedPercent(next) > failedPercent(old) + WORSE_PERCENT;
   const does = [
-    button("Give it all calls", "take", { service }, { ask: `Give version ${next.ordinal} all calls?`, tell: `Calls under way finish on version ${old.ordinal}.`, line: `bookshop-host swap ${service} FILE.wasm` }),
-    button("Roll back", "end", { service }, { kind: isWorse ? "primary" : "", ask: `Roll back to version ${old.ordinal}?`, tell: `Version ${next.ordinal} gets no more calls. Those under way finish on it.`, line: `bookshop-host rollback ${service}` }),
+    button("Promote", "take", { service }, { ask: `Send all calls to version ${next.ordinal}?`, tell: `Calls in flight finish on version ${old.ordinal}.`, line: `bookshop-host swap ${service} FILE.wasm` }),
+    button("Roll back", "end", { service }, { kind: isWorse ? "primary" : "", ask: `Roll back to version ${old.ordinal}?`, tell: `Version ${next.ordinal} gets no more calls. Calls in flight finish on it.`, line: `bookshop-host rollback ${service}` }),
   ];
-  const verdict = next.calls === 0 ? badge("quiet", `Version ${next.ordinal} had no call yet`) : isWorse ? badge("bad", `Version ${next.ordinal} fails more often`) : badge("good", `Version ${next.ordinal} is no worse so far`);
+  const verdict = next.calls === 0 ? badge("quiet", `Version ${next.ordinal} has had no calls yet`) : isWorse ? badge("bad", `Version ${next.ordinal} fails more often`) : badge("good", `Version ${next.ordinal} is no worse so far`);
   const steps = [share, ...then].map((step) => html("li", { class: step === share ? "now" : "" }, `${step} %`));
   const left = step_ends_ms ? (step_ends_ms > now ? `, next step in ${lasting(step_ends_ms - now)}` : ", next step is due") : "";
   return card(
@@ -53,7 +53,7 @@ function trialCard({ service, since_ms, percent: share, then, step_ends_ms, now:
     html("div", { class: "shares", "aria-hidden": "true" }, html("span", {}, `Version ${old.ordinal}: ${100 - share} %`), html("span", { class: "next" }, `Version ${next.ordinal}: ${share} %`)),
     bar(`Version ${next.ordinal} gets ${share} % of the calls`, [{ percent: 100 - share, kind: "old" }, { percent: share, kind: "next" }], "shares-bar"),
     html("div", { class: "compare" }, sides(old, next)),
-    html("footer", {}, verdict, html("ol", { class: "stepper", "aria-label": "Shares, one after another" }, ...steps), html("span", { class: "quiet" }, `for ${lasting(now - since_ms)}${left}`)),
+    html("footer", {}, verdict, html("ol", { class: "stepper", "aria-label": "Rollout steps" }, ...steps), html("span", { class: "quiet" }, `for ${lasting(now - since_ms)}${left}`)),
   );
 }
 
@@ -69,7 +69,7 @@ function sides(old, next) {
 function revisions(changes, now) {
   const items = changes.revisions.map(({ revision, at_ms, by, summary, state, has_config }) => {
     const isActive = state === "active";
-    const back = has_config && button("Roll back to this", "restore", { revision }, { kind: "quiet", label: `Roll back to revision ${revision}`, ask: `Roll back to revision ${revision}?`, tell: "The hosts switch to that file one after another, and refuse no connection meanwhile.", line: `bookshop-host apply --revision ${revision}` });
+    const back = has_config && button("Roll back to this", "restore", { revision }, { kind: "quiet", label: `Roll back to revision ${revision}`, ask: `Roll back to revision ${revision}?`, tell: "The hosts switch to that cluster file one at a time, without refusing connections.", line: `bookshop-host apply --revision ${revision}` });
     const when = now - at_ms > DAY_MS ? new Date(at_ms).toLocaleDateString() : clock(at_ms);
     return html(
       "li",
@@ -80,5 +80,5 @@ function revisions(changes, now) {
       isActive ? html("span") : html("span", {}, back),
     );
   });
-  return card("Revisions", { hint: "The cluster keeps its own file. Each change makes a revision; going back makes one too." }, html("ol", { class: "revisions" }, ...items));
+  return card("Revisions", { hint: "The cluster stores its cluster file. Every change, including a rollback, creates a revision." }, html("ol", { class: "revisions" }, ...items));
 }

@@ -1,4 +1,5 @@
-// The first view: hosts, what happened, who calls whom, and each service in figures. Rows never change places.
+// The Cluster view: hosts, recent events, the call graph and service metrics. Rows keep their
+// order.
 
 import { lines } from "./chart.js";
 import { graph, list } from "./calls.js";
@@ -16,8 +17,8 @@ export function show(state) {
     html("div", { class: "hosts" }, ...state.hosts.map((host) => hostCard(host, state)), happenings(state)),
     card(
       "Calls",
-      { aside: html("span", { class: "legend" }, "box: p99 and hosts · line: calls a second") },
-      isIdle ? empty("No calls now", "Who calls whom is drawn here as soon as somebody does. To call a function yourself:", html("code", {}, "bookshop-host call SERVICE.FUNCTION ARGUMENTS")) : [html("div", { class: "only-wide" }, graph(state)), html("div", { class: "only-narrow" }, list(state))],
+      { aside: html("span", { class: "legend" }, "box: p99 and hosts · line: calls per second") },
+      isIdle ? empty("No recent calls", "The call graph appears here after the first call. To call a function yourself:", html("code", {}, "bookshop-host call SERVICE.FUNCTION ARGUMENTS")) : [html("div", { class: "only-wide" }, graph(state)), html("div", { class: "only-narrow" }, list(state))],
     ),
     card("Services", {}, table("Services", COLUMNS, state.services.map((service) => serviceRow(service, state)))),
   ];
@@ -28,7 +29,7 @@ function hostCard(host, { groups, now }) {
   const leads = groups.filter(({ leader }) => leader === host.name).map(({ service }) => service);
   const isUp = host.state === "running";
   const figure = (name, value) => html("div", {}, html("dt", {}, name), html("dd", {}, isUp ? value : "–"));
-  const note = isUp ? (leads.length > 0 ? `Leads ${leads.join(", ")}` : "Leads nothing") : { down: host.reason, stopped: "Stopped by an operator", stopping: "Finishes its calls", starting: "Reads its log and links its services" }[host.state];
+  const note = isUp ? (leads.length > 0 ? `Leads ${leads.join(", ")}` : "Leads no groups") : { down: host.reason, stopped: "Stopped by an operator", stopping: "Draining calls", starting: "Reading the log and linking services" }[host.state];
   return html(
     "section",
     { class: `card host ${kind}`, "data-key": host.name, "aria-label": host.name },
@@ -42,8 +43,8 @@ function happenings({ happenings }) {
   const items = happenings.slice(0, 4).map(({ at_ms, kind, text, href }) =>
     html("li", { "data-key": `${at_ms} ${text}` }, html("time", {}, clock(at_ms)), html("a", { href, title: text }, mark(kind), text)),
   );
-  const content = items.length > 0 ? html("ol", {}, ...items) : html("p", { class: "hint" }, "Elections, changes and failures will be here.");
-  return html("section", { class: "card happenings", "data-key": " happenings", "aria-label": "What happened" }, html("header", {}, html("h2", {}, "What happened")), content);
+  const content = items.length > 0 ? html("ol", {}, ...items) : html("p", { class: "hint" }, "Elections, changes and failures appear here.");
+  return html("section", { class: "card happenings", "data-key": " happenings", "aria-label": "Recent events" }, html("header", {}, html("h2", {}, "Recent events")), content);
 }
 
 function serviceRow(service, { hosts }) {

@@ -1,4 +1,4 @@
-// What people can have the cluster do, as requests of the admin interface. Each has its counterpart in the command line.
+// Maps console actions to admin API requests. Each action has a CLI equivalent.
 
 const lasting = ({ lasts_s }) => (lasts_s ? { for_ms: Number(lasts_s) * 1000 } : {});
 const link = ({ from, to }) => [{ from, to }];
@@ -6,7 +6,7 @@ const link = ({ from, to }) => [{ from, to }];
 /** Both directions between a host and all others. */
 const around = (host, { hosts }) => hosts.filter(({ name }) => name !== host).flatMap(({ name }) => [{ from: host, to: name }, { from: name, to: host }]);
 
-/** By name: the path, and what is sent there. */
+/** The request path and body of each command, by name. */
 export const COMMANDS = {
   kill: ({ host }) => [`v1/chaos/hosts/${host}/kill`, {}],
   stop: ({ host }) => [`v1/hosts/${host}/stop`, {}],

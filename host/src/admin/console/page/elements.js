@@ -1,13 +1,14 @@
-// Makes elements, and turns a tree on the page into another with as few changes as possible.
+// Creates DOM elements, and patches the page to match a new tree with minimal changes.
 //
-// Every view is a function from data to a new tree. `morph` keeps what is equal, so focus, scroll positions and what a reader typed
-// survive each update. Texts become text nodes, never HTML. No element has a listener of its own: `main.js` listens for all.
+// Every view is a function from data to a new tree. `morph` keeps unchanged nodes, so focus, scroll
+// positions and typed input survive each update. Strings become text nodes, never HTML. Elements
+// have no listeners: `main.js` handles all events by delegation.
 
 const SVG = "http://www.w3.org/2000/svg";
-/** Attributes that a reader changes through a property of the same name. */
+/** Attributes that user input changes through a property of the same name. */
 const TYPED = new Set(["value", "checked", "selected"]);
 
-/** @typedef {Node|string|false|null|undefined|any[]} Child What stands in an element; what is missing is left out. */
+/** @typedef {Node|string|false|null|undefined|any[]} Child Element content. Missing values are skipped. */
 
 /** @template {Element} T @param {T} element @param {Record<string, any>} attributes @param {Child[]} children @returns {T} */
 function fill(element, attributes, children) {
@@ -18,23 +19,23 @@ function fill(element, attributes, children) {
       element.setAttribute(name, value);
     }
   }
-  // `false` and what is missing leave nothing.
+  // Skip `false`, `null` and `undefined`.
   element.append(...children.flat(2).filter((child) => child !== undefined && child !== null && child !== false));
   return element;
 }
 
-/** An HTML element. Children are elements and texts; those that are missing are left out. */
+/** Creates an HTML element. Children are elements or strings. Missing children are skipped. */
 export const html = (name, attributes = {}, ...children) => fill(document.createElement(name), attributes, children);
 
-/** The same for a part of a drawing. */
+/** Creates an SVG element, like `html`. */
 export const svg = (name, attributes = {}, ...children) => fill(document.createElementNS(SVG, name), attributes, children);
 
-/** The element with this identity. @returns {any} */
+/** The element with this ID. @returns {any} */
 export const byId = (id) => document.getElementById(id);
 
 const keyOf = (node) => node.dataset?.key;
 
-/** Makes `old` equal to `next`. Children with a `data-key` keep their element wherever they go. */
+/** Patches `old` to match `next`. Children with a `data-key` keep their element when they move. */
 export function morph(old, next) {
   if (old.nodeName !== next.nodeName || keyOf(old) !== keyOf(next)) {
     old.replaceWith(next);
@@ -50,7 +51,7 @@ export function morph(old, next) {
 
 function morphAttributes(old, next) {
   for (const { name } of [...old.attributes]) {
-    // Whether a disclosure is open is up to the reader.
+    // The user controls whether a disclosure is open.
     if (!next.hasAttribute(name) && name !== "open") {
       old.removeAttribute(name);
       if (name === "checked" || name === "selected") {
@@ -68,7 +69,7 @@ function morphAttributes(old, next) {
   }
 }
 
-/** Gives an element these children. */
+/** Patches the children of `parent` to match `children`. */
 export function morphChildren(parent, children) {
   const stay = new Set(children.map(keyOf));
   for (const child of [...parent.children]) {

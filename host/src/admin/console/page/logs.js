@@ -1,4 +1,4 @@
-// The lines of all hosts, newest last, with filters that are in the address.
+// The Logs view: log lines of all hosts, newest last. The filters are stored in the URL.
 
 import { turn } from "./address.js";
 import { html } from "./elements.js";
@@ -22,7 +22,7 @@ export function show({ log, services, hosts }, address) {
   const clear = html("a", { href: "#/logs", hidden: !isFiltered }, "Clear");
   const filters = html(
     "form",
-    { class: "filters", role: "search", "aria-label": "Filter the lines" },
+    { class: "filters", role: "search", "aria-label": "Filter log lines" },
     html("label", { class: "search" }, html("span", {}, "Contains"), html("input", { type: "search", "data-filter": "text", id: "search", value: text, placeholder: "Text", autocomplete: "off" })),
     choice("Service", "service", service, ["host", ...services.map(({ name }) => name)]),
     choice("Host", "host", host, hosts.map(({ name }) => name)),
@@ -30,8 +30,8 @@ export function show({ log, services, hosts }, address) {
     html("span", { class: "found" }, counted(found.length, "line"), " ", clear),
   );
   const lines = found.slice(-SHOWN_MAX).map((line) => lineRow(line, address));
-  const content = lines.length > 0 ? html("ol", {}, ...lines) : empty("No line fits", isFiltered ? "Take a filter away, or wait: new lines come by themselves. The page has the last thousand; `bookshop-host logs` has more." : "Hosts write here as soon as something happens.");
-  return [html("h1", { class: "unseen" }, "Logs"), filters, html("div", { class: "log card", "data-follow": true, role: "region", "aria-label": "Lines, newest last", tabindex: "0" }, content)];
+  const content = lines.length > 0 ? html("ol", {}, ...lines) : empty("No matching lines", isFiltered ? "Remove a filter, or wait for new lines. The page holds about the last 1,000 lines; `bookshop-host logs` shows more." : "Log lines appear here as the hosts write them.");
+  return [html("h1", { class: "unseen" }, "Logs"), filters, html("div", { class: "log card", "data-follow": true, role: "region", "aria-label": "Log lines, newest last", tabindex: "0" }, content)];
 }
 
 function choice(label, name, chosen, values, hasAll = true) {

@@ -1,4 +1,5 @@
-// The page begins here. It hears states, draws the view that the address names, and is the only place that listens to the reader.
+// Entry point. Receives state updates, renders the view that the URL selects, and handles all user
+// input.
 
 import * as address from "./address.js";
 import * as changes from "./changes.js";
@@ -16,7 +17,7 @@ import { problems } from "./status.js";
 import { open } from "./stream.js";
 
 const SHOWS = { cluster, replicas, orders, traces, changes, logs, faults };
-/** How long it stands on the page what became of a command. */
+/** How long the result of a successful command stays on screen. */
 const NOTICE_MS = 8000;
 
 /** @type {import("./types.js").State} */
@@ -46,7 +47,10 @@ function draw() {
   announce();
 }
 
-/** What was asked about may be disabled or gone by now: the next Tab goes on from the view, not from the top of the page. */
+/**
+ * Focuses the view if the button that opened a dialog is now disabled or gone, so that Tab does not
+ * restart at the top of the page.
+ */
 function keepFocus() {
   /** @type {any} */
   const held = document.activeElement;
@@ -55,18 +59,18 @@ function keepFocus() {
   }
 }
 
-/** Tells those who do not see the page what is wrong now, once. */
+/** Announces the worst current problem to screen readers, once. */
 function announce() {
   const worst = problems(latest).find(({ kind }) => kind === "bad");
-  // The text of a problem has figures that change every second; its key does not.
+  // Compare keys, because the text of a problem contains numbers that change every second.
   const key = worst && latest.connection === "live" ? worst.key : "";
   if (key !== announced) {
     announced = key;
-    byId("announcement").textContent = worst && key ? worst.text : "Nothing is critical any more";
+    byId("announcement").textContent = worst && key ? worst.text : "No critical problems remain";
   }
 }
 
-/** Has the cluster do something, and says what became of it. */
+/** Sends a command to the cluster and shows the result. */
 async function send(command, details) {
   const { isDone, text } = await source.send(command, details);
   const notice = byId("notice");
@@ -74,11 +78,15 @@ async function send(command, details) {
   notice.className = isDone ? "" : "bad";
   notice.hidden = false;
   clearTimeout(noticed);
-  // What was not done stays until something else is said.
+  // An error stays on screen until the next notice replaces it.
   noticed = isDone ? setTimeout(() => (notice.hidden = true), NOTICE_MS) : 0;
 }
 
-/** Listens for all parts of the page, those that are yet to come too. @param {string} name @param {(event: any) => void} hear */
+/**
+ * Adds a delegated listener, which also covers elements created later.
+ * @param {string} name
+ * @param {(event: any) => void} hear
+ */
 const on = (name, hear) => document.addEventListener(name, hear);
 
 const ACTIONS = {
@@ -133,7 +141,7 @@ on("input", ({ target }) => {
 });
 
 on("keydown", (event) => {
-  // The focus stays in a dialog that has closed until the next frame.
+  // A closed dialog keeps the focus until the next frame.
   const isTaken = event.target.closest("input, select, textarea, dialog") && !event.target.closest("dialog:not([open])");
   if (!areKeysOn || event.ctrlKey || event.metaKey || event.altKey || isTaken) {
     return;

@@ -1,4 +1,5 @@
-// The queue: how many entries stand where, how deep it was, and each entry with what can be done about it.
+// The Orders view: entry counts by state, queue depth over time, and the entries with their
+// actions.
 
 import { to, turn } from "./address.js";
 import { lines } from "./chart.js";
@@ -8,10 +9,10 @@ import { button, card, empty, mark, row, table } from "./parts.js";
 import * as way from "./way.js";
 
 const STATES = {
-  ready: { text: "Ready", tells: "wait for a worker", kind: "quiet" },
-  leased: { text: "At a worker", tells: "being carried out", kind: "good" },
-  delayed: { text: "To be tried again", tells: "an attempt failed", kind: "quiet" },
-  dead: { text: "Dead", tells: "need a decision", kind: "warn" },
+  ready: { text: "Ready", tells: "waiting for a worker", kind: "quiet" },
+  leased: { text: "Leased", tells: "being processed", kind: "good" },
+  delayed: { text: "Awaiting retry", tells: "an attempt failed", kind: "quiet" },
+  dead: { text: "Dead", tells: "awaiting a decision", kind: "warn" },
 };
 const COLUMNS = [["Order", "id"], ["Content", "wide books"], ["Attempts", "attempts"], ["State", "state"], ["Age", "number"], ["", "does"]];
 
@@ -22,7 +23,7 @@ export function show(state, address, read) {
   }
   const { queue, now } = state;
   if (!queue) {
-    return [html("h1", {}, "Orders"), empty("No service here is a queue", "A queue is a service whose interface has the functions depth, peek, in-flight, dead, redrive and discard.")];
+    return [html("h1", {}, "Orders"), empty("This cluster has no queue service", "A queue is a service whose interface has the functions depth, peek, in-flight, dead, redrive and discard.")];
   }
   const chosen = address.query.get("state") ?? "";
   const listed = queue.entries.filter((one) => !chosen || one.state === chosen);
@@ -43,32 +44,32 @@ export function show(state, address, read) {
   ];
 }
 
-const nothing = (chosen) => (chosen ? empty("None at the moment", "Orders come and go here by themselves.") : empty("The queue is empty", "Every order that came has been carried out."));
+const nothing = (chosen) => (chosen ? empty("None at the moment", "This list updates automatically.") : empty("The queue is empty", "All orders have been processed."));
 
 function orderRow(one, queue, now) {
   const { id, text, attempts, state, came_ms } = one;
-  const link = html("a", { href: to("orders", id), title: "The way it took" }, html("code", { title: id }, short(id)));
+  const link = html("a", { href: to("orders", id), title: "Show trace" }, html("code", { title: id }, short(id)));
   const cells = [link, html("span", { title: text }, text), count(attempts ?? 0), where(one, now), lasting(now - came_ms), state === "dead" ? decide(one, queue) : ""];
   return row(COLUMNS, id, cells, state);
 }
 
 function where({ state, worker, until_ms, reason }, now) {
   const texts = {
-    ready: () => ["waits for a worker"],
+    ready: () => ["waiting for a worker"],
     leased: () => [`${worker}, lease ends in ${lasting(until_ms - now)}`],
-    delayed: () => [`again in ${lasting(until_ms - now)}: ${reason}`],
+    delayed: () => [`retry in ${lasting(until_ms - now)}: ${reason}`],
     dead: () => [mark("warn"), reason],
   };
   return html("span", { title: reason }, ...(texts[state]?.() ?? [state]));
 }
 
-/** Back into the queue, or out of it. */
+/** The buttons that redrive or discard a dead letter. */
 function decide({ id }, { service }) {
   const line = (verb) => `bookshop-host call ${service}.${verb} '"${id}"'`;
   return html(
     "span",
     { class: "pair" },
     button("Redrive", "redrive", { entry: id }, { label: `Redrive order ${short(id)}` }),
-    button("Discard", "discard", { entry: id }, { kind: "quiet", ask: "Discard this order?", tell: "It leaves the queue for good. Nobody is told.", line: line("discard"), label: `Discard order ${short(id)}` }),
+    button("Discard", "discard", { entry: id }, { kind: "quiet", ask: "Discard this order?", tell: "The order is permanently removed from the queue. No notification is sent.", line: line("discard"), label: `Discard order ${short(id)}` }),
   );
 }

@@ -1,4 +1,4 @@
-// Replicated services: who leads, how far each replica is, who led when, and the last election in slow motion.
+// The Replicas view: leaders, replica progress, leader history and a timeline of the last election.
 
 import { bar } from "./chart.js";
 import { html, svg } from "./elements.js";
@@ -9,18 +9,18 @@ import { spacetime } from "./spacetime.js";
 /** A replica that is further behind than this is drawn as catching up. */
 const BEHIND_MIN = 60;
 
-/** Entries that a replica still has to get. @param {import("./types.js").Group} group @param {{applied: number}} replica */
+/** The number of entries not yet applied. @param {import("./types.js").Group} group @param {{applied: number}} replica */
 const behind = (group, replica) => Math.max(0, Math.max(...group.replicas.map(({ log }) => log)) - replica.applied);
 
 const SHOWN_MS = 180_000;
-/** An election is much shorter than a pixel, and has to be seen. */
+/** The minimum width of a gap. At true scale, an election would be much narrower than a pixel. */
 const GAP_MIN_PERCENT = 0.4;
 
 /** @param {object} state @param {import("./address.js").Address} address */
 export function show(state, { id }) {
   const { groups, elections } = state;
   if (groups.length === 0) {
-    return [html("h1", {}, "Replicas"), empty("No replicated services", "Give a service replicas = 3 in the cluster file, and it keeps state on three hosts.")];
+    return [html("h1", {}, "Replicas"), empty("No replicated services", "Set replicas = 3 for a service in the cluster file to replicate its state on three hosts.")];
   }
   const newest = elections.reduce((last, one) => (last && last.at_ms > one.at_ms ? last : one), undefined);
   const chosen = elections.find(({ service }) => service === id) ?? newest;
@@ -41,7 +41,7 @@ function groupCard(group) {
   );
 }
 
-/** The bar is the newest stretch of the log: applied, stored but not yet applied, missing. */
+/** The bar shows the tail of the log: entries that are applied, stored but not yet applied, and missing. */
 function replicaRow(group, replica) {
   const newest = Math.max(...group.replicas.map(({ log }) => log));
   const missing = behind(group, replica);
@@ -49,7 +49,7 @@ function replicaRow(group, replica) {
   const share = (entries) => Math.max(0, Math.min(100, (100 * entries) / shown));
   const parts = [{ percent: 100 - share(missing), kind: "applied" }, { percent: share(replica.log - replica.applied), kind: "stored" }, { percent: share(newest - replica.log), kind: "missing" }];
   const isLate = missing > BEHIND_MIN;
-  const says = replica.role === "absent" ? "no answer" : replica.fetching ? "fetches its state" : replica.role === "candidate" ? "no leader" : isLate ? `${count(missing)} to go` : "up to date";
+  const says = replica.role === "absent" ? "no response" : replica.fetching ? "fetching state" : replica.role === "candidate" ? "no leader" : isLate ? `${count(missing)} behind` : "up to date";
   return html(
     "li",
     { class: `${replica.role} ${isLate ? "late" : ""}`, "data-key": replica.host },
@@ -78,14 +78,14 @@ function reigns({ groups, hosts, now }) {
   });
   const axis = html("div", { class: "axis", "aria-hidden": "true" }, html("span", {}, "3 min ago"), html("span", {}, "2"), html("span", {}, "1"), html("span", {}, "now"));
   const legend = hosts.map(({ name }, index) => [svg("svg", { class: "swatch", "aria-hidden": "true" }, svg("rect", { class: `reign of-${index % 5}`, width: "100%", height: "100%", rx: 2 })), name]);
-  return card("Who led when", { aside: html("span", { class: "swatches" }, ...legend), hint: "A gap is an election: nobody could write." }, html("ul", { class: "reign-list" }, ...rows), axis);
+  return card("Leader history", { aside: html("span", { class: "swatches" }, ...legend), hint: "Gaps are elections, during which writes were unavailable." }, html("ul", { class: "reign-list" }, ...rows), axis);
 }
 
 function election(chosen, { hosts }) {
   if (!chosen) {
-    return card("Last election", {}, empty("No election yet", "Once a leader is missed, its end and the next one are drawn here step by step."));
+    return card("Last election", {}, empty("No election yet", "When a leader is lost, the election of its successor appears here step by step."));
   }
   const { service, term, at_ms, took_us, points } = chosen;
-  const hint = `${clock(at_ms)}: ${span(took_us)} from missing the leader to the next that takes writes. Time runs down.`;
+  const hint = `${clock(at_ms)}: ${span(took_us)} from detecting the loss of the leader until the new leader accepted writes. Time runs down.`;
   return card(`Election of ${service}, term ${term}`, { hint }, spacetime(hint, hosts.map(({ name }) => name), points));
 }

@@ -1,4 +1,5 @@
-// What is around each view: the navigation, and one strip that says how the cluster is. Both have the same size whatever they say.
+// The frame around each view: the navigation and the status bar. Their size does not depend on
+// their content.
 
 import { html, svg } from "./elements.js";
 import { clock, counted, lasting, rate } from "./format.js";
@@ -17,7 +18,7 @@ const ICONS = {
 
 const VIEWS = Object.entries({ cluster: "Cluster", replicas: "Replicas", orders: "Orders", traces: "Traces", changes: "Changes", logs: "Logs", faults: "Faults" });
 
-/** The views in their order, which is also that of their keys. Without a queue there are no orders. */
+/** The views in order, which also determines their shortcut keys. Orders is hidden if there is no queue. */
 export const viewsOf = ({ queue }) => VIEWS.filter(([name]) => name !== "orders" || queue !== null);
 
 /** The content of the navigation. */
@@ -30,13 +31,13 @@ export function side(state, view, views) {
   }
   const links = views.map(([name, text], index) => {
     const icon = svg("svg", { class: "icon", viewBox: "0 0 16 16", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
-    const note = worst.has(name) ? [mark(worst.get(name)), html("span", { class: "unseen" }, " (needs a look)")] : [];
+    const note = worst.has(name) ? [mark(worst.get(name)), html("span", { class: "unseen" }, " (needs attention)")] : [];
     return html("a", { href: `#/${name}`, "aria-current": name === view ? "page" : undefined, title: `${text} (${index + 1})` }, icon, html("span", {}, text), html("span", { class: "note" }, ...note));
   });
-  return [html("a", { class: "brand", href: "#/cluster" }, html("img", { src: "icon.svg", alt: "", width: 24, height: 24 }), state.cluster), html("div", { class: "views" }, ...links), html("p", { class: "here hint" }, state.here && `Seen from ${state.here}`)];
+  return [html("a", { class: "brand", href: "#/cluster" }, html("img", { src: "icon.svg", alt: "", width: 24, height: 24 }), state.cluster), html("div", { class: "views" }, ...links), html("p", { class: "here hint" }, state.here && `Connected to ${state.here}`)];
 }
 
-/** The content of the strip. */
+/** The content of the status bar. */
 export function strip(state, isPaused) {
   return [html("div", { class: "says" }, ...says(state)), html("div", { class: "stream" }, ...stream(state, isPaused))];
 }
@@ -46,16 +47,16 @@ function says(state) {
     return [html("span", { class: "quiet" }, state.connection === "loading" ? "Connecting" : "Not connected")];
   }
   if (state.connection === "lost") {
-    return [html("strong", { class: "worst bad" }, mark("bad"), html("span", {}, `Disconnected for ${lasting(state.now - state.heard_ms)}`)), html("span", { class: "also" }, `What you see is from ${clock(state.heard_ms)}. Connecting again…`)];
+    return [html("strong", { class: "worst bad" }, mark("bad"), html("span", {}, `Disconnected for ${lasting(state.now - state.heard_ms)}`)), html("span", { class: "also" }, `Showing data from ${clock(state.heard_ms)}. Reconnecting…`)];
   }
   const [worst, ...others] = problems(state);
   if (worst === undefined) {
     const [trial] = state.changes?.trials ?? [];
     const up = state.hosts.length;
-    // What comes in where no service calls.
+    // The rate of calls from outside the cluster.
     const served = state.calls.filter(({ from }) => !state.services.some(({ name }) => name === from)).reduce((sum, { calls_per_s }) => sum + calls_per_s, 0);
     const facts = trial ? link({ kind: "change", text: `${trial.service}: version ${trial.next.ordinal} gets ${trial.percent} % of the calls`, href: "#/changes" }, "also change") : html("span", { class: "also" }, `${counted(up, "host")}, ${counted(state.services.length, "service")}, ${rate(served)} from outside`);
-    return [html("strong", { class: "worst good" }, mark("good"), html("span", {}, "All is well")), facts];
+    return [html("strong", { class: "worst good" }, mark("good"), html("span", {}, "Healthy")), facts];
   }
   const more = others.length > 2 && html("span", { class: "more" }, `+${others.length - 2}`);
   return [link(worst, `worst ${worst.kind}`), ...others.slice(0, 2).map((problem) => link(problem, `also ${problem.kind}`)), more].filter(Boolean);

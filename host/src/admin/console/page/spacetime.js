@@ -1,5 +1,5 @@
-// A space-time diagram: a lane for each host, time running down, an arrow for each message. Rows are as far apart as needed to read
-// them; how much time passed stands at the left.
+// A space-time diagram: one lane per host, time running down, one arrow per message. Rows are
+// evenly spaced for readability, and the elapsed time is shown on the left.
 
 import { svg } from "./elements.js";
 import { span } from "./format.js";
@@ -8,18 +8,18 @@ const LEFT = 54;
 const TOP = 28;
 const ROW = 31;
 const BOX_HEIGHT = 23;
-/** Of a letter, about. A text that needs more than its box is set narrower. */
+/** The approximate width of a character. Text that is wider than its box is condensed. */
 const LETTER_WIDTH = 6.8;
-/** Of a lane, in a page that has room and in one that has not. */
+/** Lane and box widths for wide and narrow screens. */
 const WIDTHS = { wide: { lane: 160, box: 112 }, narrow: { lane: 104, box: 97 } };
 const narrow = matchMedia("(max-width: 48rem)");
 
 /**
  * @param {string} label
  * @param {string[]} lanes
- * @param {import("./types.js").Point[]} points In the order of time. Those without a text are dots.
- * @param {[number, number][]} messages From one point to another, by their places in the list.
- * @param {number} room How wide a lane may be.
+ * @param {import("./types.js").Point[]} points In chronological order. Points without text are dots.
+ * @param {[number, number][]} messages Source and target, as indices into `points`.
+ * @param {number} room The lane width on wide screens.
  */
 export function spacetime(label, lanes, points, messages = [], room = WIDTHS.wide.lane) {
   const { lane, box } = narrow.matches ? WIDTHS.narrow : { ...WIDTHS.wide, lane: room };

@@ -1,11 +1,15 @@
-// Presents the host's list of problems. The page finds none itself: the strip, the marks in the navigation and the announcement all read this list.
+// Presents the host's list of problems. The page detects no problems itself: the status bar, the
+// navigation marks and the screen reader announcement all use this list.
 
-/** The view that shows more about a kind of problem. Other kinds lead to the cluster. @type {Record<string, string>} */
+/**
+ * The view with details for each kind of problem. Other kinds link to the Cluster view.
+ * @type {Record<string, string>}
+ */
 const VIEWS = {
   "no-leader": "replicas", "group-waiting": "replicas", "replica-behind": "replicas", "replica-missing": "replicas", diverged: "replicas", "slices-moving": "replicas",
   "revision-not-running": "changes", "faults-injected": "faults", "dead-letters": "orders",
 };
-/** Kinds that the log of the service explains. */
+/** The kinds of problem that link to the service's log. */
 const LOGGED = ["calls-fail", "service-down", "service-unavailable", "daemon-fails", "messages-given-up"];
 
 /**

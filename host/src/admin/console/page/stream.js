@@ -1,17 +1,18 @@
-// Follows the cluster: hears the events of this host, keeps the latest state, and sends what people want done.
+// The connection to the host: receives events, holds the latest state and sends commands.
 //
-// The stream is read by `fetch` and not by `EventSource`, which could neither show a token nor say why it was refused.
+// The stream is read with `fetch`, because `EventSource` can neither send a token nor report why a
+// request was rejected.
 
 import { COMMANDS } from "./commands.js";
 
-/** The host says something every second. One that is silent for longer is gone, or the way to it is. */
+/** The host sends an event every second. After this long without one, the host or the connection is considered lost. */
 const SILENT_MS = 5000;
 const RETRY_MS = 1000;
-/** Answers that are kept for views that were left. */
+/** The maximum number of cached responses, including those of views that the user has left. */
 const ANSWERS_MAX = 16;
-/** Lines of the log that are kept. */
+/** The maximum number of log lines held. */
 const LINES_MAX = 1200;
-/** Where a token is kept until the browser's tab is closed. */
+/** The key of the token in session storage, which lasts until the tab is closed. */
 const TOKEN = "console-token";
 
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -35,14 +36,14 @@ const EVENTS = {
 
 /**
  * Follows the cluster until the page is closed.
- * @param {(state: import("./types.js").State) => void} hear Gets each new state, about once a second.
- * @param {() => void} answered There is an answer to something that was read.
+ * @param {(state: import("./types.js").State) => void} hear Receives each new state, about once a second.
+ * @param {() => void} answered Called when a request started by `read` completes.
  */
 export function open(hear, answered) {
   const state = first();
   /** @type {(value?: any) => void} */
   let wake = () => {};
-  // Times on the page are those of the host: a browser on another machine may have another clock.
+  // Use the host's time, because the browser's clock may differ.
   const tell = () => hear({ ...state, now: Date.now() + (state.ahead_ms ?? 0) });
   const headers = () => {
     const token = sessionStorage.getItem(TOKEN);
@@ -55,7 +56,7 @@ export function open(hear, answered) {
   /** @type {import("./types.js").Read} */
   function read(path, fresh_ms) {
     const known = answers.get(path) ?? { asked_ms: -Infinity, isAsked: false };
-    // The one that was used last is the last to go.
+    // Reinsert the entry, so that the least recently used one is evicted first.
     answers.delete(path);
     answers.set(path, known);
     if (answers.size > ANSWERS_MAX) {
@@ -78,8 +79,8 @@ export function open(hear, answered) {
       const value = await response.json();
       return response.ok ? { value, error: undefined } : { error: value.error.message };
     } catch {
-      // What was known before still says more than nothing.
-      return { error: "The host did not answer." };
+      // Leave `value` untouched: stale data is better than no data.
+      return { error: "The host did not respond." };
     }
   }
 
@@ -93,7 +94,7 @@ export function open(hear, answered) {
         Object.assign(state, { connection: "refused", refusal: error });
         return;
       }
-      // All parts come again, and the last lines with them.
+      // The host resends the whole state, including the latest log lines.
       state.log = [];
       let rest = "";
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -115,7 +116,7 @@ export function open(hear, answered) {
 
   async function always() {
     for (;;) {
-      // How it ended does not matter: it is tried again.
+      // Reconnect regardless of how the stream ended.
       await follow().catch(() => {});
       if (state.connection === "live") {
         state.connection = "lost";
@@ -128,7 +129,7 @@ export function open(hear, answered) {
   always();
   return {
     read,
-    /** Has the host do something; returns what it says, and whether it was done. */
+    /** Sends a command. Returns the host's message and whether the command succeeded. */
     async send(command, details) {
       const [path, body] = COMMANDS[command](details, state);
       try {
@@ -136,10 +137,10 @@ export function open(hear, answered) {
         const answer = await response.json();
         return { isDone: response.ok, text: response.ok ? (answer.message ?? `Revision ${answer.revision} is active`) : answer.error.message };
       } catch {
-        return { isDone: false, text: "The host did not answer. Look whether it was done before you try again." };
+        return { isDone: false, text: "The host did not respond. Check whether the command took effect before you retry." };
       }
     },
-    /** Shows a token from now on. */
+    /** Sends this token with all further requests. */
     admit(token) {
       sessionStorage.setItem(TOKEN, token);
       wake();
@@ -147,9 +148,9 @@ export function open(hear, answered) {
   };
 }
 
-/** Takes one event: a line with its name, and one with its data. */
+/** Applies one event, which consists of a name line and a data line. */
 function take(state, event) {
   const [, name, data] = event.match(/^event: (\w+)\ndata: (.*)$/) ?? [];
-  // A newer host may say more than this page understands.
+  // Ignore unknown events, which a newer host may send.
   EVENTS[name]?.(state, JSON.parse(data));
 }

@@ -1,12 +1,12 @@
-// Calls over time, each below its caller. Between a request and what is done about it later there may be much more time than either takes, so each part has
-// a line of time of its own.
+// A waterfall chart with each call below its caller. The gap between a request and its follow-up
+// work can be much longer than either, so each part has a separate time axis.
 
 import { html, svg } from "./elements.js";
 import { span } from "./format.js";
 
 const TICKS = [0, 0.25, 0.5, 0.75];
 
-/** Cuts between two calls that nothing caused wherever the pause is longer than all that came before it took. */
+/** Splits the calls into parts. A root call starts a new part if the gap before it is longer than the current part. */
 export function parts(calls) {
   const found = [];
   let part = [];

@@ -1,4 +1,5 @@
-// The way of one request, or of all that was done about one order: where the time went, and what happened on which host before what.
+// The trace of one request, or of all work on one order: where the time was spent, and the causal
+// order of events across hosts.
 
 import { to, turn } from "./address.js";
 import { html } from "./elements.js";
@@ -7,13 +8,13 @@ import { badge, card, empty, tabs } from "./parts.js";
 import { spacetime } from "./spacetime.js";
 import { waterfall } from "./waterfall.js";
 
-/** What is done about an order goes on for a while. */
+/** The refresh interval. Work on an order continues after the request, so its trace can grow. */
 const FRESH_MS = 3000;
-/** Calls of a space-time diagram: more are higher than anybody scrolls. */
+/** The maximum number of calls in a space-time diagram. More would make it too tall to read. */
 const DRAWN_MAX = 60;
 const HINTS = {
-  time: "Dark: waited for its turn. Grey: began when its caller had answered, as messages do.",
-  causes: "Time runs down; arrows go from host to host. Without a way along lines and arrows, neither of two events caused the other.",
+  time: "Dark: time spent queued. Grey: started after the caller returned, as messages do.",
+  causes: "Time runs down; arrows go from host to host. Two events are concurrent if no path of lines and arrows connects them.",
 };
 
 /** @param {import("./types.js").State} state @param {import("./address.js").Address} address @param {import("./types.js").Read} read */
@@ -23,7 +24,7 @@ export function show(state, address, read) {
   const title = html("h1", {}, isOrder ? "Order " : "Trace ", html("code", { title: address.id }, short(address.id)));
   const { value: way, error } = read(`v1/traces/${encodeURIComponent(address.id)}`, FRESH_MS);
   if (!way) {
-    return [html("header", { class: "title" }, back, title), error ? empty("No host remembers it", error) : empty("Asking the hosts", "")];
+    return [html("header", { class: "title" }, back, title), error ? empty("Trace not found", error) : empty("Querying the hosts", "")];
   }
   const how = address.query.get("as") === "causes" ? "causes" : "time";
   const chosen = way.calls.find((call) => call.span === address.query.get("call")) ?? slowest(way.calls);
@@ -33,12 +34,12 @@ export function show(state, address, read) {
   const drawing = how === "causes" ? causes(way.calls, state.hosts) : waterfall(way.calls, chosen.span, (call) => turn(address, { call }));
   return [
     html("header", { class: "title" }, back, title, failed > 0 && badge("bad", `${counted(failed, "call")} failed`), html("span", { class: "quiet" }, `${clock(way.began_ms, true)}, ${span(way.took_us)}, ${counted(way.calls.length, "call")} on ${counted(hosts.size, "host")}`)),
-    way.silent.length > 0 && html("p", { class: "hint" }, `${way.silent.join(", ")} did not answer: what only it knows is missing.`),
-    html("div", { class: "split order" }, card("Calls", { aside: tabs("How to look at it", choices, how), hint: HINTS[how] }, drawing), details(chosen)),
+    way.silent.length > 0 && html("p", { class: "hint" }, `${way.silent.join(", ")} did not respond, so the trace may be incomplete.`),
+    html("div", { class: "split order" }, card("Calls", { aside: tabs("Diagram type", choices, how), hint: HINTS[how] }, drawing), details(chosen)),
   ];
 }
 
-/** Calls with the place of their caller; none for those that nothing caused. */
+/** Adds the index of each call's caller, which is `undefined` for root calls. */
 function withCallers(calls) {
   const above = [];
   return calls.map((call, index) => {
@@ -48,7 +49,7 @@ function withCallers(calls) {
   });
 }
 
-/** The call with the most time that none of its own calls explains. */
+/** The call with the most self time, that is, time not spent in nested calls. */
 function slowest(calls) {
   const own = calls.map(({ took_us }) => took_us);
   for (const { caller_at, took_us, is_later } of withCallers(calls)) {
@@ -60,17 +61,17 @@ function slowest(calls) {
 }
 
 function details(call) {
-  const outcome = call.error ? badge("bad", call.error) : badge("good", "answered");
+  const outcome = call.error ? badge("bad", call.error) : badge("good", "ok");
   const facts = [
     ["Service", call.version ? `${call.service}, version ${call.version}` : call.service], ["Host", call.host], ["Called by", call.caller],
-    ["Began", `after ${span(call.start_us)}`], ["Took", span(call.took_us)], ["Waited first", span(call.waited_us)],
-    call.attempts > 0 && ["Sent there", call.attempts === 1 ? "once" : `${call.attempts} times`], ["Outcome", outcome],
+    ["Started", `after ${span(call.start_us)}`], ["Duration", span(call.took_us)], ["Queued", span(call.waited_us)],
+    call.attempts > 0 && ["Sent to host", call.attempts === 1 ? "once" : `${call.attempts} times`], ["Outcome", outcome],
   ].filter(Boolean);
   const rows = facts.flatMap(([name, value]) => [html("dt", {}, name), html("dd", {}, value)]);
   return card(call.function, {}, html("dl", { class: "facts" }, ...rows), html("p", {}, html("a", { href: to("logs", undefined, { service: call.service }) }, `Logs of ${call.service}`)));
 }
 
-/** Only what crosses hosts, and what begins there, is needed to see what could have caused what. */
+/** Draws the space-time diagram. Causality needs only the start of each call and the messages between hosts. */
 function causes(calls, hosts) {
   const points = [];
   const arrows = [];
@@ -92,7 +93,7 @@ function causes(calls, hosts) {
     } else {
       point(call.host, call.start_us, call.function, kind);
       if (!caller) {
-        point(call.host, end_us, call.error ?? "answers", call.error ? "bad" : "good");
+        point(call.host, end_us, call.error ?? "returns", call.error ? "bad" : "good");
       }
     }
   }

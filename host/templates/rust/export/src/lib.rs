@@ -1,4 +1,4 @@
-//! What this service does. Change it; `cargo test` tests it without WebAssembly.
+//! The service's logic. Edit it here; `cargo test` tests it without WebAssembly.
 
 #[cfg(target_family = "wasm")]
 mod component;
