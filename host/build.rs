@@ -102,7 +102,7 @@ const OUTER: [&str; 9] = [
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "a build script runs on no host: it starts a compiler and writes its output itself"
+    reason = "build scripts do not run on a host; this one starts a compiler and writes its own output"
 )]
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");
@@ -111,7 +111,9 @@ fn main() {
         PathBuf::from(value.unwrap_or_else(|| panic!("cargo sets {name}")))
     };
     let package = variable("CARGO_MANIFEST_DIR");
-    let root = package.parent().expect("a package has a folder of its own");
+    let root = package
+        .parent()
+        .expect("the package directory has a parent");
     let output = variable("OUT_DIR");
     if !root.join(SHOP).exists() {
         copy(&package.join(BUILT), &output);
@@ -142,17 +144,17 @@ fn main() {
 /// Copies the files of a directory.
 #[allow(
     clippy::disallowed_methods,
-    reason = "a build script runs on no host: it writes its output itself"
+    reason = "build scripts do not run on a host and write their own output"
 )]
 fn copy(from: &Path, to: &Path) {
     let files = std::fs::read_dir(from).unwrap_or_else(|error| {
         panic!(
-            "there are neither sources of components nor built ones in {}: {error}",
+            "found neither component sources nor prebuilt components in {}: {error}",
             from.display()
         )
     });
     for file in files {
-        let file = file.expect("the folder can be read");
+        let file = file.expect("the directory is readable");
         let copied = std::fs::copy(file.path(), to.join(file.file_name()));
         copied.unwrap_or_else(|error| panic!("cannot copy {}: {error}", file.path().display()));
     }
@@ -172,7 +174,7 @@ impl Builder {
     /// files as constants.
     #[allow(
         clippy::disallowed_methods,
-        reason = "a build script runs on no host: it writes its output itself"
+        reason = "build scripts do not run on a host and write their own output"
     )]
     fn demos(&self) {
         let name = |line: &str| {
@@ -184,7 +186,7 @@ impl Builder {
         let mut packages = BTreeSet::from([CLIENT.to_owned()]);
         for demo in DEMOS {
             let text = std::fs::read_to_string(self.root.join(format!("config/{demo}.toml")));
-            let text = text.expect("it is text");
+            let text = text.expect("the cluster file is readable UTF-8");
             constants += &format!("    ({demo:?}, {text:?}),\n");
             packages.extend(text.lines().filter_map(name));
         }
@@ -195,14 +197,14 @@ impl Builder {
             constants += &format!("    ({file:?}, include_bytes!({file:?})),\n");
         }
         std::fs::write(self.output.join("demos.rs"), constants + "];\n")
-            .expect("it can be written");
+            .expect("demos.rs is writable");
     }
 
     /// Builds one component. All are built sequentially in one directory, so their native build
     /// dependencies are compiled once.
     #[allow(
         clippy::disallowed_methods,
-        reason = "a build script runs on no host: it starts a compiler and writes its output itself"
+        reason = "build scripts do not run on a host; this one starts a compiler and writes its own output"
     )]
     fn build(&self, package: &str, target: &str, file: &str) {
         add_target(&self.rustc, target, &self.root);
@@ -238,7 +240,7 @@ impl Builder {
 /// and are reported when the target is used.
 #[allow(
     clippy::disallowed_methods,
-    reason = "a build script runs on no host: it asks the compiler and rustup"
+    reason = "build scripts do not run on a host; this one runs the compiler and rustup"
 )]
 fn add_target(rustc: &Path, target: &str, root: &Path) {
     let asked = Command::new(rustc)
@@ -258,7 +260,7 @@ fn add_target(rustc: &Path, target: &str, root: &Path) {
 /// Returns flags that remap local paths, so that identical sources give identical bytes.
 #[allow(
     clippy::disallowed_methods,
-    reason = "cargo says in variables where its folder is; a build script runs on no host"
+    reason = "cargo passes its home directory in environment variables; build scripts do not run on a host"
 )]
 fn flags(root: &Path) -> String {
     let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);

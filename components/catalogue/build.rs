@@ -12,7 +12,7 @@ struct Catalogue<'a> {
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "a build script runs on no host: it reads its input and writes its output itself"
+    reason = "build scripts do not run on a host and do their own file I/O"
 )]
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");
@@ -22,12 +22,12 @@ fn main() {
     });
     let (catalogue, books) = books_table(&books);
     let pairs = pairs_table(&catalogue, &baskets);
-    let folder = std::env::var("OUT_DIR").expect("cargo names the folder for output");
+    let folder = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
     std::fs::write(
         format!("{folder}/tables.rs"),
         books + &pairs + &letters_table(),
     )
-    .expect("the folder for output can be written");
+    .expect("the output directory is writable");
 }
 
 /// Generates `BOOKS`: the books in file order.
@@ -39,23 +39,23 @@ fn books_table(text: &str) -> (Catalogue<'_>, String) {
         let [id, title, author, genre, price_cents, stock] =
             text.split(';').collect::<Vec<_>>()[..]
         else {
-            panic!("books.csv:{line}: expected six columns with ; between them");
+            panic!("books.csv:{line}: expected six columns separated by ;");
         };
         let [price_cents, stock] = [price_cents, stock].map(|number| -> u32 {
             number
                 .parse()
-                .unwrap_or_else(|_| panic!("books.csv:{line}: {number} is no number"))
+                .unwrap_or_else(|_| panic!("books.csv:{line}: {number} is not a number"))
         });
         assert!(
             !catalogue.ids.contains(&id),
-            "books.csv:{line}: {id} is there twice"
+            "books.csv:{line}: duplicate ID {id}"
         );
         catalogue.ids.push(id);
         writeln!(
             table,
             "Book {{ id: {id:?}, title: {title:?}, author: {author:?}, genre: {genre:?}, price_cents: {price_cents}, stock: {stock} }},"
         )
-        .expect("a text can be written to");
+        .expect("writing to a String cannot fail");
     }
     (catalogue, table + "];\n")
 }
@@ -85,7 +85,7 @@ fn pairs_table(catalogue: &Catalogue, text: &str) -> String {
             .split(';')
             .map(|id| {
                 let place = catalogue.ids.iter().position(|known| *known == id);
-                place.unwrap_or_else(|| panic!("baskets.csv:{line}: books.csv has no {id}"))
+                place.unwrap_or_else(|| panic!("baskets.csv:{line}: {id} is not in books.csv"))
             })
             .collect();
         for &one in &places {
@@ -98,7 +98,7 @@ fn pairs_table(catalogue: &Catalogue, text: &str) -> String {
     for row in together {
         let mut pairs: Vec<(usize, u32)> = (0..).zip(row).filter(|(_, times)| *times > 0).collect();
         pairs.sort_by_key(|(place, times)| (std::cmp::Reverse(*times), *place));
-        writeln!(table, "&{pairs:?},").expect("a text can be written to");
+        writeln!(table, "&{pairs:?},").expect("writing to a String cannot fail");
     }
     table + "];\n"
 }

@@ -2,7 +2,7 @@
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "cargo names the target in a variable; a build script runs on no host"
+    reason = "cargo passes the target in an environment variable; build scripts do not run on a host"
 )]
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");

@@ -220,7 +220,7 @@ fn busy() -> AccountError {
 fn no_room(accounts_max: u64) -> AccountError {
     AccountError::Call(CallError::Unavailable(Unavailability {
         service: SERVICE.into(),
-        message: format!("there is room for {accounts_max} accounts, and all are taken"),
+        message: format!("the limit of {accounts_max} accounts has been reached"),
         maybe_executed: false,
     }))
 }

@@ -121,7 +121,7 @@ impl From<AccessError> for AccountError {
 /// Returns the error for a request that the database will always reject, which is a bug in one of
 /// the two services.
 fn refused(error: &impl std::fmt::Debug) -> AccountError {
-    unavailable(format!("it refuses what accounts ask of it: {error:?}"))
+    unavailable(format!("it rejected a request from accounts: {error:?}"))
 }
 
 fn unavailable(message: String) -> AccountError {

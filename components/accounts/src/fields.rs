@@ -20,10 +20,10 @@ const PASSWORD_BYTES_MAX: usize = 4_096;
 pub fn name(text: &str) -> Result<&str, AccountError> {
     let name = text.trim();
     if !NAME.contains(&name.chars().count()) {
-        return Err(invalid("name", "A name has 1 to 200 characters."));
+        return Err(invalid("name", "A name must have 1 to 200 characters."));
     }
     if name.contains(char::is_control) {
-        return Err(invalid("name", "A name is one line of text."));
+        return Err(invalid("name", "A name must be a single line of text."));
     }
     Ok(name)
 }
@@ -37,7 +37,7 @@ pub fn contact(text: &str) -> Result<&str, AccountError> {
     if is_email(contact) {
         Ok(contact)
     } else {
-        let message = "This is not an e-mail address, such as ann@example.com.";
+        let message = "Enter an e-mail address, such as ann@example.com.";
         Err(invalid("contact", message))
     }
 }
@@ -74,7 +74,7 @@ fn has_password_length(text: &str) -> bool {
 }
 
 fn wrong_password_length() -> AccountError {
-    invalid("password", "A password has 8 to 200 characters.")
+    invalid("password", "A password must have 8 to 200 characters.")
 }
 
 /// Returns the error for an invalid field.

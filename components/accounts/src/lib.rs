@@ -8,7 +8,7 @@ mod address;
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 mod bounds;
@@ -99,5 +99,7 @@ fn customers() -> Customers<Shops> {
 
 fn random<const BYTES: usize>() -> [u8; BYTES] {
     let bytes = get_random_bytes(BYTES as u64);
-    bytes.try_into().expect("as many as were asked for")
+    bytes
+        .try_into()
+        .expect("the host returns the requested number of bytes")
 }

@@ -28,7 +28,8 @@ impl Hashed {
 
     /// Hashes a password. Deliberately takes tens of milliseconds.
     pub fn new(password: &str, salt: Salt) -> Self {
-        let params = Params::new(MEMORY_KIB, PASSES, LANES, None).expect("they are in range");
+        let params =
+            Params::new(MEMORY_KIB, PASSES, LANES, None).expect("the parameters are in range");
         let mut memory = vec![Block::default(); params.block_count()];
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
         let mut hash = [0; 32];

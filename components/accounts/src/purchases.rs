@@ -54,7 +54,7 @@ impl<D: Database> Customers<D> {
     ) -> Result<Page, AccountError> {
         refusal::check_limit(SERVICE, limit, PAGE_MAX).map_err(AccountError::Call)?;
         let before = before.map(|text| {
-            let message = "This is not what an earlier part named as the next.";
+            let message = "This is not a cursor returned by a previous page.";
             cursor(text).ok_or_else(|| invalid("before", message))
         });
         let before = before.transpose()?;
@@ -114,11 +114,11 @@ mod tests {
         let token = ann(&database);
         for (now_ms, order_id) in [(7, "b"), (8, "a/1"), (8, "c"), (9, "b"), (10, "d")] {
             let added = alone(at(&database, now_ms).add_purchase(&token, order_id));
-            assert_eq!(added.expect("it is added").is_some(), now_ms != 9);
+            assert_eq!(added.expect("the purchase is added").is_some(), now_ms != 9);
         }
         let part = |before: Option<&str>, limit| {
             let part = alone(at(&database, 11).purchases(&token, before, limit));
-            let Page { order_ids, next } = part.expect("there are some");
+            let Page { order_ids, next } = part.expect("the purchases are listed");
             (order_ids.join(" "), next)
         };
         let (ids, next) = part(None, 2);
@@ -139,11 +139,13 @@ mod tests {
         for number in 0..400 {
             let customers = at(&database, 5_000 - number);
             let added = alone(customers.add_purchase(&token, &number.to_string()));
-            let key = added.expect("it is added").expect("it is new");
+            let key = added
+                .expect("the purchase is added")
+                .expect("the purchase is new");
             assert_eq!(alone(customers.forget_oldest(&key)), Ok(()));
         }
-        let (key, _) = alone(at(&database, 5_000).who(&token)).expect("the session lasts");
-        let all = alone(at(&database, 5_000).all(&key)).expect("there are some");
+        let (key, _) = alone(at(&database, 5_000).who(&token)).expect("the session is valid");
+        let all = alone(at(&database, 5_000).all(&key)).expect("the purchases are listed");
         assert_eq!((all.len(), all[0].0, all[31].0), (32, 5_000, 4_969));
     }
 

@@ -77,7 +77,7 @@ impl<K: Keys> Book<'_, K> {
             None => (ends.archived, Some(format!("entry {start} is missing"))),
         };
         let is_other = upto.number == last && upto != ends.last;
-        let other = || format!("entry {last} is not the one that was added last");
+        let other = || format!("entry {last} is not the last entry that was appended");
         let problem = problem.or_else(|| is_other.then(other));
         Ok(Report {
             is_intact: problem.is_none(),

@@ -6,7 +6,7 @@
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 mod book;
@@ -59,7 +59,7 @@ impl Guest for Audit {
 fn check(facts: &[Fact]) -> Result<(), CallError> {
     let count = facts.len();
     if count > FACTS_MAX {
-        let message = format!("there are {count} facts, there may be {FACTS_MAX}");
+        let message = format!("the call has {count} facts, the limit is {FACTS_MAX}");
         return Err(incompatible(SERVICE, message));
     }
     for fact in facts {

@@ -8,7 +8,7 @@ fn check_found(text: &str, expected: Option<&str>) {
 
 #[track_caller]
 fn check_bought_with(id: &str, expected: &[(&str, u32)]) {
-    let book = find(id).expect("the catalogue has it");
+    let book = find(id).expect("the book is in the catalogue");
     let found: Vec<_> = bought_with(book)
         .map(|(book, times)| (book.id, times))
         .collect();
@@ -39,7 +39,7 @@ fn the_books_of_the_original_shop_are_there() {
     ] {
         assert_eq!(find(title).map(|book| book.title), Some(title));
     }
-    assert!(books().len() >= 66, "and at least 60 classics");
+    assert!(books().len() >= 66, "expected at least 60 classics as well");
 }
 
 #[test]

@@ -21,15 +21,15 @@ impl fmt::Display for InWords<'_> {
                 write!(formatter, "{}: {}", failure.service, failure.message)
             }
             CallError::Overloaded(overload) => {
-                write!(formatter, "{} has no room now", overload.service)
+                write!(formatter, "{} is overloaded", overload.service)
             }
             CallError::Unavailable(unavailability) => write!(
                 formatter,
                 "{} is unavailable: {}",
                 unavailability.service, unavailability.message
             ),
-            CallError::Redirected(host) => write!(formatter, "host {host} has to be asked"),
-            CallError::Cancelled => formatter.write_str("nobody wants the answer any more"),
+            CallError::Redirected(host) => write!(formatter, "redirected to host {host}"),
+            CallError::Cancelled => formatter.write_str("the call was cancelled"),
         }
     }
 }

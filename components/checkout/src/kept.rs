@@ -185,7 +185,7 @@ fn call_error(service: Service, error: ScratchError) -> CallError {
     match error {
         ScratchError::TooLarge => CallError::Incompatible(Failure {
             service,
-            message: "the order is too large to be kept".into(),
+            message: "the order is too large to store".into(),
         }),
         ScratchError::Full | ScratchError::Conflict(_) => CallError::Overloaded(Overload {
             service,

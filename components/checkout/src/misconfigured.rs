@@ -30,7 +30,7 @@ impl fmt::Display for Misconfigured {
         } = self;
         write!(
             formatter,
-            "{key} = {value:?} in the configuration makes no sense; it must be {allowed}"
+            "{key} = {value:?} in the configuration is invalid; it must be {allowed}"
         )
     }
 }

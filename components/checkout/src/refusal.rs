@@ -46,7 +46,7 @@ pub fn incompatible(service: &str, message: String) -> CallError {
 pub fn unreadable(service: &str) -> CallError {
     CallError::Unavailable(Unavailability {
         service: service.into(),
-        message: "what is stored has a form that this version cannot read; go back to the version that wrote it".into(),
+        message: "the stored data is in a format that this version cannot read; switch back to the version that wrote it".into(),
         maybe_executed: false,
     })
 }

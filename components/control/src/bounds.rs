@@ -76,7 +76,7 @@ fn check_name(what: &str, name: &str) -> Result<(), Refusal> {
         return Ok(());
     }
     Err(Refusal::Invalid(format!(
-        "the name of a {what} has 1 to {NAME_BYTES_MAX} bytes, not {}",
+        "a {what} name must have 1 to {NAME_BYTES_MAX} bytes, not {}",
         name.len()
     )))
 }
@@ -102,17 +102,17 @@ fn check_canary(service: &str, digest: &str, canary: &Canary) -> Result<(), Refu
     check_digest(service, &canary.digest)?;
     let invalid = |what: String| Err(Refusal::Invalid(format!("the canary of {service} {what}")));
     if canary.digest == digest {
-        return invalid("is the component that it has".into());
+        return invalid("is the same as its current component".into());
     }
     if !(1..100).contains(&canary.percent) {
         return invalid(format!(
-            "gets 1 to 99 % of the calls, not {}",
+            "must get 1 to 99 % of the calls, not {}",
             canary.percent
         ));
     }
     if canary.then.len() > STEPS_MAX {
         return invalid(format!(
-            "has {} more shares, at most {STEPS_MAX} are kept",
+            "has {} further steps, the limit is {STEPS_MAX}",
             canary.then.len()
         ));
     }
@@ -120,7 +120,7 @@ fn check_canary(service: &str, digest: &str, canary: &Canary) -> Result<(), Refu
     for percent in &canary.then {
         if !(last + 1..=100).contains(percent) {
             return invalid(format!(
-                "gets {percent} % after {last} %: shares grow, up to 100"
+                "gets {percent} % after {last} %: steps must increase, up to 100"
             ));
         }
         last = *percent;

@@ -21,7 +21,7 @@ const FORM: u64 = 1;
 const FORGOTTEN_MAX: u64 = 256;
 
 /// Name of a row in error messages.
-const WHAT: &str = "a line of the history";
+const WHAT: &str = "a history row";
 
 /// A change to one key.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -45,7 +45,7 @@ impl Hidden {
             Some(key) => Err(AccessError::Call(CallError::NotGranted(Failure {
                 service: env!("CARGO_PKG_NAME").into(),
                 message: format!(
-                    "{key:?} is only for services; to allow it at api, change private-prefixes in the config of the database"
+                    "{key:?} is private to services; to allow access through api, change private-prefixes in the database's config"
                 ),
             }))),
         }

@@ -22,7 +22,7 @@ const FORM: u64 = 1;
 const INLINE_BYTES_MAX: usize = 1_024;
 
 /// Name of a row in error messages.
-const WHAT: &str = "the line of a key";
+const WHAT: &str = "a key's row";
 
 /// The stored record of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -53,7 +53,7 @@ impl Steps {
             Poll::Ready(told) => Step::Done(told),
             Poll::Pending => {
                 let asked = self.exchange.asked.take();
-                asked.expect("it waits for nothing but answers, and had the one before")
+                asked.expect("the demo only waits for results, and has received the previous one")
             }
         }
     }
@@ -161,7 +161,7 @@ mod tests {
             "is-consistent" => json!(nodes.is_consistent(text(0))),
             "fail" => json!({ "ok": nodes.fail(text(0)).unwrap() }),
             "recover" => json!({ "ok": nodes.recover(text(0), false).unwrap() }),
-            other => panic!("{other} is no function"),
+            other => panic!("unknown function {other}"),
         }
     }
 

@@ -6,7 +6,7 @@
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 pub mod nodes;
@@ -30,7 +30,7 @@ fn load() -> Nodes {
 }
 
 fn keep(nodes: &Nodes) {
-    let bytes = serde_json::to_vec(nodes).expect("texts and numbers can be written");
+    let bytes = serde_json::to_vec(nodes).expect("strings and integers always serialize");
     storage::set(KEY, &bytes);
 }
 

@@ -51,7 +51,7 @@ impl Nodes {
         if !COUNT.contains(&count) {
             let (least, most) = (COUNT.start(), COUNT.end());
             return Err(Refusal::Invalid(format!(
-                "count is {count}; there can be {least} to {most} nodes"
+                "count is {count}; there must be {least} to {most} nodes"
             )));
         }
         let node = Node {
@@ -96,19 +96,19 @@ impl Nodes {
         if key.is_empty() || key.len() > KEY_BYTES_MAX {
             let bytes = key.len();
             return Err(Refusal::Invalid(format!(
-                "key has {bytes} bytes; it can have 1 to {KEY_BYTES_MAX}"
+                "key has {bytes} bytes; it must have 1 to {KEY_BYTES_MAX}"
             )));
         }
         if value.len() > VALUE_BYTES_MAX {
             let bytes = value.len();
             return Err(Refusal::Invalid(format!(
-                "value has {bytes} bytes; it can have {VALUE_BYTES_MAX}"
+                "value has {bytes} bytes; the limit is {VALUE_BYTES_MAX}"
             )));
         }
         let is_full = |node: &Node| node.data.len() >= KEYS_MAX && !node.data.contains_key(key);
         if self.live().any(is_full) {
             return Err(Refusal::Invalid(format!(
-                "key is new, and a node can have {KEYS_MAX}; use one that is there, or start again"
+                "key is new, and a node holds at most {KEYS_MAX} keys; use an existing key, or start again"
             )));
         }
         let mut written = 0;

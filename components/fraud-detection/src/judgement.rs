@@ -155,7 +155,7 @@ mod tests {
         check(&subject, night, [None, code, code]);
         let (verdict, assessment) = of_card::<Logistic>(&subject, night, THRESHOLD);
         let Verdict::Rejected(rejection) = verdict else {
-            panic!("it is rejected");
+            panic!("expected a rejection");
         };
         assert_eq!(assessment.reasons.len(), 3);
         let why = assessment.reasons.join(" ");

@@ -25,7 +25,7 @@ impl Reason {
     pub fn message(self, observations: &[String]) -> String {
         match self {
             Self::TestCard => "This credit card is known to be used for fraud.".into(),
-            Self::DisposableEmail => "Orders need an e-mail address that stays valid.".into(),
+            Self::DisposableEmail => "Orders require a permanent e-mail address.".into(),
             Self::Suspected => {
                 let mut message = "The order looks like fraud.".to_owned();
                 for observation in observations {

@@ -136,7 +136,7 @@ mod tests {
         }
 
         fn delete_if(&self, _: &str, _: u64) -> Result<(), ScratchError> {
-            panic!("nothing is deleted")
+            panic!("unexpected delete")
         }
     }
 

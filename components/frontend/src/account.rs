@@ -138,7 +138,8 @@ mod tests {
                 created_at_ms: 0,
             },
         };
-        let answer = serde_json::to_value(LoggedIn::from(&session)).expect("sessions are JSON");
+        let answer =
+            serde_json::to_value(LoggedIn::from(&session)).expect("sessions serialize to JSON");
         let account = json!({"name": "Ann", "contact": "ann@example.com", "createdAt": "1970-01-01T00:00:00.000Z"});
         assert_eq!(
             answer,

@@ -123,7 +123,8 @@ mod tests {
             clock,
             events: Vec::new(),
         };
-        let text = serde_json::to_string(&Answer::from(&decision)).expect("answers are JSON");
+        let text =
+            serde_json::to_string(&Answer::from(&decision)).expect("responses serialize to JSON");
         let clock = r#""clock":{"orchestrator":8,"transaction-verification":3,"fraud-detection":2,"suggestions":1}"#;
         assert_eq!(text, format!(r#"{{"orderId":"1-2",{expected},{clock}}}"#));
     }

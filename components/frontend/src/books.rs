@@ -97,7 +97,10 @@ mod tests {
     fn prices_have_two_decimals_at_most() {
         let text = String::from_utf8(reply(None).body.into_owned()).expect("JSON is UTF-8");
         for price in text.split("\"price\":").skip(1) {
-            let price = price.split(',').next().expect("a first part");
+            let price = price
+                .split(',')
+                .next()
+                .expect("split yields at least one part");
             let decimals = price
                 .split_once('.')
                 .map_or(0, |(_, decimals)| decimals.len());

@@ -137,7 +137,7 @@ pub fn note(headers: Headers, order_id: &str) {
     let added = retry::once(|| accounts::add_purchase(&token, order_id), failure);
     if let Err(AccountError::Call(error)) = added {
         let refusal = Refusal::of_call("accounts", error);
-        let line = format!("order {order_id} is not in its customer's account: {refusal}");
+        let line = format!("order {order_id} was not added to its customer's account: {refusal}");
         log(Level::Warn, "checkout", &line);
     }
 }

@@ -62,7 +62,8 @@ impl Course {
                 text += BEGIN;
             }
             // The JSON has no line breaks, so it fits in one data line.
-            let data = serde_json::to_string(&Record::from(known)).expect("records are JSON");
+            let data =
+                serde_json::to_string(&Record::from(known)).expect("records serialize to JSON");
             text += &format!("id: {id}\ndata: {data}\n\n");
             self.last = id;
             self.rest_ms = *REST_MS.start();
@@ -95,7 +96,7 @@ mod tests {
     /// Checks the written text, with the order's JSON replaced by a placeholder.
     #[track_caller]
     fn check(course: &mut Course, known: &Known, expected: &str) {
-        let json = serde_json::to_string(&Record::from(known)).expect("records are JSON");
+        let json = serde_json::to_string(&Record::from(known)).expect("records serialize to JSON");
         let text = course.tell(known).replace(&json, "JSON");
         assert_eq!(text, expected);
     }

@@ -78,7 +78,7 @@ fn read_all(stream: &InputStream, announced: usize) -> Result<Vec<u8>, Refusal> 
             }
             Err(StreamError::Closed) => return Ok(body),
             Err(StreamError::LastOperationFailed(_)) => {
-                return Err(Refusal::InvalidRequest("the body broke off".into()));
+                return Err(Refusal::InvalidRequest("the body was truncated".into()));
             }
         }
         if body.len() > BODY_BYTES_MAX {

@@ -35,7 +35,7 @@ pub fn key(values: &[Vec<u8>]) -> Result<Option<String>, Refusal> {
                 _ => refused("must be visible ASCII characters"),
             }
         }
-        [_, _, ..] => refused("is there more than once"),
+        [_, _, ..] => refused("appears more than once"),
     }
 }
 
@@ -58,7 +58,7 @@ fn unquoted(value: &[u8]) -> Option<Vec<u8>> {
 pub fn fingerprint(body: &[u8]) -> String {
     let mut text = String::with_capacity(64);
     for byte in Sha256::digest(body) {
-        write!(text, "{byte:02x}").expect("a text can be written to");
+        write!(text, "{byte:02x}").expect("writing to a String cannot fail");
     }
     text
 }

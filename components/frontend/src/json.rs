@@ -76,7 +76,7 @@ impl Problem {
                 format!("${way} {reason}")
             }
             What::Syntax(at) if at >= text.len() => {
-                "the body is not JSON: it ends too early".into()
+                "the body is not JSON: unexpected end of input".into()
             }
             What::Syntax(at) => {
                 // `at` is always on a character boundary, because the reader stops before any
@@ -131,7 +131,7 @@ impl<'a> Reader<'a> {
         self.each(|reader, index| {
             if index >= ELEMENTS_MAX {
                 return Err(Problem::wrong(format!(
-                    "is more than the {ELEMENTS_MAX} elements that an array may have"
+                    "exceeds the limit of {ELEMENTS_MAX} elements per array"
                 )));
             }
             elements.push(element(reader)?);

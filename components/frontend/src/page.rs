@@ -99,7 +99,7 @@ mod tests {
         for file in &FILES {
             for name in named(file.body) {
                 let path = name.replace("./", "/page/");
-                assert!(find(&path).is_some(), "{} names {name}", file.path);
+                assert!(find(&path).is_some(), "{} references {name}", file.path);
             }
         }
     }
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn the_page_may_use_only_this_server() {
-        let page = find("/").expect("the page is there");
+        let page = find("/").expect("the page exists");
         let headers = reply(page).headers;
         let policy = headers
             .iter()

@@ -63,7 +63,7 @@ pub fn place(written: Option<&str>) -> Result<Option<String>, Refusal> {
     match place {
         Ok(place) if place.len() <= PLACE_BYTES_MAX => Ok(Some(place.into_owned())),
         Ok(_) | Err(_) => {
-            let problem = "before is not the next of an earlier answer";
+            let problem = "before must be the value of next from an earlier response";
             Err(Refusal::InvalidRequest(problem.into()))
         }
     }
@@ -92,7 +92,8 @@ mod tests {
             "items": [{"name": "Emma", "quantity": 2}],
             "reason": "not enough copies",
         });
-        let purchase = serde_json::to_value(Purchase::from(&record)).expect("orders are JSON");
+        let purchase =
+            serde_json::to_value(Purchase::from(&record)).expect("orders serialize to JSON");
         assert_eq!(purchase, expected);
     }
 

@@ -90,24 +90,24 @@ impl fmt::Display for Refusal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotFound => {
-                formatter.write_str("there is nothing here; GET /openapi.yaml says what there is")
+                formatter.write_str("no such path; see GET /openapi.yaml for the available paths")
             }
             Self::MethodNotAllowed { methods } => {
-                write!(formatter, "only {methods} are possible here")
+                write!(formatter, "only {methods} are allowed for this path")
             }
             Self::BodyTooLarge => formatter.write_str("the body is longer than 1 MiB"),
             Self::InvalidRequest(problem) => formatter.write_str(problem),
             Self::UnknownOrder => {
-                formatter.write_str("there is no order with this identity, or none any more")
+                formatter.write_str("no order with this ID exists, or it is no longer stored")
             }
             Self::IdempotencyKeyReused => formatter.write_str(
                 "this Idempotency-Key was sent with another body within the last 24 hours",
             ),
             Self::IdempotencyKeyExpired => formatter.write_str(
-                "this Idempotency-Key was sent so long ago that its answer is no longer kept; nothing was done again",
+                "this Idempotency-Key has expired and its response is no longer stored; the request was not repeated",
             ),
             Self::AccountExists => {
-                formatter.write_str("there is an account with this e-mail address; log in")
+                formatter.write_str("an account with this e-mail address already exists; log in")
             }
             Self::WrongCredentials => {
                 formatter.write_str("the e-mail address or the password is wrong")
@@ -116,12 +116,12 @@ impl fmt::Display for Refusal {
                 formatter,
                 "too many wrong passwords for this e-mail address; try again in {retry_after_s} s"
             ),
-            Self::NoSession => formatter.write_str("nobody is logged in, or no longer"),
+            Self::NoSession => formatter.write_str("not logged in, or the session has ended"),
             Self::TooLateToCancel => {
-                formatter.write_str("the order is being sent and can no longer be cancelled")
+                formatter.write_str("the order is being shipped and can no longer be cancelled")
             }
             Self::OrderNotOpen => {
-                formatter.write_str("the order is not waiting to be carried out")
+                formatter.write_str("the order is not awaiting execution")
             }
             Self::Overloaded {
                 service,
@@ -132,7 +132,7 @@ impl fmt::Display for Refusal {
             ),
             Self::ServiceUnavailable { service } => write!(formatter, "{service} is unavailable"),
             Self::DeadlineExceeded { service } => {
-                write!(formatter, "{service} did not answer in time")
+                write!(formatter, "{service} did not respond in time")
             }
         }
     }

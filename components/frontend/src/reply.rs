@@ -36,7 +36,7 @@ impl Reply {
 
     /// Creates an uncacheable JSON response: the body may be personal and goes stale quickly.
     pub fn json(status: u16, value: &impl Serialize) -> Self {
-        let body = serde_json::to_vec(value).expect("answers have text keys");
+        let body = serde_json::to_vec(value).expect("responses have string keys");
         Self::new(status, "application/json", body).with_header("cache-control", "no-store")
     }
 

@@ -37,8 +37,7 @@ impl Courier {
             match key.as_str() {
                 "courier-seconds" => {
                     let seconds = value.parse::<u64>().ok().filter(|it| *it <= LEG_MAX_S);
-                    let allowed =
-                        || misconfigured(&format!("a whole number from 0 to {LEG_MAX_S}"));
+                    let allowed = || misconfigured(&format!("an integer from 0 to {LEG_MAX_S}"));
                     courier.leg_ms = seconds.ok_or_else(allowed)? * 1_000;
                 }
                 "refusal-rate" => {
@@ -46,7 +45,7 @@ impl Courier {
                     courier.refusing = rate.ok_or_else(|| misconfigured("a number from 0 to 1"))?;
                 }
                 _ => {
-                    let known = "left out: the keys are courier-seconds and refusal-rate";
+                    let known = "omitted: the keys are courier-seconds and refusal-rate";
                     return Err(misconfigured(known));
                 }
             }
@@ -86,10 +85,10 @@ mod tests {
         };
         check(Courier::default(), [5_000, 2_500, 1_250]);
         check(
-            courier("courier-seconds", "0").expect("it is allowed"),
+            courier("courier-seconds", "0").expect("the value is valid"),
             [0; 3],
         );
-        let slow = courier("courier-seconds", "86400").expect("it is allowed");
+        let slow = courier("courier-seconds", "86400").expect("the value is valid");
         check(slow, [86_400_000, 43_200_000, 21_600_000]);
     }
 
@@ -97,7 +96,7 @@ mod tests {
     fn he_refuses_as_many_as_the_configuration_says() {
         let takes = |rate| {
             courier("refusal-rate", rate)
-                .expect("it is allowed")
+                .expect("the value is valid")
                 .takes("1")
         };
         assert!(takes("0") && !takes("1") && Courier::default().takes("1"));
@@ -112,7 +111,7 @@ mod tests {
             ("refusal-rate", "2"),
             ("courier-second", "5"),
         ] {
-            let error = courier(key, value).expect_err("it makes no sense");
+            let error = courier(key, value).expect_err("the setting is invalid");
             assert!(error.contains(&format!("{key} = {value:?}")), "{error}");
         }
     }

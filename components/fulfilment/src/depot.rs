@@ -99,7 +99,7 @@ impl<'a, K: Keys, T: Timers> Depot<'a, K, T> {
                 postage: None,
             })
         } else {
-            Said::Refused("The courier does not take the parcel.".into())
+            Said::Refused("The courier refused the parcel.".into())
         };
         self.ledger.add(&key(order_id), &said.to_bytes(pin));
         answer(order_id, said)

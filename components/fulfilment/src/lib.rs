@@ -7,7 +7,7 @@
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 mod courier;
@@ -83,8 +83,7 @@ impl outbox_handler::Guest for Fulfilment {
         let noted = match postage::answer(reply) {
             Ok(postage) => open().note_cost(&order_id, postage),
             Err(reason) => {
-                let message =
-                    format!("order {order_id}: nobody knows what it costs to send it: {reason}");
+                let message = format!("order {order_id}: the shipping cost is unknown: {reason}");
                 log(Level::Warn, "fulfilment", &message);
                 return;
             }
@@ -104,7 +103,7 @@ impl timer_handler::Guest for Fulfilment {
         let courier = courier().unwrap_or_else(|error| panic!("{error}"));
         match open().move_on(&courier, &order_id) {
             Ok(Some(State::Delivered)) => {
-                let message = format!("order {order_id}: the courier (simulated) has delivered it");
+                let message = format!("order {order_id}: delivered by the simulated courier");
                 log(Level::Info, "fulfilment", &message);
             }
             Ok(_) => {}

@@ -50,7 +50,7 @@ fn question(items: &[Item], shipping_method: ShippingMethod) -> String {
         ShippingMethod::NextDay => "next-day",
     };
     let question = serde_json::to_string(&Question(lines.collect(), method));
-    question.expect("texts and numbers are always JSON")
+    question.expect("strings and integers always serialize")
 }
 
 /// Parses the service's reply.

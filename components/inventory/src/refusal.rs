@@ -51,7 +51,7 @@ pub fn check_items(items: &[Item]) -> Result<(), CallError> {
     let bytes: usize = items.iter().map(|item| item.name.len()).sum();
     if bytes > NAMES_BYTES_MAX {
         let message =
-            format!("the names in items have {bytes} bytes, they may have {NAMES_BYTES_MAX}");
+            format!("the names in items have {bytes} bytes, the limit is {NAMES_BYTES_MAX}");
         return Err(incompatible(SERVICE, message));
     }
     let is_allowed = |item: &&Item| !(1..=QUANTITY_MAX).contains(&item.quantity);
@@ -65,7 +65,7 @@ pub fn check_items(items: &[Item]) -> Result<(), CallError> {
 /// Returns the error for an order that already has a reservation for different books. One of the
 /// two calls must refer to another order.
 pub fn other_books(order_id: &str) -> InventoryError {
-    let message = format!("other books are reserved for order {order_id}");
+    let message = format!("order {order_id} already has a reservation for different books");
     InventoryError::Call(incompatible(SERVICE, message))
 }
 
@@ -79,9 +79,7 @@ pub fn overtaken() -> InventoryError {
 
 /// Returns the error for a database value that this service did not write.
 pub fn foreign(key: &str) -> InventoryError {
-    InventoryError::Unusable(format!(
-        "the database has something at {key} that inventory cannot read"
-    ))
+    InventoryError::Unusable(format!("inventory cannot read the database value at {key}"))
 }
 
 impl From<CallError> for InventoryError {
@@ -107,11 +105,11 @@ impl From<TransactionError> for InventoryError {
             TransactionError::OutOfBounds(breach) => out_of_bounds(&breach),
             TransactionError::Unusable(text) => Self::Unusable(text),
             TransactionError::Insufficient(shortage) => Self::Unusable(format!(
-                "{} would go below 0, though it was looked at before",
+                "{} would drop below 0, although it was checked beforehand",
                 shortage.key
             )),
             TransactionError::Overflow(key) => {
-                Self::Unusable(format!("the number at {key} of the database is too large"))
+                Self::Unusable(format!("the number at database key {key} is too large"))
             }
             TransactionError::NotANumber(key) => foreign(&key),
         }
@@ -119,7 +117,7 @@ impl From<TransactionError> for InventoryError {
 }
 
 fn out_of_bounds(breach: &impl std::fmt::Debug) -> InventoryError {
-    InventoryError::Unusable(format!("the database refuses a call: {breach:?}"))
+    InventoryError::Unusable(format!("the database rejected a call: {breach:?}"))
 }
 
 #[cfg(test)]

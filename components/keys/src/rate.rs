@@ -56,7 +56,7 @@ mod tests {
     #[test]
     fn as_many_cases_are_hit_as_the_rate_says_and_always_the_same() {
         let hits = |text: &str| {
-            let rate = Rate::read(text).expect("it is one");
+            let rate = Rate::read(text).expect("the rate is valid");
             let hits = |case: &u32| rate.hits(&["order", &case.to_string()]);
             (0..10_000).filter(hits).count()
         };
@@ -68,7 +68,7 @@ mod tests {
                 hits(text)
             );
         }
-        let half = Rate::read("0.5").expect("it is one");
+        let half = Rate::read("0.5").expect("the rate is valid");
         let hits = ["1", "2", "3", "4", "5", "6"].map(|case| half.hits(&[case]));
         assert_eq!(hits, [false, false, false, true, true, true]);
     }

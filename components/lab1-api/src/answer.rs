@@ -68,19 +68,21 @@ impl Answer {
             _ => "failed",
         };
         let reason = InWords(error);
-        let kept = kept.map_or_else(String::new, |number| format!("; request {number} is kept"));
+        let kept = kept.map_or_else(String::new, |number| {
+            format!("; request {number} is stored")
+        });
         Self::refused(status, code, &format!("{service} {what} ({reason}){kept}"))
     }
 
     /// Builds the response for an unknown path.
     pub fn not_found(path: &str) -> Self {
-        let message = format!("there is nothing at {path}; ask for /process");
+        let message = format!("no such path: {path}; use /process");
         Self::refused(404, "NOT_FOUND", &message)
     }
 
     /// Builds the response for a method other than `GET`.
     pub fn wrong_method() -> Self {
-        Self::refused(405, "METHOD_NOT_ALLOWED", "ask for /process with GET")
+        Self::refused(405, "METHOD_NOT_ALLOWED", "use GET for /process")
     }
 
     fn refused(status: u16, code: &str, message: &str) -> Self {
@@ -89,7 +91,7 @@ impl Answer {
     }
 
     fn new(status: u16, body: &impl Serialize) -> Self {
-        let text = serde_json::to_string(body).expect("texts and numbers can be written");
+        let text = serde_json::to_string(body).expect("strings and numbers always serialize");
         let body = text + "\n";
         Self { status, body }
     }

@@ -11,13 +11,13 @@ pub fn response(answer: Answer) -> Response {
     let json = b"application/json".to_vec();
     headers
         .append("content-type", &json)
-        .expect("it is a header that answers may have");
+        .expect("content-type is a valid response header");
     let (mut body, reader) = wit_stream::new();
     let (_trailers, no_trailers) = wit_future::new(|| Ok(None));
     let (response, _sent) = Response::new(headers, Some(reader), no_trailers);
     response
         .set_status_code(answer.status)
-        .expect("it is a status that exists");
+        .expect("the status code is valid");
     spawn_local(async move {
         // If the client has disconnected, the unwritten bytes can be dropped.
         body.write_all(answer.body.into_bytes()).await;

@@ -33,7 +33,7 @@ impl fmt::Display for PathTooLong {
         let bytes = self.0;
         write!(
             formatter,
-            "the path has {bytes} bytes, and may have {PATH_BYTES_MAX}"
+            "the path has {bytes} bytes, the limit is {PATH_BYTES_MAX}"
         )
     }
 }

@@ -4,7 +4,7 @@
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 
@@ -45,7 +45,7 @@ impl Guest for Requests {
             return Err(CallError::Incompatible(Failure {
                 service: service(),
                 message: format!(
-                    "the path has {} bytes, and may have {PATH_BYTES_MAX}",
+                    "the path has {} bytes, the limit is {PATH_BYTES_MAX}",
                     path.len()
                 ),
             }));

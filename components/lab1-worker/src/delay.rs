@@ -18,7 +18,7 @@ pub fn nanoseconds(configured: Option<&str>) -> Result<u64, String> {
             let seconds = text.parse().ok();
             let seconds = seconds.filter(|seconds| (0.0..=SECONDS_MAX).contains(seconds));
             let seconds = seconds.ok_or_else(|| {
-                format!("config.delay-seconds is {text:?}; write a number from 0 to {SECONDS_MAX}")
+                format!("config.delay-seconds is {text:?}; use a number from 0 to {SECONDS_MAX}")
             })?;
             Duration::from_secs_f64(seconds)
         }

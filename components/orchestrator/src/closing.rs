@@ -21,7 +21,7 @@ pub async fn close(order_id: String, final_clock: VectorClock, holders: Vec<Serv
     while let Some((service, cleared)) = in_flight.next().await {
         if let Err(error) = cleared {
             let (name, why) = (service.name(), in_words(&error, final_clock));
-            let line = format!("order {order_id}: {name} keeps it: {why}");
+            let line = format!("order {order_id}: {name} did not clear it: {why}");
             log(Level::Error, "checkout", &line);
         }
     }

@@ -146,16 +146,16 @@ impl Course {
         let service = work.service().name();
         match (result, error) {
             (Ok(()), EventError::UnknownOrder(_)) => services.notice(&format!(
-                "{service} does not know the order, so it gets it again before {name}"
+                "{service} does not have the order; resending it before {name}"
             )),
             (Ok(()), EventError::Call(error)) => {
-                services.notice(&format!("{name} is repeated: {}", InWords(&error)));
+                services.notice(&format!("retrying {name}: {}", InWords(&error)));
             }
-            (Ok(()), _) => services.notice(&format!("{service} wants {name} later")),
+            (Ok(()), _) => services.notice(&format!("{service} postponed {name}")),
             (Err(GivenUp), EventError::Call(error)) => self.fail(error),
             (Err(GivenUp), error) => self.fail(CallError::Incompatible(Failure {
                 service: service.into(),
-                message: format!("it does not do {name}: {}", in_words(&error)),
+                message: format!("it refuses to run {name}: {}", in_words(&error)),
             })),
         }
     }
@@ -196,17 +196,17 @@ fn stuck(plan: &Plan) -> CallError {
         .unwrap_or(Event::Suggest);
     CallError::Incompatible(Failure {
         service: left.service().name().into(),
-        message: format!("it wants {} only after what comes after it", left.name()),
+        message: format!("its prerequisites for {} form a cycle", left.name()),
     })
 }
 
 fn in_words(error: &EventError) -> String {
     match error {
         EventError::Call(error) => InWords(error).to_string(),
-        EventError::UnknownOrder(_) => "it loses the order again and again".into(),
+        EventError::UnknownOrder(_) => "it repeatedly loses the order".into(),
         EventError::OutOfOrder(order) => {
             let missing: Vec<&str> = order.missing.iter().map(|event| event.name()).collect();
-            format!("it misses {} again and again", missing.join(", "))
+            format!("it repeatedly reports {} as missing", missing.join(", "))
         }
     }
 }

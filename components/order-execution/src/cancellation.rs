@@ -56,7 +56,7 @@ impl Cancellation {
             (Call::Read | Call::Swap { .. }, Answer::Record(entry)) => self.read(entry),
             (Call::Swap { .. }, Answer::Written(_)) => self.look_again(),
             (Call::Advance { .. }, Answer::Done) => Step::Done(Cancelled::Done),
-            (call, answer) => panic!("{answer:?} is no answer to {call:?}"),
+            (call, answer) => panic!("{answer:?} is not a valid result of {call:?}"),
         };
     }
 
@@ -77,7 +77,7 @@ impl Cancellation {
             return self.write(None);
         };
         let Ok(record) = Record::from_bytes(&value) else {
-            let reason = "a later version has written the order's record";
+            let reason = "the order's record was written by a later version";
             return Step::Done(Cancelled::Unknown(reason.into()));
         };
         // The attempt whose reservations must be released.

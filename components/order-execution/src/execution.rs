@@ -28,9 +28,9 @@ const PATIENCE_MS: u64 = 60_000;
 const FINISHED_WITHIN_MS: u64 = 2_000;
 
 /// Reasons for leaving an order alone.
-const TAKEN_OVER: &str = "another attempt at the order has begun";
-const LATER_VERSION: &str = "a later version has written the order's record";
-const NOT_REFUNDED: &str = "payment does not know the charge that is to be refunded";
+const TAKEN_OVER: &str = "another attempt has taken over the order";
+const LATER_VERSION: &str = "the order's record was written by a later version";
+const NOT_REFUNDED: &str = "payment has no record of the charge to refund";
 
 /// The simulated work on an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -262,7 +262,7 @@ impl Execution {
                 | Call::UnpinParcel { .. },
                 Answer::Done,
             ) => {}
-            (call, answer) => panic!("{answer:?} is no answer to {call:?}"),
+            (call, answer) => panic!("{answer:?} is not a valid result of {call:?}"),
         }
     }
 
@@ -354,7 +354,7 @@ impl Execution {
         };
         let rest_ms = until_ms.saturating_sub(self.now_ms);
         if self.is_stopping && rest_ms > FINISHED_WITHIN_MS {
-            self.write(State::Postponed("the worker has to finish".into()));
+            self.write(State::Postponed("the worker is stopping".into()));
         } else if rest_ms == 0 && self.work.fails {
             self.write(State::Postponed("the work failed".into()));
         } else if rest_ms == 0 {
@@ -370,7 +370,7 @@ impl Execution {
     fn read(&mut self, entry: Option<Entry>) {
         let Some(Entry { revision, value }) = entry else {
             if self.revision.is_some() || self.lease.is_none() {
-                return self.leave("somebody else has finished with the order");
+                return self.leave("another worker has finished the order");
             }
             return self.write(State::Begun);
         };
@@ -388,9 +388,7 @@ impl Execution {
         match record.state {
             State::Begun | State::Postponed(_) if !is_own => self.write(State::Begun),
             State::Begun if self.lease.is_none() => {
-                self.write(State::Postponed(
-                    "the worker that had the order is gone".into(),
-                ));
+                self.write(State::Postponed("the order's worker is gone".into()));
             }
             State::Begun => {
                 let stage = Stage::Announcing {

@@ -81,7 +81,13 @@ mod tests {
             };
             assert_eq!(order.amount_cents(), expected.map_err(str::to_owned));
         };
-        let price = |title| u64::from(catalogue::find(title).expect("the shop has it").price_cents);
+        let price = |title| {
+            u64::from(
+                catalogue::find(title)
+                    .expect("the book is in the catalogue")
+                    .price_cents,
+            )
+        };
         let (a, b) = (price("Book A"), price("Book B"));
         check(&[], Ok(0));
         check(

@@ -6,7 +6,7 @@ use crate::execution::Outcome;
 use std::collections::VecDeque;
 
 /// The reason for leaving an order to the workers.
-pub const QUEUED: &str = "the queue has the order";
+pub const QUEUED: &str = "the order is still in the queue";
 
 /// Groups of calls. The calls within a group run concurrently.
 pub type Groups = VecDeque<Vec<Call>>;

@@ -90,7 +90,11 @@ impl Run {
     fn call(&mut self, execution: &mut Execution, call: &Call) -> Option<Answer> {
         let number = self.calls;
         self.calls += 1;
-        assert!(number < 2_000, "it never ends: {call:?} {:?}", self.shop);
+        assert!(
+            number < 2_000,
+            "the run does not terminate: {call:?} {:?}",
+            self.shop
+        );
         let (due, late) = self.late.drain(..).partition(|(at, _)| *at <= number);
         self.late = late;
         self.perform_late(due);
@@ -137,7 +141,7 @@ impl Run {
                     let answer = self.shop.perform(&calls[0]);
                     cancellation.heard(&calls[0], answer);
                 }
-                Step::Wait(_) => panic!("cancelling waits for nothing"),
+                Step::Wait(_) => panic!("a cancellation never waits"),
                 Step::Done(cancelled) => {
                     assert!(!matches!(cancelled, Cancelled::Unknown(_)));
                     self.is_cancelled |= cancelled == Cancelled::Done;
@@ -168,7 +172,7 @@ impl Run {
             }
             self.shop.now_ms += LEASE_MS;
         }
-        panic!("it is never done: {:?}", self.shop);
+        panic!("the order never finishes: {:?}", self.shop);
     }
 
     /// Checks that money, stock and history agree, and that the order took effect at most once.
@@ -183,7 +187,7 @@ impl Run {
         let is_completed = match shop.history.last() {
             Some((Status::Completed, _)) => true,
             Some((Status::Failed, _)) => false,
-            Some((Status::Processing, _)) => panic!("nobody processes it"),
+            Some((Status::Processing, _)) => panic!("the order is stuck in processing"),
             // The only worker that ever held the order crashed immediately.
             None => shop.queued != Queued::Dead,
         };
@@ -192,7 +196,10 @@ impl Run {
         if is_completed {
             let effects = (shop.money, shop.sold, shop.parcels, shop.queued);
             assert_eq!(effects, (Money::Shop, COPIES, 1, Queued::Gone));
-            assert!(!self.is_cancelled, "the customer was told that it fails");
+            assert!(
+                !self.is_cancelled,
+                "the cancellation was confirmed to the customer"
+            );
         } else {
             assert!(matches!(shop.money, Money::Customer | Money::Refunded));
             assert_eq!((shop.sold, shop.parcels), (0, 0));
@@ -326,11 +333,11 @@ fn recovery_ships_a_paid_order_that_waits_for_a_worker() {
         run.work();
         (run.shop.money == Money::Shop).then_some(run)
     });
-    let mut run = paid_and_unshipped.expect("a crash can come between the two");
+    let mut run = paid_and_unshipped.expect("a crash can occur between charging and shipping");
     run.shop.now_ms += LEASE_MS;
     run.clear_up();
     assert_eq!(run.shop.parcels, 1);
-    assert!(run.shop.record.is_some(), "the queue still has the order");
+    assert!(run.shop.record.is_some(), "the order is still queued");
     run.finish();
     assert!(run.balance());
 }

@@ -62,8 +62,8 @@ async fn execute(execution: Execution, stop: Stop) {
     let (level, text) = match drive(execution, &stop).await {
         Outcome::Completed => (Level::Info, "completed".into()),
         Outcome::Failed(reason) => (Level::Info, format!("failed: {reason}")),
-        Outcome::Returned(reason) => (Level::Warn, format!("is tried again later: {reason}")),
-        Outcome::Left(reason) => (Level::Warn, format!("is left to others: {reason}")),
+        Outcome::Returned(reason) => (Level::Warn, format!("will be retried later: {reason}")),
+        Outcome::Left(reason) => (Level::Warn, format!("left to other workers: {reason}")),
     };
     log(level, SERVICE, &format!("order {order_id}: {text}"));
 }
@@ -117,7 +117,7 @@ fn report(order_id: &str, problem: &mut String, reason: &str) {
         log(
             Level::Warn,
             SERVICE,
-            &format!("order {order_id} waits: {reason}"),
+            &format!("order {order_id} is waiting: {reason}"),
         );
     }
 }

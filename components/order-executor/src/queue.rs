@@ -54,7 +54,7 @@ async fn watch(position: Option<u64>) -> Result<u64, CallError> {
 
 async fn pause(stop: &Stop, pauses: &mut Pauses, reason: &str) {
     let pause_ms = pauses.next_ms();
-    let text = format!("no order can be had, next try in {pause_ms} ms: {reason}");
+    let text = format!("cannot dequeue an order, retrying in {pause_ms} ms: {reason}");
     log(Level::Warn, SERVICE, &text);
     stop.wait(pause_ms).await;
 }

@@ -22,7 +22,10 @@ pub async fn run(stop: Stop, every_ms: u64) {
     while !stop.is_wanted() {
         if let Err(error) = look(&stop).await {
             let error = unreadable(error);
-            let text = format!("forgotten orders are looked for later: {}", InWords(&error));
+            let text = format!(
+                "the scan for orphaned orders will be retried later: {}",
+                InWords(&error)
+            );
             log(Level::Warn, SERVICE, &text);
         }
         stop.wait(every_ms).await;
@@ -45,8 +48,8 @@ async fn look(stop: &Stop) -> Result<(), AccessError> {
             };
             let execution = Execution::found(order_id, entry, context::now_ms());
             let text = match drive(execution, stop).await {
-                Outcome::Completed => "was left behind, and is completed".into(),
-                Outcome::Failed(reason) => format!("was left behind, and has failed: {reason}"),
+                Outcome::Completed => "was orphaned and is now completed".into(),
+                Outcome::Failed(reason) => format!("was orphaned and has failed: {reason}"),
                 // A worker holds the order, or the next scan will handle it.
                 Outcome::Returned(_) | Outcome::Left(_) => continue,
             };

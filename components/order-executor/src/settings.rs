@@ -46,18 +46,18 @@ impl Settings {
             let allowed = match key.as_str() {
                 "workers" => whole(value, 0..=256)
                     .map(|workers| settings.workers = workers as usize)
-                    .ok_or("a whole number from 0 to 256"),
+                    .ok_or("an integer from 0 to 256"),
                 "processing-seconds" => span(value)
                     .map(|processing_s| settings.processing_s = processing_s)
-                    .ok_or("a number from 0 to 3600, or two like 0.05..0.3, the smaller first"),
+                    .ok_or("a number from 0 to 3600, or an ascending range such as 0.05..0.3"),
                 "failure-rate" => number(0.0..=1.0)
                     .map(|failure_rate| settings.failure_rate = failure_rate)
                     .ok_or("a number from 0 to 1"),
                 "recovery-seconds" => whole(value, 1..=86_400)
                     .map(|seconds| settings.recovery_ms = seconds * 1_000)
-                    .ok_or("a whole number from 1 to 86400"),
+                    .ok_or("an integer from 1 to 86400"),
                 _ => Err(
-                    "left out: the keys are workers, processing-seconds, failure-rate and recovery-seconds",
+                    "omitted: the keys are workers, processing-seconds, failure-rate and recovery-seconds",
                 ),
             };
             allowed.map_err(|allowed| Misconfigured::new(key, value, allowed))?;

@@ -7,7 +7,7 @@
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 mod form;
@@ -72,7 +72,7 @@ impl Guest for OrderQueue {
         log(
             Level::Warn,
             "order-queue",
-            &format!("order {order_id} was dead, and is discarded"),
+            &format!("dead order {order_id} was discarded"),
         );
         Ok(())
     }
@@ -118,7 +118,7 @@ impl timer_handler::Guest for OrderQueue {
                 returned,
             }) => report(
                 &order_id,
-                &format!("the lease of {worker} ran out"),
+                &format!("the lease of {worker} expired"),
                 &returned,
             ),
             Err(error) => panic!("{key}: {}", checkout::InWords(&unreadable(error))),
@@ -138,8 +138,11 @@ fn settings() -> Result<Settings, Misconfigured> {
 /// Logs a returned order, which no worker does.
 fn report(order_id: &str, what: &str, returned: &Returned) {
     let (level, then) = match returned {
-        Returned::Delayed(_) => (Level::Info, "it is tried again"),
-        Returned::Dead => (Level::Error, "it was the last, and the order is dead"),
+        Returned::Delayed(_) => (Level::Info, "it will be retried"),
+        Returned::Dead => (
+            Level::Error,
+            "that was the last attempt, and the order is dead",
+        ),
     };
     let message = format!("order {order_id}: {what}; {then}");
     log(level, "order-queue", &message);

@@ -238,7 +238,7 @@ impl<'a, K: Keys, T: Timers> Queue<'a, K, T> {
             self.set_timer(LEASE_TIMER, token, holding.expires_at_ms);
             return Ok(WentOff::Nothing);
         }
-        let reason = format!("the lease of {} ran out", holding.worker);
+        let reason = format!("the lease of {} expired", holding.worker);
         let (order_id, returned) = self.fail(settings, entry, &reason)?;
         Ok(WentOff::RanOut {
             order_id,

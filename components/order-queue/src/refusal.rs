@@ -34,13 +34,13 @@ pub fn check_order(order: &QueuedOrder) -> Result<(), CallError> {
     check_order_id(&order.order_id)?;
     let items = order.items.len();
     if items > ITEMS_MAX {
-        let message = format!("order.items has {items} lines, it may have {ITEMS_MAX}");
+        let message = format!("order.items has {items} lines, the limit is {ITEMS_MAX}");
         return Err(incompatible(SERVICE, message));
     }
     let bytes: usize = order.items.iter().map(|item| item.name.len()).sum();
     if bytes > NAMES_BYTES_MAX {
         let message =
-            format!("the names in order.items have {bytes} bytes, they may have {NAMES_BYTES_MAX}");
+            format!("the names in order.items have {bytes} bytes, the limit is {NAMES_BYTES_MAX}");
         return Err(incompatible(SERVICE, message));
     }
     Ok(())

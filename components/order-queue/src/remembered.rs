@@ -165,7 +165,7 @@ mod tests {
     impl Keyring {
         fn new() -> Self {
             let keys = Memory::default();
-            let totals = Totals::read(&keys).expect("there are none");
+            let totals = Totals::read(&keys).expect("empty storage has default totals");
             Self { keys, totals }
         }
 
@@ -187,7 +187,8 @@ mod tests {
         #[track_caller]
         fn check(&self, now_ms: u64, expected: &[(&str, Option<u64>)]) {
             for &(key, number) in expected {
-                let found = find(&self.keys, key, now_ms, BOUNDS).expect("it is readable");
+                let found =
+                    find(&self.keys, key, now_ms, BOUNDS).expect("the key record is readable");
                 assert_eq!(found.map(|it| it.number), number, "{key}");
             }
         }

@@ -55,7 +55,7 @@ impl Settings {
                     settings.promote_after_ms = number(1..=31_536_000)? * 1_000;
                 }
                 _ => {
-                    let known = "left out: the keys are lease-seconds, attempts-max, backoff-ms, depth-max, exclusive and promote-after-seconds";
+                    let known = "omitted: the keys are lease-seconds, attempts-max, backoff-ms, depth-max, exclusive and promote-after-seconds";
                     return Err(Misconfigured::new(key, value, known));
                 }
             }
@@ -74,7 +74,7 @@ impl Settings {
 fn number(key: &str, value: &str, range: RangeInclusive<u64>) -> Result<u64, Misconfigured> {
     let number = value.parse().ok().filter(|number| range.contains(number));
     number.ok_or_else(|| {
-        let allowed = format!("a whole number from {} to {}", range.start(), range.end());
+        let allowed = format!("an integer from {} to {}", range.start(), range.end());
         Misconfigured::new(key, value, &allowed)
     })
 }
@@ -101,7 +101,9 @@ mod tests {
             assert_eq!(read(key, least.0), Ok(least.1));
             assert_eq!(read(key, most.0), Ok(most.1));
             for bad in bad {
-                let error = read(key, bad).expect_err("it is out of range").to_string();
+                let error = read(key, bad)
+                    .expect_err("the value is out of range")
+                    .to_string();
                 assert!(error.contains(&format!("{key} = {bad:?}")), "{error}");
             }
         };
@@ -153,7 +155,7 @@ mod tests {
 
     #[test]
     fn a_key_that_there_is_none_of_is_named() {
-        let error = read("lease-second", "30").expect_err("it is misspelt");
+        let error = read("lease-second", "30").expect_err("the key is misspelt");
         assert!(error.to_string().contains("lease-second = \"30\""));
     }
 

@@ -281,7 +281,7 @@ fn arguments(order: &DecidedOrder) -> String {
             ShippingMethod::NextDay => "next-day",
         },
     };
-    serde_json::to_string(&(order, order_id)).expect("texts and numbers are JSON")
+    serde_json::to_string(&(order, order_id)).expect("strings and integers always serialize")
 }
 
 /// The reason recorded when an order waits because the queue is full.
@@ -331,7 +331,7 @@ fn refusal(reply: Result<String, CallError>) -> Option<Refusal> {
         Ok((Answer::Ok(_) | Answer::Err(EnqueueError::AlreadyQueued(_)),)) => None,
         Ok((Answer::Err(EnqueueError::Full(_)),)) => Some(Passing(FULL.into())),
         Ok((Answer::Err(EnqueueError::KeyReused),)) => Some(Final(
-            "the queue has another order under this one's key".into(),
+            "the queue has a different order under this order's key".into(),
         )),
         Ok((Answer::Err(EnqueueError::Misconfigured(text)),)) => {
             Some(Passing(format!("the queue is misconfigured: {text}")))
@@ -344,7 +344,7 @@ fn refusal(reply: Result<String, CallError>) -> Option<Refusal> {
             Some(Final(format!("the queue refused the order: {message}")))
         }
         Err(error) => Some(Final(format!(
-            "the queue's answer is not understood ({error}): {reply}"
+            "cannot parse the queue's response ({error}): {reply}"
         ))),
     }
 }

@@ -8,7 +8,7 @@
 #[allow(
     unsafe_code,
     missing_docs,
-    reason = "generated: values cross the component's border as raw memory, and the documentation is in the WIT"
+    reason = "generated code: values cross the component boundary as raw memory, and the documentation is in the WIT"
 )]
 mod bindings;
 mod book;
@@ -173,7 +173,7 @@ fn refused(error: BookError) -> CallError {
         }
         BookError::KeyExpired => CallError::KeyExpired(Failure {
             service,
-            message: "the order of this key is no longer kept".into(),
+            message: "the order for this key is no longer stored".into(),
         }),
         BookError::Unreadable => unreadable(Unreadable),
     }

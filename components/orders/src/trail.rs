@@ -128,7 +128,8 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
         });
         // The dropped facts precede the pending ones.
         let facts: Vec<Fact> = missing.into_iter().chain(facts).collect();
-        let arguments = serde_json::to_string(&(facts,)).expect("texts and numbers are JSON");
+        let arguments =
+            serde_json::to_string(&(facts,)).expect("strings and integers always serialize");
         match self.outbox.send(INTERFACE, FUNCTION, &arguments, TAG) {
             Ok(()) => {
                 let end = state.waiting.start + waiting.len() as u64;
@@ -160,7 +161,9 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
         let pause_ms = state.pause_ms;
         self.wake(state, pause_ms);
         state.pause_ms = (2 * pause_ms).min(PAUSE_MAX_MS);
-        let notice = || format!("the audit does not take what is decided, which waits: {reason}");
+        let notice = || {
+            format!("the audit service does not accept decisions, so they remain pending: {reason}")
+        };
         (pause_ms == PAUSE_MS).then(notice)
     }
 
@@ -180,7 +183,7 @@ impl<K: Keys, O: Outbox, T: Timers> Trail<'_, K, O, T> {
         let is_first = state.missing == 0 && forgotten > 0;
         state.missing += forgotten;
         is_first.then(|| {
-            "there is no room for what the audit does not take: the oldest decisions will be missing there".into()
+            "no capacity for decisions that the audit service has not accepted: the oldest will be missing from the audit log".into()
         })
     }
 
@@ -232,7 +235,7 @@ fn refusal(reply: Result<String, CallError>) -> Option<String> {
     match serde_json::from_str::<(Answer,)>(&reply) {
         Ok((Answer::Ok(_),)) => None,
         Ok((Answer::Err(error),)) => Some(error.to_string()),
-        Err(error) => Some(format!("its answer is not understood ({error}): {reply}")),
+        Err(error) => Some(format!("cannot parse its response ({error}): {reply}")),
     }
 }
 

@@ -119,13 +119,13 @@ impl<'a, K: Keys> Book<'a, K> {
         if known.is_none() && !self.make_room(order_id) {
             return Err(overloaded());
         }
-        let let_go = |network: &str| self.let_go(order_id, network, "it did not answer in time");
+        let let_go = |network: &str| self.let_go(order_id, network, "it timed out");
         match networks.hold(order_id, token, let_go) {
             Reply::Declined => Ok(Vote::No("The card was declined.".into())),
             Reply::Nobody(said) => Err(PaymentError::NoNetwork(said)),
             Reply::Held(network) => {
                 if let Some(old) = known.filter(Payment::is_open).and_then(|it| it.charge) {
-                    self.let_go(order_id, &old.network, "the order costs something else now");
+                    self.let_go(order_id, &old.network, "the order's amount has changed");
                     let from = Some(State::Prepared);
                     sums::step(self.keys, from, State::Aborted, old.amount_cents)?;
                 }
@@ -241,7 +241,7 @@ impl<'a, K: Keys> Book<'a, K> {
 
     fn let_go(&self, order_id: &str, network: &str, why: &str) {
         (self.say)(&format!(
-            "order {order_id}: {network} (simulated) is asked to let go of what it may hold: {why}"
+            "order {order_id}: {network} (simulated) is asked to release any hold: {why}"
         ));
     }
 }

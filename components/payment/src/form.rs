@@ -124,8 +124,9 @@ mod tests {
 
     #[test]
     fn a_payment_of_a_version_without_pins_is_read() {
-        let payment = Payment::from_bytes(b"\x01\x07\x01\x64\x04bora\x01\x09").expect("it is read");
-        let charge = payment.charge.expect("it has one");
+        let payment = Payment::from_bytes(b"\x01\x07\x01\x64\x04bora\x01\x09")
+            .expect("the payment is readable");
+        let charge = payment.charge.expect("the payment has a charge");
         assert_eq!((charge.amount_cents, charge.state), (100, State::Committed));
         assert_eq!((payment.token, payment.pin), (7, Pin::default()));
     }

@@ -52,11 +52,11 @@ impl Networks {
                     let known = |name| NETWORKS.into_iter().find(|network| *network == name);
                     let down = names.map(known).collect::<Option<_>>();
                     networks.down =
-                        down.ok_or_else(|| misconfigured("names out of maestral and bora"))?;
+                        down.ok_or_else(|| misconfigured("a list of the names maestral and bora"))?;
                 }
                 _ => {
                     let known =
-                        "left out: the keys are decline-rate, error-rate, timeout-rate and down";
+                        "omitted: the keys are decline-rate, error-rate, timeout-rate and down";
                     return Err(misconfigured(known));
                 }
             }
@@ -75,9 +75,9 @@ impl Networks {
                 said.push(format!("{network} is down"));
             } else if hits(self.silent, "timeout") {
                 is_silent(network);
-                said.push(format!("{network} did not answer"));
+                said.push(format!("{network} did not respond"));
             } else if hits(self.failing, "error") {
-                said.push(format!("{network} answered with an error"));
+                said.push(format!("{network} returned an error"));
             } else if hits(self.declining, "decline") {
                 return Reply::Declined;
             } else {
@@ -103,7 +103,7 @@ mod tests {
     #[track_caller]
     fn check(configuration: &[(&str, &str)], expected: Reply, silent: &[&str]) {
         let mut were_silent = Vec::new();
-        let networks = networks(configuration).expect("it makes sense");
+        let networks = networks(configuration).expect("the configuration is valid");
         let reply = networks.hold("1", 7, |network| were_silent.push(network.to_owned()));
         assert_eq!(
             (reply, were_silent),
@@ -135,8 +135,8 @@ mod tests {
 
     #[test]
     fn another_attempt_may_get_another_answer_and_the_same_never_does() {
-        let networks =
-            networks(&[("error-rate", "0.5"), ("decline-rate", "0.5")]).expect("it makes sense");
+        let networks = networks(&[("error-rate", "0.5"), ("decline-rate", "0.5")])
+            .expect("the configuration is valid");
         let ask = |token| networks.hold("1", token, |_| {});
         let replies: Vec<_> = (0..50).map(ask).collect();
         assert_eq!(replies, (0..50).map(ask).collect::<Vec<_>>());
@@ -158,7 +158,7 @@ mod tests {
             ("down", "visa"),
             ("dwon", "bora"),
         ] {
-            let error = networks(&[(key, value)]).expect_err("it makes no sense");
+            let error = networks(&[(key, value)]).expect_err("the setting is invalid");
             assert!(error.contains(&format!("{key} = {value:?}")), "{error}");
         }
     }

@@ -30,13 +30,13 @@ pub fn check_amount(amount_cents: u64) -> Result<(), CallError> {
     if amount_cents <= AMOUNT_MAX_CENTS {
         return Ok(());
     }
-    let message = format!("amount-cents is {amount_cents}, it may be {AMOUNT_MAX_CENTS}");
+    let message = format!("amount-cents is {amount_cents}, the limit is {AMOUNT_MAX_CENTS}");
     Err(incompatible(SERVICE, message))
 }
 
 /// Returns the error for an attempt that requests a second, different amount.
 pub fn other_amount(held_cents: u64) -> PaymentError {
-    let message = format!("this attempt at the order has {held_cents} cents held already");
+    let message = format!("this attempt already has a hold of {held_cents} cents");
     PaymentError::Call(incompatible(SERVICE, message))
 }
 

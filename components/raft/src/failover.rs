@@ -205,7 +205,7 @@ mod tests {
         let mut failover = Failover::default();
         failover.give_way(100);
         failover.hurry(100);
-        assert_eq!(failover.campaign_at_ms(), None, "nothing to put off");
+        assert_eq!(failover.campaign_at_ms(), None, "no campaign to postpone");
         failover.campaign_later(100, 1, 7);
         failover.give_way(120);
         assert_eq!(failover.campaign_at_ms(), Some(150));

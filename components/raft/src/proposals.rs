@@ -135,7 +135,7 @@ mod tests {
         let accepted = (1..100)
             .take_while(|index| proposals.add(proposal(*index, DATA_BYTES_MAX)))
             .count();
-        assert_eq!(accepted, 63, "64 MiB, and something for each entry");
+        assert_eq!(accepted, 63, "64 MiB, including the per-entry overhead");
         proposals.committed(10);
         let accepted = (64..100)
             .take_while(|index| proposals.add(proposal(*index, DATA_BYTES_MAX)))

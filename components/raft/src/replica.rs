@@ -82,7 +82,7 @@ impl<L: Log> Replica<L> {
         };
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let raw = RawNode::new(&config, Store::new(boot, log), &logger)
-            .unwrap_or_else(|error| panic!("cannot start from what the host has: {error}"));
+            .unwrap_or_else(|error| panic!("cannot start from the host's state: {error}"));
         let mut replica = Self {
             time: Time::new(boot.seed, boot.tick_ms, u64::from(boot.election_ticks)),
             outbox: Outbox::default(),

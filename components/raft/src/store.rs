@@ -61,11 +61,11 @@ impl<L: Log> Store<L> {
     pub fn new(boot: &Boot, log: L) -> Self {
         assert!(
             boot.first <= boot.last + 1 && boot.first <= boot.applied + 1,
-            "the log begins after what was applied"
+            "the log starts after the applied index"
         );
         assert!(
             boot.applied <= boot.last,
-            "more was applied than is in the log"
+            "the applied index is beyond the end of the log"
         );
         let mut hard = pb::HardState {
             term: boot.hard.term,
@@ -92,7 +92,7 @@ impl<L: Log> Store<L> {
         let mut low = boot.applied + 1;
         while low <= boot.last {
             let found = store.read(low, boot.last + 1, SCAN_BYTES);
-            assert!(!found.is_empty(), "the log lacks entry {low}");
+            assert!(!found.is_empty(), "entry {low} is missing from the log");
             low += found.len() as u64;
             let changes = found.into_iter().filter(is_change);
             store
@@ -181,7 +181,10 @@ impl<L: Log> Store<L> {
             .zip(&found)
             .all(|(index, entry)| entry.index == index)
             && found.len() as u64 <= high - low;
-        assert!(is_in_order, "the log answers with other entries than asked");
+        assert!(
+            is_in_order,
+            "the log returned different entries than requested"
+        );
         found.into_iter().map(entry_in).collect()
     }
 

@@ -81,7 +81,7 @@ mod tests {
     #[track_caller]
     fn check(terms: &Terms, expected: &[(u64, Option<u64>)]) {
         for (index, term) in expected {
-            assert_eq!(terms.of(*index), *term, "of {index} in {terms:?}");
+            assert_eq!(terms.of(*index), *term, "term of {index} in {terms:?}");
         }
     }
 

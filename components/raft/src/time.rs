@@ -184,7 +184,7 @@ mod tests {
         let all: Vec<u64> = (0..1000).map(|seed| patience(seed, seed / 10)).collect();
         assert!(all.iter().all(|ticks| (10..20).contains(ticks)));
         for ticks in 10..20 {
-            assert!(all.contains(&ticks), "{ticks} never comes");
+            assert!(all.contains(&ticks), "{ticks} never occurs");
         }
         assert_eq!(patience(7, 3), patience(7, 3));
     }

@@ -11,7 +11,7 @@ use raft_engine as engine;
 const SEEDS: u64 = 300;
 #[allow(
     clippy::disallowed_methods,
-    reason = "who runs the tests says how many seeds; no host runs here"
+    reason = "the test runner sets the number of seeds; this code does not run on a host"
 )]
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
@@ -47,6 +47,6 @@ fn what_a_seed_does_is_known() {
     assert_eq!(
         traces,
         chaos::TRACES,
-        "the component has to be the same: see host/src/groups/consensus"
+        "the component must produce the same traces: see host/src/groups/consensus"
     );
 }

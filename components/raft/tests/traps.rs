@@ -128,7 +128,7 @@ fn trap_3_a_snapshot_of_which_nothing_is_heard_is_sent_again() {
 fn trap_4_and_8_a_follower_promises_nothing_before_it_is_on_the_disk_but_answers_heartbeats() {
     let mut lone = follower();
     lone.step(vec![heartbeat(2, 0)]);
-    assert_eq!(lone.sent(), [], "the term is not on the disk");
+    assert_eq!(lone.sent(), [], "the term is not on disk yet");
     lone.persist();
     assert_eq!(lone.sent(), [MessageKind::HeartbeatResponse]);
     lone.step(vec![append(2, 2)]);
@@ -218,7 +218,11 @@ fn trap_11_what_is_refused_is_said_and_leaves_no_entry() {
     lone.step(vec![Event::Persisted(1)]);
     lone.settle();
     lone.step(vec![Event::Applied(2), change(3)]);
-    assert_eq!(lone.last.actions, [Action::Refused(3)], "nobody is left");
+    assert_eq!(
+        lone.last.actions,
+        [Action::Refused(3)],
+        "no voter would be left"
+    );
     // A wrong term, a gap, and then the valid proposals.
     lone.step(vec![
         proposal(1, 3, 1),

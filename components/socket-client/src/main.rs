@@ -18,7 +18,7 @@ fn main() -> io::Result<()> {
     let text = arguments.next().unwrap_or_else(|| TEXT.to_owned());
     #[allow(
         clippy::disallowed_methods,
-        reason = "a program has no other way out, and what it reaches is granted"
+        reason = "a guest program has no other way to connect, and can only reach granted addresses"
     )]
     let mut connection = TcpStream::connect(address)?;
     connection.write_all(text.as_bytes())?;

@@ -17,7 +17,7 @@ fn read(value: &[u8]) -> Result<i128, String> {
     let in_bits = |number: &i128| (i128::from(i64::MIN)..=i128::from(u64::MAX)).contains(number);
     number
         .filter(in_bits)
-        .ok_or_else(|| "the value is no number in decimal digits that fits into 64 bits".into())
+        .ok_or_else(|| "the value is not a decimal integer that fits in 64 bits".into())
 }
 
 #[cfg(test)]

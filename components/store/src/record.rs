@@ -60,7 +60,7 @@ impl Record {
     /// aborts the call, because guessing could discard that version's data.
     pub fn read(bytes: &[u8]) -> Self {
         Self::try_read(bytes).unwrap_or_else(|Unreadable| {
-            panic!("a key was written by a later version of the host; update this one")
+            panic!("a key was written by a later version of the host; upgrade this host")
         })
     }
 

@@ -114,12 +114,12 @@ impl<K: Keys, T: Timers> Store<'_, K, T> {
             room += 3 * key.len() + value.len();
         }
         if pairs.len() > 1 {
-            check_size("all of them together", room, VALUE_BYTES_MAX)?;
+            check_size("the batch", room, VALUE_BYTES_MAX)?;
         }
         let usage = self.keys.usage();
         if growth > 0 && usage.bytes.saturating_add_signed(growth) > usage.bytes_max {
             return Err(format!(
-                "there is no room: the store keeps {} bytes of {}; delete something, or raise limits.storage of its section in the cluster file",
+                "the store is full: it holds {} bytes of {}; delete keys, or raise limits.storage in its section of the cluster file",
                 usage.bytes, usage.bytes_max
             ));
         }
@@ -288,7 +288,7 @@ fn expiry(at_ms: u64, key: &str) -> Bytes {
 
 /// Decodes a key back to its original string.
 fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).expect("keys come as text")
+    String::from_utf8(bytes.to_vec()).expect("keys are valid UTF-8")
 }
 
 fn check_size(what: &str, bytes: usize, bytes_max: usize) -> Result<(), String> {

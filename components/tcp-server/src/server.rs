@@ -49,7 +49,7 @@ pub async fn serve<C: Conversation>(port: u16, begin: impl Fn() -> C) -> Result<
     while let Some(event) = under_way.next().await {
         match event {
             Event::Stopping => return Ok(()),
-            Event::Accepted(_, None) => return Err("no more connections can be taken".into()),
+            Event::Accepted(_, None) => return Err("cannot accept any further connections".into()),
             Event::Accepted(incoming, Some(socket)) => {
                 let served = connection::serve(socket, begin(), settings.idle);
                 under_way.push(served.map(|()| Event::Closed).boxed_local());

@@ -29,7 +29,7 @@ impl Settings {
             idle: IDLE,
         };
         for (key, value) in configured {
-            let wrong = |right: &str| format!("config.{key} is {value:?}; write {right}");
+            let wrong = |right: &str| format!("config.{key} is {value:?}; use {right}");
             match key.as_str() {
                 "listen" => {
                     let address = value.parse();
@@ -44,7 +44,7 @@ impl Settings {
                 }
                 _ => {
                     return Err(format!(
-                        "config.{key} does not exist; there are listen and idle-seconds"
+                        "config.{key} does not exist; the keys are listen and idle-seconds"
                     ));
                 }
             }

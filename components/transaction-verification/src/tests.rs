@@ -97,7 +97,7 @@ fn the_first_reason_of_an_event_decides_in_the_order_of_the_contract() {
 #[test]
 fn a_rejection_names_the_service_and_says_what_to_do() {
     let Verdict::Rejected(rejection) = verdict(Err(Reason::InvalidCvv)) else {
-        panic!("a reason rejects");
+        panic!("expected a rejection");
     };
     assert_eq!(rejection.service, SERVICE.name());
     assert_eq!(rejection.code, "INVALID_CVV");

@@ -57,7 +57,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     plain
         .parse()
         .or_else(|_| port.parse().map(local))
-        .map_err(|_| "write IP:PORT, for example 127.0.0.1:8080".to_owned())
+        .map_err(|_| "use IP:PORT, for example 127.0.0.1:8080".to_owned())
 }
 
 /// Maximum wait. Longer than any queue in a course takes to drain.
@@ -72,7 +72,7 @@ fn duration(text: &str) -> Result<Duration, String> {
         .and_then(|(_, ms)| digits.parse::<u64>().ok()?.checked_mul(ms))
         .map(Duration::from_millis)
         .filter(|wait| wait.as_secs() <= WAIT_MAX_S)
-        .ok_or_else(|| "write a number with ms, s, min or h, up to 24h, for example 60s".to_owned())
+        .ok_or_else(|| "use a number with ms, s, min or h, up to 24h, for example 60s".to_owned())
 }
 
 #[cfg(test)]
@@ -96,7 +96,7 @@ mod tests {
     #[test]
     fn what_people_type_is_understood() {
         let typed = "--orders 5 --rate 2 --hosts localhost:21400,:21401 --api 10.0.0.1:21402 --wait 5min --mix good=1";
-        let arguments = parse(typed).expect("it is understood");
+        let arguments = parse(typed).expect("the arguments parse");
         let addresses = [&arguments.hosts[..], &arguments.api].concat();
         let texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
         assert_eq!(

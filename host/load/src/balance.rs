@@ -59,19 +59,19 @@ pub fn draw(tally: &Tally, fates: &Fates, before: &Look, after: &Look) -> Balanc
 fn orders(tally: &Tally, fates: &Fates, differences: &mut Vec<String>) {
     if fates.lost > 0 {
         differences.push(format!(
-            "{} approved, and the shop does not know them: lost, or forgotten for want of room",
+            "{} approved but not found in the shop: lost, or evicted because storage was full",
             orders_of(fates.lost)
         ));
     }
     if fates.unknown.orders > 0 {
         differences.push(format!(
-            "{} got no answer in the end: nobody can say what became of them",
+            "{} left without a response: the outcome is unknown",
             orders_of(fates.unknown.orders)
         ));
     }
     if tally.doubled > 0 {
         differences.push(format!(
-            "{} sent twice with one Idempotency-Key became two",
+            "{} sent twice with one Idempotency-Key and created twice",
             orders_of(tally.doubled)
         ));
     }
@@ -87,7 +87,7 @@ fn money(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
     let most = fates.completed.orders + open(fates, |pile| pile.orders);
     if payments > most as i64 {
         differences.push(format!(
-            "there are {} more payments than orders of this load: others bought at the same time, and then nothing below can fit; or orders were charged twice",
+            "there are {} more payments than orders in this load: either other customers bought at the same time, which invalidates the checks below, or orders were charged twice",
             payments - most as i64
         ));
     }
@@ -104,10 +104,10 @@ fn money(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
     }
     if open(fates, |pile| pile.orders) == 0 && new.prepared > 0 {
         differences.push(format!(
-            "{} held for payments though no order of this load is open: given up and not given back, or of other customers",
+            "{} on hold although no order of this load is open: abandoned without release, or made by other customers",
             match new.prepared {
-                1 => "money is still".to_owned(),
-                count => format!("money is still {count} times"),
+                1 => "1 payment is still".to_owned(),
+                count => format!("{count} payments are still"),
             }
         ));
     }
@@ -139,7 +139,7 @@ fn stock(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
     }
     if wrong > BOOKS_NAMED_MAX {
         differences.push(format!(
-            "the same with {} more books",
+            "{} more books have mismatches",
             wrong - BOOKS_NAMED_MAX
         ));
     }

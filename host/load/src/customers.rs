@@ -84,7 +84,7 @@ pub async fn serve(
     loop {
         tokio::select! {
             ended = customers.join_next() => match ended {
-                Some(ended) => ended.expect("a customer ends, and does not panic"),
+                Some(ended) => ended.expect("a customer task does not panic"),
                 None => break,
             },
             () = tokio::time::sleep(SHOWN_EVERY) => {

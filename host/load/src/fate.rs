@@ -141,7 +141,10 @@ async fn ask_again(tally: &mut Tally, hosts: &mut Hosts, until: Instant) {
         let Ok(answer) = hosts.ask(&order.request, until).await else {
             return;
         };
-        let order = tally.unanswered.pop().expect("it was there before");
+        let order = tally
+            .unanswered
+            .pop()
+            .expect("the list was just seen to be non-empty");
         tally.kinds.entry(order.kind).or_default().unanswered -= 1;
         tally.answered(order.kind, word(&answer), order.lines);
     }
@@ -189,7 +192,7 @@ impl Asker {
         }
         let mut found = Vec::new();
         while let Some(answer) = asked.join_next().await {
-            let (hosts, order, fate) = answer.expect("a question ends, and does not panic");
+            let (hosts, order, fate) = answer.expect("a polling task finishes without panicking");
             self.hosts.push(hosts);
             found.push((order, fate));
         }

@@ -64,7 +64,7 @@ impl Hosts {
                 asked_to_wait = Duration::ZERO;
             }
         }
-        unreachable!("the loop has no end")
+        unreachable!("the loop is infinite")
     }
 }
 

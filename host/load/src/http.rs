@@ -56,7 +56,7 @@ pub enum Silence {
     NoConnection,
     #[error("the connection broke")]
     Broken,
-    #[error("no answer within {} s", ANSWER_MAX.as_secs())]
+    #[error("no response within {} s", ANSWER_MAX.as_secs())]
     Late,
 }
 
@@ -120,7 +120,7 @@ async fn exchange(
     }
     let message = message
         .body(Full::new(request.body.clone()))
-        .expect("paths and keys are made of letters, digits, slashes and dashes");
+        .expect("paths and keys contain only letters, digits, slashes and dashes");
     let broken = |_| Silence::Broken;
     let answer = open.sender.send_request(message).await.map_err(broken)?;
     let (head, body) = answer.into_parts();

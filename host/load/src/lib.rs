@@ -51,10 +51,10 @@ pub enum LoadError {
         source: NoAnswer,
     },
     /// The shop has nothing to sell.
-    #[error("the shop has fewer than two books: there is nothing to order")]
+    #[error("cannot place orders: the shop has fewer than two books")]
     NoBooks,
     /// The operating system could not provide random bytes for idempotency keys.
-    #[error("cannot make a key for these orders: {0}")]
+    #[error("cannot generate an idempotency key for these orders: {0}")]
     Entropy(getrandom::Error),
 }
 
@@ -108,8 +108,8 @@ async fn look(shop: &mut Hosts, api: &mut Hosts, longest: Duration) -> Result<Lo
     let payments = payments::read(api, until).await;
     let unread = |what| move |source| LoadError::Unread { what, source };
     Ok(Look {
-        books: books.map_err(unread("the books of the shop (GET /books at --hosts)"))?,
-        payments: payments.map_err(unread("the sums of payments (payment.totals at --api)"))?,
+        books: books.map_err(unread("the shop's books (GET /books at --hosts)"))?,
+        payments: payments.map_err(unread("the payment totals (payment.totals at --api)"))?,
     })
 }
 

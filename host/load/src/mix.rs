@@ -60,7 +60,7 @@ impl Mix {
             }
             place -= share;
         }
-        unreachable!("the place is below the sum of all shares")
+        unreachable!("the drawn value is below the sum of all weights")
     }
 }
 
@@ -73,20 +73,20 @@ impl FromStr for Mix {
         for part in text.split(',') {
             let (name, share) = part
                 .split_once('=')
-                .ok_or("write shares, for example good=90,fraud=10")?;
+                .ok_or("expected KIND=WEIGHT pairs, for example good=90,fraud=10")?;
             let place = Kind::ALL
                 .iter()
                 .position(|kind| kind.name() == name.trim())
-                .ok_or_else(|| format!("there are no {name:?} orders; there are {names}"))?;
+                .ok_or_else(|| format!("unknown order kind {name:?}; expected one of {names}"))?;
             shares[place] = share
                 .trim()
                 .parse()
                 .ok()
                 .filter(|share| *share <= SHARE_MAX)
-                .ok_or_else(|| format!("{share:?} is no share; write 0 to {SHARE_MAX}"))?;
+                .ok_or_else(|| format!("invalid weight {share:?}; expected 0 to {SHARE_MAX}"))?;
         }
         match shares.iter().sum::<u32>() {
-            0 => Err("all shares are 0; give one kind a share".into()),
+            0 => Err("all weights are 0; at least one must be positive".into()),
             _ => Ok(Self(shares)),
         }
     }

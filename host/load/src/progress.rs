@@ -27,13 +27,13 @@ impl Progress {
     /// Shows how many of `all` orders have been sent and have finished.
     pub fn ordering(&mut self, total: &Outcomes, all: u32) {
         let answered = total.approved + total.rejected + total.refused;
-        let doing = format!("orders, {} approved; Ctrl-C ends the load", total.approved);
+        let doing = format!("orders, {} approved; Ctrl-C stops the load", total.approved);
         self.show(answered + total.unanswered, all.into(), doing);
     }
 
     /// Shows that `done` of `all` approved orders have been processed.
     pub fn carrying_out(&mut self, done: usize, all: usize) {
-        let doing = "carried out; Ctrl-C ends the wait".to_owned();
+        let doing = "processed; Ctrl-C stops waiting".to_owned();
         self.show(done as u64, all as u64, doing);
     }
 

@@ -80,7 +80,7 @@ impl fmt::Display for Report {
         let rate = orders.sent as f64 / seconds.max(0.001);
         writeln!(
             out,
-            "{} orders in {seconds:.1} s, {rate:.0} a second",
+            "{} orders in {seconds:.1} s, {rate:.0} per second",
             orders.sent
         )?;
         let names = [
@@ -116,8 +116,8 @@ impl fmt::Display for Report {
             "latency    p50 {p50:.1} ms, p90 {p90:.1} ms, p99 {p99:.1} ms, max {max:.1} ms"
         )?;
         list(out, "not approved", &self.reasons)?;
-        list(out, "failed afterwards", &self.failures)?;
-        list(out, "tried again after", &self.tried_again)?;
+        list(out, "failed after approval", &self.failures)?;
+        list(out, "retried after", &self.tried_again)?;
         self.balance.fmt(out)
     }
 }

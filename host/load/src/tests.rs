@@ -22,7 +22,7 @@ fn arguments(addresses: &[SocketAddr], api: SocketAddr, more: &str) -> Arguments
     let hosts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     let line = format!("load --hosts {} --api {api} {more}", hosts.join(","));
     Line::try_parse_from(line.split_whitespace())
-        .expect("it can be typed")
+        .expect("valid arguments")
         .arguments
 }
 
@@ -34,7 +34,7 @@ async fn load(mistake: Mistake, more: &str) -> Report {
     let arguments = arguments(&shop.addresses, shop.addresses[0], more);
     let (_wishes, nobody) = watch::channel(0);
     let done = run_until(&arguments, &Ending::of(nobody)).await;
-    done.expect("the shop answers")
+    done.expect("the shop responds")
 }
 
 fn json(report: &Report) -> Value {

@@ -172,7 +172,7 @@ impl Injection {
     fn fault(&self) -> Result<Fault, ChaosError> {
         if self.jitter_ms.is_some() && self.delay_ms.is_none() {
             return Err(ChaosError::Invalid(
-                "a jitter varies a delay; give the delay too".into(),
+                "jitter requires a delay; specify the delay too".into(),
             ));
         }
         let time = Duration::from_millis;
@@ -203,7 +203,7 @@ fn plan(config: &Config, links: &[Link]) -> Result<Plan, AdminError> {
         let (from_index, to_index) = (index(from)?, index(to)?);
         if from_index == to_index {
             return Err(AdminError::Invalid(format!(
-                "{from} has no link to itself; name two hosts"
+                "{from} has no link to itself; specify two different hosts"
             )));
         }
         plan.entry(from_index).or_default().insert(to_index);
@@ -215,7 +215,7 @@ fn plan(config: &Config, links: &[Link]) -> Result<Plan, AdminError> {
 fn own_links(admin: &Admin, links: &[Link]) -> Result<BTreeSet<usize>, AdminError> {
     if let Some(link) = links.iter().find(|link| link.from != admin.host.as_str()) {
         return Err(AdminError::Invalid(format!(
-            "the link from {} to {} is kept by {}, and this is {}; ask without ?scope=host",
+            "the link from {} to {} is owned by {}, but this host is {}; send the request without ?scope=host",
             link.from, link.to, link.from, admin.host
         )));
     }

@@ -34,7 +34,7 @@ const ANSWER_BYTES_MAX: usize = 64 << 20;
 pub enum ClientError {
     /// Nothing listens on the address.
     #[error(
-        "no host answers at {address}; is it running? (`bookshop-host run`, or give another --admin)"
+        "cannot connect to a host at {address}; is it running? (start it with `bookshop-host run`, or pass a different --admin)"
     )]
     Connect {
         /// The address.
@@ -44,7 +44,7 @@ pub enum ClientError {
         source: io::Error,
     },
     /// The request timed out.
-    #[error("the host at {address} did not answer within {} ms", .after.as_millis())]
+    #[error("the host at {address} did not respond within {} ms", .after.as_millis())]
     Timeout {
         /// The address.
         address: SocketAddr,
@@ -52,7 +52,7 @@ pub enum ClientError {
         after: Duration,
     },
     /// The server is not an admin interface, or it disconnected mid-response.
-    #[error("the answer of {address} cannot be read: {reason}; is it the admin address of a host?")]
+    #[error("cannot read the response from {address}: {reason}; is this a host's admin address?")]
     Protocol {
         /// The address.
         address: SocketAddr,
@@ -173,7 +173,7 @@ pub fn read_token(file: &Path, os: &Os) -> io::Result<String> {
         true => Ok(token.to_owned()),
         false => Err(io::Error::new(
             io::ErrorKind::InvalidData,
-            "it has no token of a host, which is 64 hexadecimal digits",
+            "the file does not contain a host token (64 hexadecimal digits)",
         )),
     }
 }

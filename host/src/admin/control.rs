@@ -79,7 +79,7 @@ pub async fn everywhere(admin: &Admin, service: &str, change: Change) -> Result<
         };
         match changed {
             Ok(()) => done.push(host.name.to_string()),
-            Err(reason) => failed.push(format!("not on {}: {reason}", host.name)),
+            Err(reason) => failed.push(format!("failed on {}: {reason}", host.name)),
         }
     }
     let mut message = format!("service {service} {} on {}", change.done(), done.join(", "));

@@ -171,7 +171,7 @@ impl Door {
         let (_, role, file) = known
             .into_iter()
             .find(|(known, ..)| known.digest == digest)?;
-        let name = format!("somebody with {file}");
+        let name = format!("a holder of {file}");
         Some(Visitor { name, role })
     }
 

@@ -358,7 +358,7 @@ fn no_replica(admin: &Admin, service: &str) -> String {
 fn leader_of(group: &GroupPart) -> Result<String, AdminError> {
     let nobody = || {
         AdminError::Refused(format!(
-            "{} has no leader now: a majority of its replicas has to be there",
+            "{} currently has no leader: a majority of its replicas must be up",
             group.service
         ))
     };
@@ -382,7 +382,7 @@ pub async fn transfer(
         admin.services.chosen.record(service, group.term);
         // Not an error: the caller cannot know who was elected and must continue with the next
         // partition.
-        return Ok(json!({ "message": format!("{to} leads {service} already") }));
+        return Ok(json!({ "message": format!("{to} already leads {service}") }));
     }
     if leader == admin.host.as_str() {
         return hand_over(admin, service, &to).await;
@@ -404,7 +404,7 @@ pub async fn transfer_own(
     replicated(admin, service)?;
     let to = transfer
         .to
-        .ok_or_else(|| AdminError::Invalid("say to which host".into()))?;
+        .ok_or_else(|| AdminError::Invalid("specify the target host".into()))?;
     hand_over(admin, service, &to).await
 }
 
@@ -422,7 +422,9 @@ async fn hand_over(admin: &Admin, service: &str, to: &str) -> Result<Value, Admi
         ))
     });
     handed.map_err(|reason| {
-        AdminError::Refused(format!("{service} is not handed over to {to}: {reason}"))
+        AdminError::Refused(format!(
+            "cannot transfer leadership of {service} to {to}: {reason}"
+        ))
     })?;
     let term = group.standing().borrow().term;
     admin.services.chosen.record(service, term);
@@ -435,7 +437,7 @@ fn successor(group: &GroupPart, leader: &str, asked: Option<String>) -> Result<S
         if group.replica(&to).is_none() {
             let hosts: Vec<&str> = group.replicas.iter().map(|it| it.host.as_str()).collect();
             return Err(AdminError::NotFound(format!(
-                "{} has no replica on {to}; it has some on {}",
+                "{} has no replica on {to}; its replicas are on {}",
                 group.service,
                 hosts.join(", ")
             )));
@@ -471,7 +473,7 @@ fn replicated<'a>(
     };
     if !service.groups().any(|it| it == name) {
         return Err(AdminError::NotFound(format!(
-            "{} has {} partitions; name one of them, from {first} on",
+            "{} has {} partitions; specify one (the first is {first})",
             name.service,
             service.groups().count()
         )));

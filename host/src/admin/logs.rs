@@ -45,7 +45,7 @@ impl Wanted {
             let level = Level::ALL.into_iter().find(|level| level.name() == name);
             level.ok_or_else(|| {
                 let names = Level::ALL.map(Level::name).join(", ");
-                AdminError::Invalid(format!("{name} is no level; there are {names}"))
+                AdminError::Invalid(format!("unknown log level {name}; expected one of {names}"))
             })
         });
         Ok(Self {
@@ -117,7 +117,8 @@ pub(super) fn number(
     key: &str,
 ) -> Result<Option<u64>, AdminError> {
     let parse = |text: &String| {
-        let invalid = |_| AdminError::Invalid(format!("{key}={text} is not a whole number"));
+        let invalid =
+            |_| AdminError::Invalid(format!("{key}={text} is not a non-negative integer"));
         text.parse::<u64>().map_err(invalid)
     };
     query.get(key).map(parse).transpose()

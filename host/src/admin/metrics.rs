@@ -50,12 +50,12 @@ fn host(page: &mut Page, admin: &Admin) {
         ("host", admin.host.as_str()),
         ("version", env!("CARGO_PKG_VERSION")),
     ];
-    page.gauge("bookshop_host_info", "Which host this is; always 1.")
-        .is(&labels, 1);
-    let mut lines = page.counter(
-        "bookshop_log_lines_total",
-        "Lines that were written to the log.",
-    );
+    page.gauge(
+        "bookshop_host_info",
+        "Identity and version of this host; always 1.",
+    )
+    .is(&labels, 1);
+    let mut lines = page.counter("bookshop_log_lines_total", "Log lines written.");
     let written = admin.log.lock().written();
     for (level, count) in written {
         lines.is(&[("level", Level::name(level))], count);
@@ -65,14 +65,14 @@ fn host(page: &mut Page, admin: &Admin) {
 fn peers(page: &mut Page, links: &[LinkPart]) {
     let mut up = page.gauge(
         "bookshop_peer_up",
-        "Whether another host answers the probes of this one.",
+        "Whether the peer responds to this host's probes.",
     );
     for link in links {
         up.is(&[("peer", &link.to)], u8::from(link.state == "up"));
     }
     let mut took = page.gauge(
         "bookshop_peer_round_trip_seconds",
-        "How long the last probe of another host took.",
+        "Round-trip time of the last probe of the peer.",
     );
     for link in links {
         let round_trip = link.round_trip_us.map(Duration::from_micros);
@@ -81,10 +81,13 @@ fn peers(page: &mut Page, links: &[LinkPart]) {
     }
     let mut skew = page.gauge(
         "bookshop_peer_clock_skew_seconds",
-        "How far the wall clock of another host is ahead of that of this one.",
+        "How far the peer's wall clock is ahead of this host's.",
     );
     for link in links {
-        #[allow(clippy::cast_precision_loss, reason = "no clock is off by that much")]
+        #[allow(
+            clippy::cast_precision_loss,
+            reason = "clock skew is far too small to lose precision"
+        )]
         let ahead = link.skew_ms.map(|skew| skew as f64 / 1000.0);
         skew.may_be(&[("peer", &link.to)], ahead);
     }
@@ -96,31 +99,31 @@ fn machine(page: &mut Page, admin: &Admin) {
     let began = admin.os.clock.wall().saturating_sub(uptime);
     page.gauge(
         "process_start_time_seconds",
-        "When the host started, in seconds since 1970.",
+        "Start time of the host, in seconds since the Unix epoch.",
     )
     .is(&[], began.as_secs_f64());
     // Omit values that the kernel does not report.
     let used = usage::own().ok();
-    #[allow(clippy::cast_precision_loss, reason = "nobody computes that long")]
+    #[allow(
+        clippy::cast_precision_loss,
+        reason = "CPU time is far too small to lose precision"
+    )]
     let cpu = used.map(|used| used.cpu_ms as f64 / 1000.0);
-    page.counter(
-        "process_cpu_seconds_total",
-        "Time of processors that the process took.",
-    )
-    .may_be(&[], cpu);
+    page.counter("process_cpu_seconds_total", "CPU time used by the process.")
+        .may_be(&[], cpu);
     page.gauge(
         "process_resident_memory_bytes",
-        "Memory that the process has in the machine.",
+        "Resident memory of the process.",
     )
     .may_be(&[], used.map(|used| used.memory_bytes));
     page.gauge(
         "process_open_fds",
-        "Files and connections that the process has open.",
+        "Open file descriptors, including connections.",
     )
     .may_be(&[], usage::open_files().ok());
     page.gauge(
         "process_max_fds",
-        "Files and connections that the process may have open.",
+        "Maximum number of open file descriptors.",
     )
     .may_be(&[], process::open_files_max());
 }
@@ -130,17 +133,17 @@ fn log(page: &mut Page, log: &LogSnapshot) {
     for (name, help, value) in [
         (
             "bookshop_wal_entries_total",
-            "Entries that were appended to the log of the replicas.",
+            "Entries appended to the write-ahead log.",
             log.entries,
         ),
         (
             "bookshop_wal_syncs_total",
-            "Syncs that made them durable: those that share one wait for the disk once.",
+            "Syncs of the write-ahead log. One sync can persist many entries.",
             log.syncs,
         ),
         (
             "bookshop_wal_written_bytes_total",
-            "Bytes that were written to the log of the replicas.",
+            "Bytes written to the write-ahead log.",
             log.bytes,
         ),
     ] {
@@ -158,7 +161,7 @@ async fn problems(page: &mut Page, admin: &Admin) {
     }
     let mut family = page.gauge(
         "bookshop_problems",
-        "Problems of the whole cluster that status lists on this host.",
+        "Cluster-wide problems listed by status on this host.",
     );
     for ([kind, about, severity], count) in counts {
         family.is(
@@ -172,7 +175,7 @@ async fn queues(page: &mut Page, admin: &Admin) {
     let depths = queue::depths(admin, Queues::Led).await;
     let mut entries = page.gauge(
         "bookshop_queue_entries",
-        "Entries of a queue of the application, told by the host that leads it. Dead ones were given up.",
+        "Entries in an application queue, reported by its leader. Dead entries are no longer retried.",
     );
     for (service, counts) in &depths {
         for (state, count) in counts {

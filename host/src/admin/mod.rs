@@ -130,7 +130,7 @@ pub enum AdminError {
     #[error("{0}")]
     NotFound(String),
     /// The path does not support this method: 405.
-    #[error("{path} takes {allowed}")]
+    #[error("{path} accepts only {allowed}")]
     Method {
         /// The requested path.
         path: String,
@@ -144,7 +144,7 @@ pub enum AdminError {
     #[error("{0}")]
     Busy(String),
     /// The caller has read-only access: 403.
-    #[error("{who} may only read, and this changes something or shows what services keep; it needs the token in {}", .token_file.display())]
+    #[error("{who} has read-only access, but this request makes changes or reads service data; it requires the token in {}", .token_file.display())]
     ReadOnly {
         /// The caller's identity.
         who: String,
@@ -153,7 +153,7 @@ pub enum AdminError {
     },
     /// The caller is not authenticated: 403.
     #[error(
-        "this host answers root and the user who runs it; anybody else needs its token: ask one of them for {}, and name your copy by --admin-token or BOOKSHOP_ADMIN_TOKEN_FILE", .token_file.display()
+        "only root and the user who runs this host may connect without a token; get a copy of {} from one of them and pass it with --admin-token or BOOKSHOP_ADMIN_TOKEN_FILE", .token_file.display()
     )]
     Stranger {
         /// Path of the token file.

@@ -66,14 +66,14 @@ pub enum ToParent {
 pub enum ParentError {
     /// This host was started standalone.
     #[error(
-        "this host was started on its own (--host), so nobody can stop or start hosts from here; use what started it"
+        "this host was started standalone (--host) and cannot stop or start hosts; use the tool that started it"
     )]
     Alone,
     /// The parent refused.
     #[error("{0}")]
     Refused(String),
     /// The parent has exited.
-    #[error("the process that started this host is gone")]
+    #[error("the process that started this host has exited")]
     Gone,
 }
 

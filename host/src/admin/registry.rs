@@ -228,13 +228,13 @@ async fn remove_at_once(
 /// - [`AdminError::NotFound`]: the revision is not retained.
 /// - [`AdminError::Refused`]: see [`show`].
 pub async fn at(admin: &Admin, revision: &str) -> Result<Value, AdminError> {
-    let revision: u64 = revision
-        .parse()
-        .map_err(|_| AdminError::Invalid(format!("{revision:?} is no revision: write a number")))?;
+    let revision: u64 = revision.parse().map_err(|_| {
+        AdminError::Invalid(format!("invalid revision {revision:?}: expected a number"))
+    })?;
     let found = registry(admin).at(revision).await.map_err(refused)?;
     found.ok_or_else(|| {
         AdminError::NotFound(format!(
-            "revision {revision} is not kept; `bookshop-host revisions` lists those that are"
+            "revision {revision} is not available; `bookshop-host revisions` lists the retained revisions"
         ))
     })
 }
@@ -329,14 +329,14 @@ where
 fn late() -> AdminError {
     let seconds = CARRY_TIMEOUT.as_secs();
     AdminError::Invalid(format!(
-        "the component did not come to its end within {seconds} s; nothing was kept, send it again"
+        "the component upload did not finish within {seconds} s; nothing was stored, send it again"
     ))
 }
 
 fn unfinished(within: Duration) -> AdminError {
     let milliseconds = within.as_millis();
     AdminError::Invalid(format!(
-        "the component stopped coming for {milliseconds} ms; nothing was kept, send it again"
+        "the component upload stalled for {milliseconds} ms; nothing was stored, send it again"
     ))
 }
 
@@ -392,7 +392,7 @@ fn check_components(config: &Config, components: &[Component]) -> Result<(), Adm
         return Ok(());
     }
     Err(AdminError::Invalid(format!(
-        "the file has the services {}, but there are components of {}",
+        "the file defines the services {}, but components were provided for {}",
         services.join(", "),
         named.join(", ")
     )))

@@ -42,7 +42,7 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
         Some("host") => true,
         Some(other) => {
             return Err(AdminError::Invalid(format!(
-                "scope is {other:?}; write host, or leave it out"
+                "invalid scope {other:?}; use host, or omit the parameter"
             )));
         }
     };
@@ -176,7 +176,9 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
             host_request(admin, HostRequest::Start((*name).to_owned())).await
         }
         (&Method::POST, ["v1", "hosts", name, "restart"]) => restart::host(admin, name).await,
-        (method, _) => Err(AdminError::NotFound(format!("there is no {method} {path}"))),
+        (method, _) => Err(AdminError::NotFound(format!(
+            "no route for {method} {path}"
+        ))),
     }
 }
 
@@ -252,16 +254,15 @@ async fn body_within<T: serde::de::DeserializeOwned>(
     let late = |Elapsed| {
         let seconds = BODY_TIMEOUT.as_secs();
         AdminError::Invalid(format!(
-            "the request did not come to its end within {seconds} s"
+            "the request body did not arrive within {seconds} s"
         ))
     };
     let bytes = read
         .map_err(late)?
         .map_err(|error| AdminError::Invalid(format!("cannot read the request: {error}")))?
         .to_bytes();
-    serde_json::from_slice(&bytes).map_err(|error| {
-        AdminError::Invalid(format!("the request is not what is expected here: {error}"))
-    })
+    serde_json::from_slice(&bytes)
+        .map_err(|error| AdminError::Invalid(format!("invalid request body: {error}")))
 }
 
 /// Parses a query string.

@@ -23,7 +23,7 @@ pub async fn host(admin: &Admin, name: &str) -> Result<Value, AdminError> {
             .collect();
         let known = known.join(", ");
         return Err(AdminError::NotFound(format!(
-            "no host {name}; there are {known}"
+            "unknown host {name}; hosts of this cluster: {known}"
         )));
     };
     if host.name == admin.host {

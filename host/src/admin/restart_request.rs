@@ -23,7 +23,7 @@ pub enum Ending {
 pub enum RestartError {
     /// The host does not own its process.
     #[error(
-        "this host runs inside another program, which cannot be replaced; stop the host and start it again"
+        "this host is embedded in another program and cannot restart in place; stop the host and start it again"
     )]
     NotAlone,
 }

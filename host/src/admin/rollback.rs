@@ -36,7 +36,7 @@ pub async fn trial(admin: &Admin, service: &str, is_taken: bool) -> Result<Done,
     let tried = components.iter_mut().find(|it| it.service == service);
     let tried = tried.and_then(|it| Some((it.canary.take()?, it)));
     let Some((canary, component)) = tried else {
-        let message = format!("{service} has no version on trial");
+        let message = format!("{service} has no canary");
         return Err(AdminError::NotFound(message));
     };
     if is_taken {
@@ -63,7 +63,10 @@ async fn put(
     components: Vec<Component>,
 ) -> Result<Done, AdminError> {
     if current.config == config && current.components == components {
-        let message = format!("revision {} says the same already", current.revision);
+        let message = format!(
+            "the active revision {} is already identical",
+            current.revision
+        );
         return Err(AdminError::Refused(message));
     }
     let read = |text: &str| {

@@ -175,7 +175,9 @@ mod tests {
 
     /// Returns `METHOD PATH ROLE` for each operation in the description.
     fn described(description: &Value) -> BTreeSet<String> {
-        let paths = description["paths"].as_object().expect("it has paths");
+        let paths = description["paths"]
+            .as_object()
+            .expect("the description has paths");
         let of = |(path, methods): (&String, &Value)| {
             let methods = methods.as_object().expect("a path has methods").clone();
             let methods = methods.into_iter().filter(|(name, _)| name != "parameters");
@@ -190,7 +192,7 @@ mod tests {
 
     #[test]
     fn the_description_has_all_routes_and_no_others() {
-        let description = serde_json::from_str(DESCRIPTION).expect("it is JSON");
+        let description = serde_json::from_str(DESCRIPTION).expect("valid JSON");
         let own = ROUTES.iter().map(|route| {
             let Route { method, path, .. } = route;
             format!("{method} {path} {}", route.needs().name())

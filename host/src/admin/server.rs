@@ -234,7 +234,9 @@ async fn respond(
             Ok(known.or(by_token))
         }
         Err(OriginError::Name(_)) if is_program && by_token.is_some() => Ok(by_token),
-        Err(error @ OriginError::Name(_)) => Err(format!("{error}, unless they show a token")),
+        Err(error @ OriginError::Name(_)) => {
+            Err(format!("{error}; other host names require a token"))
+        }
         Err(error) => Err(error.to_string()),
     };
     if let Some(probe) = Probe::of(&method, uri.path()) {
@@ -287,7 +289,7 @@ async fn respond(
 fn no_route(method: &Method, path: &str) -> AdminError {
     let allowed = Route::methods(path);
     match allowed.is_empty() {
-        true => AdminError::NotFound(format!("there is no {method} {path}")),
+        true => AdminError::NotFound(format!("no route for {method} {path}")),
         false => AdminError::Method {
             path: path.to_owned(),
             allowed,

@@ -230,7 +230,8 @@ fn open<'a, 'b>(
             let stores = admin.config.services.iter().filter(|it| it.store.is_some());
             let names: Vec<&str> = stores.map(|store| store.name.as_str()).collect();
             Err(AdminError::NotFound(match names.is_empty() {
-                true => "the cluster has no store; add a section [store.NAME] to its file".into(),
+                true => "the cluster has no store; add a [store.NAME] section to the cluster file"
+                    .into(),
                 false => format!(
                     "there is no store {name}; stores of this cluster: {}",
                     names.join(", ")

@@ -124,7 +124,7 @@ pub async fn way(admin: &Admin, id: &str) -> Result<Way, AdminError> {
     let is_plain = |it: u8| it.is_ascii_alphanumeric() || b"-_.:".contains(&it);
     if !(1..=IDENTITY_BYTES_MAX).contains(&id.len()) || !id.bytes().all(is_plain) {
         return Err(AdminError::Invalid(format!(
-            "{id:?} is no identity: at most {IDENTITY_BYTES_MAX} letters, digits, and - _ . :"
+            "invalid ID {id:?}: use at most {IDENTITY_BYTES_MAX} letters, digits, and - _ . :"
         )));
     }
     let trace: Option<TraceId> = id.parse().ok();
@@ -141,10 +141,10 @@ pub async fn way(admin: &Admin, id: &str) -> Result<Way, AdminError> {
     if spans.is_empty() {
         let silent = match silent.is_empty() {
             true => String::new(),
-            false => format!("; {} did not answer", silent.join(", ")),
+            false => format!("; {} did not respond", silent.join(", ")),
         };
         return Err(AdminError::NotFound(format!(
-            "no host remembers a call about {id}{silent}. Hosts record telemetry.traces-per-second of each service, and forget the oldest when telemetry.traces-memory is full"
+            "no host has a recorded call for {id}{silent}. Hosts record up to telemetry.traces-per-second traces per service and evict the oldest when telemetry.traces-memory is full"
         )));
     }
     Ok(Way::new(id, spans, silent))

@@ -260,7 +260,11 @@ mod tests {
         let second = parent.child(&service, "f", 1, Duration::from_secs(9));
         assert_eq!(first.trace_id, parent.trace_id);
         assert_eq!((first.parent_id, first.is_first), (parent.span_id, false));
-        assert_eq!(first.recording, Recording::All, "all of it or nothing");
+        assert_eq!(
+            first.recording,
+            Recording::All,
+            "a child inherits recording"
+        );
         assert_eq!(first.trace_state, parent.trace_state);
         assert_ne!(first.span_id, second.span_id);
         assert_ne!(first.idempotency_key, second.idempotency_key);
@@ -274,7 +278,7 @@ mod tests {
             (first.hops_left, first.deadline),
             (1, Duration::from_millis(9_990))
         );
-        assert!(!first.is_stale_ok, "only the call itself was meant");
+        assert!(!first.is_stale_ok, "a child does not inherit stale reads");
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub enum StoreError {
     #[error("{0}")]
     Refused(String),
     /// The store's version does not match this host's.
-    #[error("the store answers {0} with something else than this version of the host expects")]
+    #[error("the store's result for {0} does not match what this version of the host expects")]
     Foreign(&'static str),
 }
 

@@ -97,7 +97,7 @@ pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
     plain
         .parse()
         .or_else(|_| port.parse().map(local))
-        .map_err(|_| "write IP:PORT, for example 127.0.0.1:9101".to_owned())
+        .map_err(|_| "expected IP:PORT, for example 127.0.0.1:9101".to_owned())
 }
 
 impl Admin {
@@ -158,7 +158,7 @@ impl Admin {
             }
             Target::Address(address) => {
                 return Err(Failure::usage(format!(
-                    "{address} is on another machine, whose certificate has to be known: write HOST@FILE, with the cluster file"
+                    "{address} is on another machine, so its certificate must be verified: use HOST@FILE, where FILE is the cluster file"
                 )));
             }
             Target::Known(known) => *known,
@@ -295,7 +295,7 @@ fn read<T: DeserializeOwned>(
     // long.
     serde_json::from_value(answer).map_err(|error| {
         Failure::failed(format!(
-            "{address} answered {path} with something else ({error}); are host and command of the same version?"
+            "unexpected response from {address} to {path} ({error}); are the host and the CLI the same version?"
         ))
     })
 }
@@ -304,7 +304,10 @@ fn refusal(status: StatusCode, answer: &Value) -> Failure {
     let message = answer
         .pointer("/error/message")
         .and_then(Value::as_str)
-        .map_or_else(|| format!("the host answers {status}"), ToOwned::to_owned);
+        .map_or_else(
+            || format!("the host responded with {status}"),
+            ToOwned::to_owned,
+        );
     if status == StatusCode::BAD_REQUEST {
         Failure::usage(message)
     } else {

@@ -51,7 +51,7 @@ async fn located(host: &config::Host, os: &Os) -> Result<SocketAddr, Failure> {
         Some(machine) => {
             let found = os.network.resolve(machine).await;
             let found = found
-                .map_err(|error| Failure::failed(format!("cannot find {machine}: {error}")))?;
+                .map_err(|error| Failure::failed(format!("cannot resolve {machine}: {error}")))?;
             address.set_ip(found[0]);
         }
     }

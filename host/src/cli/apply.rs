@@ -173,13 +173,11 @@ pub fn lines(
             output::count(hosts, "host"),
             output::count(services, "service"),
         );
-        return vec![format!("the first file: {hosts}, {services}")];
+        return vec![format!("first cluster file: {hosts}, {services}")];
     };
     if changes.is_empty() {
         let revision = current.revision;
-        return vec![format!(
-            "nothing changes: revision {revision} says the same"
-        )];
+        return vec![format!("no changes: identical to revision {revision}")];
     }
     let line = |change: &Change| {
         let paint = match change.sign() {
@@ -200,10 +198,10 @@ fn agree(arguments: &Arguments) -> Result<(), Failure> {
     // A prompt would be mixed into the JSON on standard output.
     if arguments.json || !console::is_answered() {
         return Err(Failure::usage(
-            "no terminal to confirm on: pass --yes to apply this, or --dry-run to look only",
+            "cannot ask for confirmation without a terminal: pass --yes to apply, or --dry-run to preview",
         ));
     }
-    match console::confirm("apply this?") {
+    match console::confirm("apply these changes?") {
         Ok(true) => Ok(()),
         Ok(false) => Err(Failure::failed("nothing was applied")),
         Err(error) => Err(Failure::failed(format!(

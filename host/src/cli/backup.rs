@@ -81,7 +81,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let is_stream = arguments.file == Path::new(stream::STANDARD);
     if is_stream && stream::is_output_read() {
         return Err(Failure::usage(
-            "a backup is nothing to read on a terminal; name a file, or hand it on: bookshop-host backup - | gzip > shop.backup.gz",
+            "refusing to write a backup to a terminal; specify a file, or pipe it: bookshop-host backup - | gzip > shop.backup.gz",
         ));
     }
     let (status, unfounded) = settled(arguments, os).await?;
@@ -99,17 +99,17 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     };
     for group in services.extract_if(.., |group| unfounded.contains(group)) {
         console::line(&format!(
-            "{group} is left out: it has not been founded, so it has no data"
+            "skipping {group}: it has not been founded, so it has no data"
         ));
     }
     if services.is_empty() {
         return Err(Failure::failed(
-            "no service of the cluster keeps a replicated state",
+            "no service in the cluster has replicated state",
         ));
     }
     if !is_stream && os.blocks.open_to_read(&arguments.file).is_ok() {
         return Err(Failure::usage(format!(
-            "{} already exists; name another file",
+            "{} already exists; choose another file name",
             arguments.file.display()
         )));
     }
@@ -139,7 +139,9 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let renamed = renamed.and_then(|()| os.blocks.sync_folder(folder));
     renamed.map_err(|error| {
         let file = arguments.file.display();
-        Failure::failed(format!("cannot give {file} its name: {error}"))
+        Failure::failed(format!(
+            "cannot rename the finished backup to {file}: {error}"
+        ))
     })?;
     Ok(output::line(&summary(arguments, &header, bytes, &written))?)
 }
@@ -192,7 +194,7 @@ async fn settled(arguments: &Arguments, os: &Os) -> Result<(Status, Vec<String>)
             None => return Ok((status, unfounded)),
             Some((service, progress)) if tries >= TRIES_MAX => {
                 return Err(Failure::failed(format!(
-                    "{service}: {progress}; write the backup when `bookshop-host status` no longer says so, or name other services"
+                    "{service}: {progress}; retry the backup when `bookshop-host status` no longer reports this, or specify other services"
                 )));
             }
             Some(_) => tries += 1,
@@ -224,7 +226,7 @@ async fn check_whole(before: &Owners, arguments: &Arguments, os: &Os) -> Result<
     let mut founded = before.iter().filter(|(_, owners)| !owners.is_empty());
     match founded.find(|(service, owners)| after.get(*service) != Some(*owners)) {
         Some((service, _)) => Err(Failure::failed(format!(
-            "{service} got more partitions meanwhile; write the backup again"
+            "{service} gained partitions during the backup; run the backup again"
         ))),
         None => Ok(()),
     }
@@ -257,7 +259,7 @@ fn summary(arguments: &Arguments, header: &Header, bytes: u64, written: &[Writte
     }
     let services = header.services.join(", ");
     format!(
-        "{} has {services} in {bytes} bytes",
+        "{} contains {services} ({bytes} bytes)",
         arguments.file.display()
     )
 }
@@ -370,7 +372,7 @@ fn decode(part: &ChunkPart, service: &str) -> Result<Pairs, Failure> {
     let pairs: Result<Pairs, _> = part.pairs.iter().map(pair).collect();
     pairs.map_err(|error| {
         Failure::failed(format!(
-            "the host sent a part of {service} that cannot be read: {error}"
+            "the host sent an unreadable chunk of {service}: {error}"
         ))
     })
 }

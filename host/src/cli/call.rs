@@ -35,7 +35,7 @@ pub struct Arguments {
 }
 
 const FUNCTION_FORM: &str =
-    "write an interface or a service, a dot and a function, for example suggestions.suggest";
+    "expected an interface or service, a dot and a function, for example suggestions.suggest";
 
 /// Checks only the syntax. The host checks whether the function exists.
 fn function(text: &str) -> Result<String, String> {

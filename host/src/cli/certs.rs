@@ -26,7 +26,7 @@ const HOSTS_WAIT: Duration = Duration::from_secs(3);
 pub enum Command {
     /// Create the cluster's certificate authority (CA) and a certificate for each host
     #[command(
-        after_help = "The key of the authority stays in the folder. Copy to each other machine: authority.pem, revoked.pem if\nthere is one, HOST.pem and HOST-key.pem of its host.\n\nExample:\n  bookshop-host certs init config/cluster.toml"
+        after_help = "The CA's private key stays in the directory. Copy to each other machine: authority.pem, revoked.pem if\nit exists, and that host's HOST.pem and HOST-key.pem.\n\nExample:\n  bookshop-host certs init config/cluster.toml"
     )]
     Init(Init),
     /// Issue a certificate for one host or client
@@ -36,7 +36,7 @@ pub enum Command {
     Issue(Issue),
     /// Replace certificates and keys; running hosts reload them within two seconds
     #[command(
-        after_help = "An old certificate stays valid until it ends. If its key may be known to others, revoke it first.\nWith --authority, copy authority.pem to every other machine before the certificates it signed.\n\nExamples:\n  bookshop-host certs rotate config/cluster.toml\n  bookshop-host certs rotate config/cluster.toml alpha beta --days 90\n  bookshop-host certs rotate config/cluster.toml --authority && bookshop-host certs retire config/cluster.toml"
+        after_help = "An old certificate stays valid until it expires. If its key may be compromised, revoke it first.\nWith --authority, copy authority.pem to every other machine before the certificates it signed.\n\nExamples:\n  bookshop-host certs rotate config/cluster.toml\n  bookshop-host certs rotate config/cluster.toml alpha beta --days 90\n  bookshop-host certs rotate config/cluster.toml --authority && bookshop-host certs retire config/cluster.toml"
     )]
     Rotate(Rotate),
     /// Stop trusting all but the newest CA
@@ -191,7 +191,7 @@ fn holder(config: &Config, name: &HostName, is_client: bool) -> Result<Identity,
     if config.host(name.as_str()).is_none() {
         let known: Vec<&str> = names(config).collect();
         return Err(Failure::usage(format!(
-            "{} has no host {name}; it has {}; write --client for a program outside the cluster",
+            "{} has no host {name}; it has {}; use --client for a program outside the cluster",
             config.path.display(),
             known.join(", ")
         )));
@@ -216,7 +216,7 @@ fn init(arguments: &Init, os: &Os) -> Result<(), Failure> {
         .init(&hosts, arguments.life.days)?;
     let known: Vec<&str> = names(&config).collect();
     Ok(output::line(&format!(
-        "made an authority for cluster {} in {}, and certificates for {}",
+        "created a CA for cluster {} in {}, and certificates for {}",
         config.cluster.name,
         folder.display(),
         known.join(", ")
@@ -236,7 +236,7 @@ async fn rotate(arguments: &Rotate, os: &Os) -> Result<(), Failure> {
     if arguments.authority {
         let name = registrar(&config, os)?.add_authority()?;
         output::line(&format!(
-            "made {name}; the older authorities stay trusted until `bookshop-host certs retire {}`",
+            "created {name}; older CAs stay trusted until `bookshop-host certs retire {}`",
             config.path.display()
         ))?;
         console::line("waiting until running hosts trust it");
@@ -284,7 +284,7 @@ fn holders_to_rotate(
 async fn retire(arguments: &Retire, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     registrar(&config, os)?.retirable()?;
-    console::line("waiting until running hosts show their newest certificates");
+    console::line("waiting until running hosts present their newest certificates");
     // All hosts must stop presenting certificates of an old CA before any host stops trusting it.
     sleep(os.clock.as_ref(), HOSTS_WAIT).await;
     let retired = registrar(&config, os)?.retire()?;
@@ -311,14 +311,14 @@ fn revoke(arguments: &Revoke, os: &Os) -> Result<(), Failure> {
             folder.join("revoked.pem").display()
         )
     } else {
-        format!("the certificate of {who} was revoked before")
+        format!("the certificate of {who} was already revoked")
     })?)
 }
 
 fn report(who: &Identity, written: &Written) -> Result<(), Failure> {
     let Written { path, ends } = written;
     Ok(output::line(&format!(
-        "issued {} to {who}, until {ends}",
+        "issued {} to {who}, valid until {ends}",
         path.display()
     ))?)
 }
@@ -355,7 +355,7 @@ fn text(folder: &Path, entries: &[Entry], style: Style) -> String {
         ]);
     }
     let mut lines = table.lines(style);
-    lines.push(format!("folder: {}", folder.display()));
+    lines.push(format!("directory: {}", folder.display()));
     lines.join("\n")
 }
 

@@ -35,17 +35,17 @@ pub enum Command {
     Partition(Partition),
     /// Drop a percentage of the messages between hosts
     #[command(
-        after_help = "A share of 0% ends it.\n\nExamples:\n  bookshop-host chaos drop alpha beta 20%\n  bookshop-host chaos drop alpha beta,gamma 0.5% --one-way --for 10s"
+        after_help = "A share of 0% removes the fault.\n\nExamples:\n  bookshop-host chaos drop alpha beta 20%\n  bookshop-host chaos drop alpha beta,gamma 0.5% --one-way --for 10s"
     )]
     Drop(Loss),
     /// Delay the messages between hosts
     #[command(
-        after_help = "A delay of 0ms ends it.\n\nExamples:\n  bookshop-host chaos delay alpha beta 50ms --jitter 20ms\n  bookshop-host chaos delay alpha beta 2s --one-way --for 1min"
+        after_help = "A delay of 0ms removes the fault.\n\nExamples:\n  bookshop-host chaos delay alpha beta 50ms --jitter 20ms\n  bookshop-host chaos delay alpha beta 2s --one-way --for 1min"
     )]
     Delay(Wait),
     /// Stop a service on one host only
     #[command(
-        after_help = "`chaos heal` does not start it again, `chaos start-service` does.\n\nExample:\n  bookshop-host chaos stop-service fraud-detection beta"
+        after_help = "Use `chaos start-service` to start it again; `chaos heal` does not.\n\nExample:\n  bookshop-host chaos stop-service fraud-detection beta"
     )]
     StopService(Service),
     /// Start a service on one host
@@ -250,7 +250,7 @@ fn milliseconds(text: &str) -> Result<u64, String> {
             crate::transport::chaos::milliseconds(time),
         ));
         return Err(format!(
-            "{text:?} is finer than a millisecond, and timers are not; write whole ones, for example {example:?}"
+            "{text:?} is finer than the timer resolution; use whole milliseconds, for example {example:?}"
         ));
     }
     // Saturate, since a duration that overflows is refused as too long anyway.

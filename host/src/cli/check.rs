@@ -143,9 +143,9 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
 
 async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
     let engine = engine::compiler()
-        .map_err(|error| Failure::failed(format!("cannot start the engine: {error:#}")))?;
+        .map_err(|error| Failure::failed(format!("cannot start wasmtime: {error:#}")))?;
     let linker = ServiceLinker::new(&engine)
-        .map_err(|error| Failure::failed(format!("cannot start the engine: {error:#}")))?;
+        .map_err(|error| Failure::failed(format!("cannot start wasmtime: {error:#}")))?;
     let program = process::running_program().map_err(|error| Failure::operation(&error))?;
     let compiler = Compiler::new(
         program,
@@ -222,7 +222,7 @@ fn spread_files(config: &Config, service: &ServiceConfig) -> Option<String> {
     }
     let hosts: Vec<&str> = hosts.iter().map(|host| host.name.as_str()).collect();
     Some(format!(
-        "it reads {}, which has to be on each of its hosts: {}",
+        "it reads {}, which must exist on each of its hosts: {}",
         paths.join(" and "),
         hosts.join(", ")
     ))

@@ -43,7 +43,7 @@ pub async fn state(admin: &Admin, os: &Os) -> Result<ControlPart, Failure> {
         () = sleep(clock, SILENT) => {}
     }
     console::line(
-        "waiting for the cluster's own state: its hosts elect a leader, or write the first revision",
+        "waiting for the cluster's control state: the hosts are electing a leader or writing the first revision",
     );
     asked.await
 }
@@ -59,7 +59,7 @@ pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlPart, Value), Fail
         None => Err(Failure::failed(match obstacle(&state) {
             Some(obstacle) => format!("the cluster has no active revision yet: {obstacle}"),
             None => {
-                "the cluster has no active revision yet; `bookshop-host logs host` says why".into()
+                "the cluster has no active revision yet; see `bookshop-host logs host` for the cause".into()
             }
         })),
     }

@@ -50,7 +50,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let is_file = !stream::is_stream(&arguments.config);
     if is_file && !check::read(&arguments.config, os)?.cluster.control {
         return Err(Failure::usage(format!(
-            "{}: components are swapped by way of the cluster's own state; write control = true below [cluster]",
+            "{}: hot swaps require the cluster's control state; add control = true under [cluster]",
             arguments.config.display()
         )));
     }
@@ -146,7 +146,7 @@ impl<'a> Watcher<'a> {
                 for message in failure.messages() {
                     console::line(&format!("{} {message}", style.bad("error:")));
                 }
-                console::line("everything runs on as it was; watching");
+                console::line("the cluster keeps running unchanged; watching");
             }
         }
     }
@@ -214,7 +214,7 @@ impl<'a> Watcher<'a> {
             // The receiving host forwards the request to all others.
             let path = format!("/v1/services/{}/start", service.name);
             let _: IgnoredAny = admin.post(self.os, &path, &json!({}), DRAIN_WAIT).await?;
-            console::line(&format!("{} has the files that were edited", service.name));
+            console::line(&format!("{} reloaded the edited files", service.name));
         }
         Ok(())
     }
@@ -224,7 +224,7 @@ impl<'a> Watcher<'a> {
         let kept_in = state.data.as_deref();
         let proposal = Proposal::read(self.path, self.os).await?;
         if proposal.is(&current) {
-            console::line("built; the components are the same as before");
+            console::line("built; the components are unchanged");
             return Ok(());
         }
         let proposal = proposal.with_data(&admin, self.os).await;
@@ -245,7 +245,7 @@ impl<'a> Watcher<'a> {
         waiting.wait(&config, revision, &admin, self.os).await?;
         let took = self.os.clock.monotonic().saturating_sub(started);
         console::line(&format!(
-            "all hosts run what was edited, {:.1} s after it was seen; watching",
+            "all hosts run the change, {:.1} s after it was detected; watching",
             took.as_secs_f64()
         ));
         Ok(())

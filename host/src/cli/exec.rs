@@ -76,7 +76,8 @@ fn variable(text: &str) -> Result<(String, String), String> {
         return pair(text);
     }
     let value = process::variable(text);
-    let value = value.ok_or("this environment has no such variable; write NAME=VALUE")?;
+    let value =
+        value.ok_or("this variable is not set in the current environment; use NAME=VALUE")?;
     Ok((text.to_owned(), value))
 }
 
@@ -87,7 +88,7 @@ fn variable(text: &str) -> Result<(String, String), String> {
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let file = PathBuf::from(&arguments.program[0]);
     let config = arguments.service(&file)?;
-    let engine_failed = |error| Failure::failed(format!("cannot start the engine: {error:#}"));
+    let engine_failed = |error| Failure::failed(format!("cannot start wasmtime: {error:#}"));
     let room = Room {
         calls: 1,
         memory_bytes: config.limits.memory_bytes,
@@ -116,7 +117,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let version = Version::new(Arc::clone(&service), digest.clone(), 1, pre, &functions);
     if version.run.is_none() {
         return Err(Failure::failed(format!(
-            "{} is no program, since it exports no wasi:cli/run; `bookshop-host inspect` says what it is, and how a cluster runs it",
+            "{} is not executable because it does not export wasi:cli/run; `bookshop-host inspect` shows what it is and how to run it in a cluster",
             file.display()
         )));
     }
@@ -141,7 +142,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         Ok(Ended::Exited(code)) => Err(Failure::exited(code.to_le_bytes()[0])),
         Ok(Ended::Failed(error)) => Err(Failure::failed(error.to_string())),
         Err(_elapsed) => Err(Failure::failed(format!(
-            "{} was ended when its time was over; raise --time",
+            "{} was terminated at its time limit; raise --time",
             file.display()
         ))),
     }
@@ -188,7 +189,7 @@ impl Arguments {
             Failure::usage(said.collect::<Vec<_>>().join("\n"))
         })?;
         let service = config.service(NAME).cloned();
-        service.ok_or_else(|| Failure::failed("the program has no name"))
+        service.ok_or_else(|| Failure::failed("the generated configuration has no service"))
     }
 }
 
@@ -213,7 +214,7 @@ fn cache() -> Result<PathBuf, Failure> {
         (Some(caches), _) => PathBuf::from(caches),
         (None, Some(home)) => Path::new(&home).join(".cache"),
         (None, None) => {
-            let message = "there is no place for compiled code; set HOME or XDG_CACHE_HOME";
+            let message = "no cache directory for compiled code; set HOME or XDG_CACHE_HOME";
             return Err(Failure::usage(message));
         }
     };
@@ -224,7 +225,7 @@ fn cache() -> Result<PathBuf, Failure> {
 fn unread(error: FilesError) -> Failure {
     Failure::failed(match error {
         FilesError::TooLarge { limit } => format!(
-            "the folder of --files takes more than {}; raise --files-limit, or name a smaller folder",
+            "the --files directory is larger than {}; raise --files-limit, or use a smaller directory",
             size::format(limit)
         ),
         FilesError::Read { path, source } => format!("cannot read {}: {source}", path.display()),
@@ -240,7 +241,7 @@ fn unlinked(error: &LinkError) -> Failure {
             platform: false, ..
         } => {
             format!(
-                "{reason}\nOnly a service of a cluster can have that: `bookshop-host run` starts one"
+                "{reason}\nThis is available only to services in a cluster: `bookshop-host run` starts one"
             )
         }
         _ => reason,
@@ -280,7 +281,7 @@ struct Nobody;
 impl Dispatch for Nobody {
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
         let service = invocation.function.to_string();
-        let message = "no cluster runs here".to_owned();
+        let message = "no cluster is running".to_owned();
         Box::pin(std::future::ready(Err(CallError::NotFound {
             service,
             message,

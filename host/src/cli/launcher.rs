@@ -70,10 +70,10 @@ pub enum RunError {
     #[error("the host stopped: {0}")]
     Failed(String),
     /// No host has started or will start. Holds one reason per line.
-    #[error("no host starts:\n{0}")]
+    #[error("no host could start:\n{0}")]
     NoneStarts(String),
     /// The cluster file can be read only once.
-    #[error("cannot run what is in {}: each host reads the cluster file when it starts, and this can be read only once; write it into a file, and run that", .path.display())]
+    #[error("cannot run {}: it can be read only once, but each host reads the cluster file at startup; save it to a regular file and run that", .path.display())]
     ReadOnce {
         /// The path that is not a regular file.
         path: PathBuf,
@@ -171,7 +171,7 @@ async fn one(options: &Options, config: Arc<Config>, name: &str) -> Result<(), R
         if !std::mem::replace(&mut is_waiting, true) {
             let reason = chain(&error);
             console::line(&format!(
-                "{name} starts as soon as its disk has room: {reason}"
+                "{name} will start once its disk has free space: {reason}"
             ));
         }
         tokio::select! {
@@ -196,7 +196,7 @@ async fn one(options: &Options, config: Arc<Config>, name: &str) -> Result<(), R
             host.log.error(
                 None,
                 &format!(
-                    "stopped at once, so that nothing is promised that may not be kept: {reason}"
+                    "stopped immediately to avoid acknowledging data that may not be durable: {reason}"
                 ),
             );
             Err(RunError::Failed(reason))
@@ -227,7 +227,7 @@ fn give_up_trial(config: &Config, name: &str, error: StartError, os: &Os) -> Res
         return Err(error.into());
     }
     console::line(&format!(
-        "{name} does not start with the new cluster file, and goes back to what it ran before: {reason}"
+        "{name} cannot start with the new cluster file and is rolling back to the previous one: {reason}"
     ));
     process::replace(&Listeners::default())
         .map(|never| match never {})
@@ -240,7 +240,7 @@ async fn restart_in_place(
     signals: &mut StopSignals,
     gone: impl Future<Output = ()>,
 ) -> Result<(), RunError> {
-    host.log.info(None, "draining, to restart in place");
+    host.log.info(None, "draining before a restart in place");
     let draining = host.stop_listening_on();
     tokio::pin!(draining);
     let listeners = tokio::select! {
@@ -265,7 +265,7 @@ async fn restart_in_place(
 async fn drain(host: Host, signals: &mut StopSignals) {
     service_manager::tell(State::Stopping);
     host.log
-        .info(None, "draining; a second Ctrl-C ends it at once");
+        .info(None, "draining; press Ctrl-C again to stop immediately");
     tokio::select! {
         biased;
         _cut_off = host.stop() => {}

@@ -63,7 +63,7 @@ pub use store::batches as read_store_file;
     name = "bookshop-host",
     version,
     arg_required_else_help = true,
-    after_help = "Start with:\n  bookshop-host demo\n  bookshop-host new shop\n\nExit codes: 0 done, 1 it failed, 2 the command or the configuration is wrong, 3 no host answers, 4 the file that `apply` put in place is active, and copies of state are still being made."
+    after_help = "Start with:\n  bookshop-host demo\n  bookshop-host new shop\n\nExit codes: 0 success, 1 the operation failed, 2 invalid command or configuration, 3 no host responds, 4 the file from `apply` is active but replicas are still being created."
 )]
 struct Cli {
     #[command(subcommand)]
@@ -74,12 +74,12 @@ struct Cli {
 enum Command {
     /// Run the built-in bookshop on three local hosts
     #[command(
-        after_help = "Nothing else has to be there: no sources, no compiler and no network. What the shop keeps is in ~/.local/share/bookshop-host, and the next demo goes on with it; remove the folder to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop\n  bookshop-host demo --course lab1"
+        after_help = "Needs no sources, compiler or network. The shop stores its data in ~/.local/share/bookshop-host, and the next demo resumes from it; delete that directory to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop\n  bookshop-host demo --course lab1"
     )]
     Demo(demo::Arguments),
     /// Create an application, or add a service to the current one, in one of several languages
     #[command(
-        after_help = "Outside any application it makes one: a cluster file and a service. Inside one it adds a service, and its section at the end of the cluster file. Where cargo builds the services together, as in the bookshop, --into names the file. Nothing that exists is overwritten.\n\nExamples:\n  bookshop-host new shop\n  bookshop-host new shop --lang python\n  bookshop-host new greeter --lang javascript --export greeter\n  bookshop-host new page --lang python --import greeter"
+        after_help = "Outside an application, this creates one: a cluster file and a service. Inside one, it adds a service and appends its section to the cluster file. If cargo builds the services as one workspace, as in the bookshop, specify the cluster file with --into. Existing files are never overwritten.\n\nExamples:\n  bookshop-host new shop\n  bookshop-host new shop --lang python\n  bookshop-host new greeter --lang javascript --export greeter\n  bookshop-host new page --lang python --import greeter"
     )]
     New(new::Arguments),
     /// Build stale components, then start every host in the cluster file as a separate process
@@ -89,7 +89,7 @@ enum Command {
     Run(run::Arguments),
     /// Run every host, and hot swap components when their sources change
     #[command(
-        after_help = "The cluster has to keep its own state: `control = true` below `[cluster]`. What is saved is built, and takes its place on all hosts, whose state is kept; what does not build or fit is said, and everything runs on as it was.\n\nExample:\n  bookshop-host dev config/cluster.toml"
+        after_help = "Requires the cluster's control state: `control = true` under `[cluster]`. Saved changes are built and swapped in on all hosts, and state is preserved. If a change fails to build or is incompatible, the error is printed and the cluster keeps running unchanged.\n\nExample:\n  bookshop-host dev config/cluster.toml"
     )]
     Dev(dev::Arguments),
     /// Build and compile the components that are missing or stale
@@ -104,12 +104,12 @@ enum Command {
     Check(check::Arguments),
     /// Pack an application into one file that runs wherever bookshop-host is installed
     #[command(
-        after_help = "The file has the cluster file, its components, and the files that services read: an OCI image layout. The same application gives the same bytes. `run`, `check`, `apply` and `inspect` take it in the place of a cluster file.\nEverything that belongs to it is in one folder, in which its relative paths begin too: beside the file, called as the cluster, or the one that `run --data` names.\n\nExamples:\n  bookshop-host pack config/cluster.toml -o bookshop.tar\n  bookshop-host run bookshop.tar"
+        after_help = "The file is an OCI image layout with the cluster file, its components, and the files that services read. The output is reproducible. `run`, `check`, `apply` and `inspect` accept it in place of a cluster file.\nThe application keeps all its files in one directory, which is also the base for its relative paths: a directory named after the cluster next to the file, or the one given to `run --data`.\n\nExamples:\n  bookshop-host pack config/cluster.toml -o bookshop.tar\n  bookshop-host run bookshop.tar"
     )]
     Pack(pack::Arguments),
     /// Push a component or an application to a registry
     #[command(
-        after_help = "Any OCI registry takes it, and other tools can use it: a component is a Wasm OCI artifact. A cluster file is packed first. What `docker login` or `podman login` has written down is used. Registries on this machine are asked without TLS.\nWhat is printed names it forever, and can stand in a cluster file: wasm = \"oci://ghcr.io/ann/greeter@sha256:…\"\n\nExamples:\n  bookshop-host push greeter.wasm ghcr.io/ann/greeter:1.0\n  bookshop-host push config/cluster.toml localhost:5000/bookshop:1.0"
+        after_help = "Works with any OCI registry. A component is stored as a Wasm OCI artifact, so other tools can use it. A cluster file is packed first. Credentials come from `docker login` or `podman login`. Registries on this machine are accessed without TLS.\nThe printed reference is immutable and can be used in a cluster file: wasm = \"oci://ghcr.io/ann/greeter@sha256:…\"\n\nExamples:\n  bookshop-host push greeter.wasm ghcr.io/ann/greeter:1.0\n  bookshop-host push config/cluster.toml localhost:5000/bookshop:1.0"
     )]
     Push(oci::Push),
     /// Pull a component or an application from a registry
@@ -119,18 +119,18 @@ enum Command {
     Pull(oci::Pull),
     /// Call a function of a running service
     #[command(
-        after_help = "Arguments and results are WAVE text: 42, \"text\", {field: 1}, [1, 2], some(1), ok(1), case(1).\nAn answer err(…) is an answer: the exit code is 0.\n\nExamples:\n  bookshop-host call suggestions.suggest '[{name: \"Book A\", quantity: 1}]'\n  bookshop-host call bookshop:shop/suggestions.suggest '[]' --json --timeout 2s\n  bookshop-host call suggestions.suggest '[]' --cluster config/cluster.toml --host beta --as reports"
+        after_help = "Arguments and results are WAVE text: 42, \"text\", {field: 1}, [1, 2], some(1), ok(1), case(1).\nAn err(…) result counts as a successful call: the exit code is 0.\n\nExamples:\n  bookshop-host call suggestions.suggest '[{name: \"Book A\", quantity: 1}]'\n  bookshop-host call bookshop:shop/suggestions.suggest '[]' --json --timeout 2s\n  bookshop-host call suggestions.suggest '[]' --cluster config/cluster.toml --host beta --as reports"
     )]
     Call(call::Arguments),
     /// Print test values for every type of an interface, or check that a service returns them
     /// unchanged
     #[command(
-        after_help = "For a service in another language, or another toolchain: the ends of all numbers, NaN, texts in every script, empty and long lists, each case and each flag. A line is one call.\nWith --check each function that returns what it is given is called with all its values, through the host at --api. The exit code is 1 if one came back otherwise.\n\nExamples:\n  bookshop-host vectors shop:greeter/greeter\n  bookshop-host vectors greeter --json > vectors.json\n  bookshop-host vectors echo --check"
+        after_help = "Use this to test a service built with another language or toolchain. The values cover numeric limits, NaN, strings in every script, empty and long lists, and every case and flag. Each line is one call.\nWith --check, each function that echoes its input is called with all its values, through the host at --api. The exit code is 1 if any value comes back changed.\n\nExamples:\n  bookshop-host vectors shop:greeter/greeter\n  bookshop-host vectors greeter --json > vectors.json\n  bookshop-host vectors echo --check"
     )]
     Vectors(vectors::Arguments),
     /// Run a WebAssembly program once, passing through its standard streams and exit code
     #[command(
-        after_help = "The program is a component that exports `wasi:cli/run`, of WASI 0.2 or 0.3. It gets what a service gets, and no more: the folder, the variables and the addresses that are named here, and 64 MiB of memory. Options for this command stand before the file, all after it are the program's.\nThe exit code is the program's; 1 also if it trapped or was ended.\n\nExamples:\n  bookshop-host exec report.wasm --since 2026-01-01 < orders.csv > report.txt\n  bookshop-host exec --files data --env REGION=north --grant tcp:localhost:5432 import.wasm"
+        after_help = "The file must be a component that exports `wasi:cli/run` from WASI 0.2 or 0.3. It is sandboxed like a service: it gets only the directory, variables and addresses given here, and 64 MiB of memory. Options for this command go before the file; everything after the file is passed to the component.\nThe exit code is the component's, or 1 if it trapped or was terminated.\n\nExamples:\n  bookshop-host exec report.wasm --since 2026-01-01 < orders.csv > report.txt\n  bookshop-host exec --files data --env REGION=north --grant tcp:localhost:5432 import.wasm"
     )]
     Exec(exec::Arguments),
     /// Show a component's interfaces, digest, size and requirements, or the contents of a packed
@@ -146,19 +146,19 @@ enum Command {
     Status(status::Arguments),
     /// Watch services, leaders and queues of the running cluster
     #[command(
-        after_help = "Rates are of the last second, latencies of the last minute. CPU is that of all hosts together: 100 % is one core.\n\nExample:\n  bookshop-host top --admin 127.0.0.1:9102"
+        after_help = "Rates cover the last second and latencies the last minute. CPU is the total for all hosts: 100 % is one core.\n\nExample:\n  bookshop-host top --admin 127.0.0.1:9102"
     )]
     Top(top::Arguments),
     /// Show the logs of running hosts
     #[command(
-        after_help = "On a terminal lines end with what is known besides: the trace of a call, the version that served it, what the service added. --grep looks there too.\n\nExamples:\n  bookshop-host logs --follow\n  bookshop-host logs fraud-detection payment --lines 20\n  bookshop-host logs --all-hosts --since 10min --level warn\n  bookshop-host logs --all-hosts --grep trace=4bf92f3577b34da6"
+        after_help = "On a terminal, each line ends with its fields: the call's trace, the version that served it, and any that the service added. --grep searches the fields too.\n\nExamples:\n  bookshop-host logs --follow\n  bookshop-host logs fraud-detection payment --lines 20\n  bookshop-host logs --all-hosts --since 10min --level warn\n  bookshop-host logs --all-hosts --grep trace=4bf92f3577b34da6"
     )]
     Logs(logs::Arguments),
     /// Show a request's path through services and hosts, or list the latest, slowest and failed
     /// requests
     #[command(
         visible_alias = "traces",
-        after_help = "Each call is a line below its caller, with the host that carried it out and a bar for its time: ░ while it waited for its turn, █ while it ran. An order is found by its identity, with everything that was done about it; answers of `api` and errors name their trace.\nHosts remember the latest traces, and those that failed or were slow longer.\n\nExamples:\n  bookshop-host trace\n  bookshop-host trace 4bf92f3577b34da6a3ce929d0e0e4736\n  bookshop-host trace 1c0f4a2e-8f5b-4f0e-9d7a-3f2b6c1d0e9a --json"
+        after_help = "Each call is a line below its caller, with the host that executed it and a time bar: ░ while queued, █ while running. An order ID finds all work related to that order. API responses and errors include their trace ID.\nHosts retain the latest traces, and keep failed and slow ones longer.\n\nExamples:\n  bookshop-host trace\n  bookshop-host trace 4bf92f3577b34da6a3ce929d0e0e4736\n  bookshop-host trace 1c0f4a2e-8f5b-4f0e-9d7a-3f2b6c1d0e9a --json"
     )]
     Trace(trace::Arguments),
     /// Stop a service after draining its calls
@@ -166,7 +166,7 @@ enum Command {
     Stop(lifecycle::Service),
     /// Start a stopped service
     #[command(
-        after_help = "A service that runs reads its files, standard input and secrets again.\n\nExample:\n  bookshop-host start fraud-detection"
+        after_help = "A running service reloads its files, standard input and secrets.\n\nExample:\n  bookshop-host start fraud-detection"
     )]
     Start(lifecycle::Service),
     /// Stop a host after draining its calls
@@ -177,17 +177,17 @@ enum Command {
     StartHost(lifecycle::Host),
     /// Drain a host and restart it in place, without refusing connections
     #[command(
-        after_help = "Connections that come meanwhile wait, and are answered by the new one.\n\nExample:\n  bookshop-host restart-host beta"
+        after_help = "Connections that arrive during the restart wait and are served afterwards.\n\nExample:\n  bookshop-host restart-host beta"
     )]
     RestartHost(lifecycle::Host),
     /// Compare a cluster file with the active one, and apply it to the running cluster
     #[command(
-        after_help = "The cluster has to keep its own state: `control = true` below `[cluster]`. The file is rolled out one host at a time: each fetches the components, restarts in place, and goes back if it cannot run them, which leaves the others as they are.\nIf the file is active and copies of state are still being made when --wait is over, the exit code is 4.\nWithout a terminal to ask on, --yes is needed.\n\nExamples:\n  bookshop-host apply config/cluster.toml\n  bookshop-host apply --revision 3\n  bookshop-host apply config/cluster.toml --dry-run --json\n  bookshop-host apply config/cluster.toml --yes --admin 127.0.0.1:9102"
+        after_help = "Requires the cluster's control state: `control = true` under `[cluster]`. The file is rolled out one host at a time. Each host fetches the components and restarts in place. A host that cannot run them rolls back, and the other hosts stay unchanged.\nThe exit code is 4 if the file is active but replicas are still being created when --wait expires.\nWithout a terminal for confirmation, --yes is required.\n\nExamples:\n  bookshop-host apply config/cluster.toml\n  bookshop-host apply --revision 3\n  bookshop-host apply config/cluster.toml --dry-run --json\n  bookshop-host apply config/cluster.toml --yes --admin 127.0.0.1:9102"
     )]
     Apply(apply::Arguments),
     /// Replace a service's component on all hosts without downtime
     #[command(
-        after_help = "The cluster has to keep its own state: `control = true` below `[cluster]`. One host after another loads the component, links it and every service that calls it, and lets calls find it; calls under way finish on the old one. If more calls fail than before, or the median call takes much longer than with the old one, all hosts go back to that. What its callers cannot call is refused before anything changes.\nWith --canary it gets growing shares of the calls first, on all hosts, whoever dies meanwhile; without 100% at the end it stays at the last one, until `swap` gives it all calls or `rollback` none.\n\nExamples:\n  bookshop-host swap fraud-detection target/wasm32-wasip2/component/fraud_detection_v2.wasm\n  bookshop-host swap fraud-detection v2.wasm --canary 5%,25%,100% --every 30s\n  bookshop-host swap fraud-detection v2.wasm --dry-run\n  bookshop-host swap fraud-detection v2.wasm --grant 'storage = \"volatile\"'\n  bookshop-host swap fraud-detection v2.wasm --json --admin 127.0.0.1:9102"
+        after_help = "Requires the cluster's control state: `control = true` under `[cluster]`. Each host in turn loads the component, links it and every service that calls it, and routes new calls to it; calls in flight finish on the old one. If the error rate rises or the median latency is much higher than before, all hosts roll back. A component that is incompatible with its callers is refused before anything changes.\nWith --canary, the component first receives growing shares of the calls on all hosts, even if hosts fail during the rollout. If the last step is not 100%, it stays at that share until `swap` promotes it or `rollback` withdraws it.\n\nExamples:\n  bookshop-host swap fraud-detection target/wasm32-wasip2/component/fraud_detection_v2.wasm\n  bookshop-host swap fraud-detection v2.wasm --canary 5%,25%,100% --every 30s\n  bookshop-host swap fraud-detection v2.wasm --dry-run\n  bookshop-host swap fraud-detection v2.wasm --grant 'storage = \"volatile\"'\n  bookshop-host swap fraud-detection v2.wasm --json --admin 127.0.0.1:9102"
     )]
     Swap(swap::Swap),
     /// Roll a service back to its previous component
@@ -195,7 +195,7 @@ enum Command {
     Rollback(swap::Rollback),
     /// Move a service to other hosts without downtime
     #[command(
-        after_help = "The cluster has to keep its own state: `control = true` below `[cluster]`. The service is in both places while it moves, so no call misses it; a replicated one takes its state along, and needs as many hosts as it has replicas.\n\nExamples:\n  bookshop-host move fraud-detection --to alpha\n  bookshop-host move orders --to beta,gamma,delta --json"
+        after_help = "Requires the cluster's control state: `control = true` under `[cluster]`. The service runs on both the old and the new hosts during the move, so no call fails to reach it. A replicated service takes its state along and needs as many hosts as it has replicas.\n\nExamples:\n  bookshop-host move fraud-detection --to alpha\n  bookshop-host move orders --to beta,gamma,delta --json"
     )]
     Move(moving::Arguments),
     /// Show a service's current and previous components, and the outcome of each
@@ -217,23 +217,23 @@ enum Command {
     Store(store::Command),
     /// Back up replicated services to one file without downtime
     #[command(
-        after_help = "Each service is written as of one entry, and has everything that was answered before the command began.\nThe file has checksums of all parts and of the whole. Keep it where the hosts are not.\nWith - it goes to standard output, and everything that is said to standard error; the exit code is 1 if it was not read to its end.\nThe cluster file is not in it, unless `control` is named: keep that too.\n\nExamples:\n  bookshop-host backup shop.backup\n  bookshop-host backup - | gzip > shop.backup.gz\n  bookshop-host backup orders.backup orders --json"
+        after_help = "Each service is saved as of a single log entry, and includes every write acknowledged before the command started.\nThe file has checksums for each part and for the whole. Store it away from the hosts.\nWith -, the backup goes to standard output and all messages to standard error; the exit code is 1 if the output is not read to the end.\nThe cluster file is included only if you list `control`, so save it too.\n\nExamples:\n  bookshop-host backup shop.backup\n  bookshop-host backup - | gzip > shop.backup.gz\n  bookshop-host backup orders.backup orders --json"
     )]
     Backup(backup::Arguments),
     /// Restore a backup into empty hosts
     #[command(
-        after_help = "The hosts must not run, and must keep nothing: move their `log` and `state` away first. The whole backup is compared with its checksums before anything is written.\nWithout --host all hosts of the file get it, whose folders have to be on this machine; with --host that one begins alone, and the others, started with nothing, join it.\nServices that are not in the backup begin empty.\nThe cluster may have another name, and other hosts at other addresses, than that of the backup: what it runs is what the cluster file says.\n\nExamples:\n  bookshop-host restore shop.backup config/cluster.toml\n  gunzip < shop.backup.gz | bookshop-host restore - config/cluster.toml\n  bookshop-host restore shop.backup config/cluster.toml --host alpha"
+        after_help = "The hosts must be stopped and empty: move their `log` and `state` away first. The whole backup is verified against its checksums before anything is written.\nWithout --host, every host in the file is restored, and their directories must be on this machine. With --host, that host starts alone, and the others join it when started empty.\nServices that are not in the backup start empty.\nThe cluster's name, hosts and addresses may differ from those in the backup: the cluster file determines what runs.\n\nExamples:\n  bookshop-host restore shop.backup config/cluster.toml\n  gunzip < shop.backup.gz | bookshop-host restore - config/cluster.toml\n  bookshop-host restore shop.backup config/cluster.toml --host alpha"
     )]
     Restore(restore::Arguments),
     /// Inject faults into the links between running hosts, and heal them
     #[command(
         subcommand,
-        after_help = "The cluster file has to allow it: `[chaos]`, and below it `enabled = true`. A link has at most one drop and one delay;\na later command replaces the one of its kind. A host that starts again has no faults on its links.\n\nExamples:\n  bookshop-host chaos partition alpha beta,gamma --for 10s\n  bookshop-host chaos drop alpha beta 20%\n  bookshop-host chaos show\n  bookshop-host chaos heal"
+        after_help = "Requires `enabled = true` under `[chaos]` in the cluster file. A link has at most one drop and one delay;\na later command replaces the fault of the same kind. Restarting a host clears the faults on its links.\n\nExamples:\n  bookshop-host chaos partition alpha beta,gamma --for 10s\n  bookshop-host chaos drop alpha beta 20%\n  bookshop-host chaos show\n  bookshop-host chaos heal"
     )]
     Chaos(chaos::Command),
     /// Send orders to a running bookshop at a fixed rate, and check that its books balance
     #[command(
-        after_help = "Orders are due at the asked rate, whatever the answers take, and latency counts from then on. An order without an answer is sent again, to the next host, with the same Idempotency-Key. Then the orders are waited for, and the books have to balance: every approved order is completed, failed or waiting; customers paid for what was completed; and as many copies are gone. It cannot balance if others buy at the same time.\nThese are real orders: the stock is less afterwards.\nCtrl-C ends the load, once more the wait; there is a balance all the same. The exit code is 1 if the books do not balance.\n\nExamples:\n  bookshop-host load --orders 1000 --rate 200 --hosts localhost:8080,localhost:8081 --api localhost:7201\n  bookshop-host load --orders 500 --rate 50 --hosts :8080 --api :7201 --mix good=1,oversold=1 --wait 5min --json"
+        after_help = "Orders are scheduled at the requested rate regardless of response times, and latency is measured from the scheduled time. An order without a response is retried on the next host with the same Idempotency-Key. The command then waits for the orders and checks the books: every approved order is completed, failed or waiting; customers paid for the completed orders; and the stock fell by the copies sold. The books cannot balance if others buy at the same time.\nThese are real orders, so they reduce the stock.\nCtrl-C stops the load, and a second Ctrl-C stops the wait; the balance is still checked. The exit code is 1 if the books do not balance.\n\nExamples:\n  bookshop-host load --orders 1000 --rate 200 --hosts localhost:8080,localhost:8081 --api localhost:7201\n  bookshop-host load --orders 500 --rate 50 --hosts :8080 --api :7201 --mix good=1,oversold=1 --wait 5min --json"
     )]
     Load(shop_load::Arguments),
     /// Create and rotate the certificates with which hosts authenticate each other

@@ -72,7 +72,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let to = listed(&to);
     Ok(output::line(&match revision {
         Some(revision) => format!("{name} is on {to}, revision {revision} is active"),
-        None => format!("{name} is on {to} already"),
+        None => format!("{name} is already on {to}"),
     })?)
 }
 
@@ -128,7 +128,7 @@ fn placed(config: &str, service: &ServiceConfig, hosts: &[HostName]) -> Result<S
     let section = section.ok_or_else(|| {
         let name = &service.name;
         Failure::usage(format!(
-            "{name} has no section in the active cluster file, so it is where the cluster needs it"
+            "{name} has no section in the active cluster file; the cluster places it automatically"
         ))
     })?;
     let names: Array = hosts.iter().map(|host| host.as_str()).collect();
@@ -177,8 +177,8 @@ mod tests {
     #[track_caller]
     fn check(section: &str, to: &str, expected: &[&str]) {
         let text = config(section);
-        let read = Config::parse(Path::new("shop.toml"), &text).expect("a good file");
-        let service = read.service("s").expect("it is there");
+        let read = Config::parse(Path::new("shop.toml"), &text).expect("a valid cluster file");
+        let service = read.service("s").expect("the service exists");
         let to: Vec<HostName> = to
             .split(',')
             .map(|it| it.parse().expect("a name"))
@@ -190,11 +190,12 @@ mod tests {
         assert_eq!(steps, expected);
         for step in &steps {
             let hosts: Vec<HostName> = step.split(", ").map(|it| it.parse().expect("it")).collect();
-            let placed = placed(&text, service, &hosts).expect("it has a section");
+            let placed = placed(&text, service, &hosts).expect("the service has a section");
             assert!(placed.contains("wasm = \"s.wasm\" # ours\n"), "{placed}");
-            let read = Config::parse(Path::new("shop.toml"), &placed).expect("a good file");
+            let read =
+                Config::parse(Path::new("shop.toml"), &placed).expect("a valid cluster file");
             assert_eq!(
-                listed(&read.service("s").expect("it is there").hosts),
+                listed(&read.service("s").expect("the service exists").hosts),
                 *step
             );
         }

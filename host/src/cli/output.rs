@@ -153,7 +153,7 @@ fn is_wanted() -> bool {
 pub fn size(bytes: u64) -> String {
     #[allow(
         clippy::cast_precision_loss,
-        reason = "one digit after the point is shown"
+        reason = "only one decimal place is shown"
     )]
     let scaled = |unit: u64| bytes as f64 / unit as f64;
     match bytes {
@@ -168,7 +168,7 @@ pub fn size(bytes: u64) -> String {
 pub fn microseconds(value: u64) -> String {
     #[allow(
         clippy::cast_precision_loss,
-        reason = "two digits after the point are shown"
+        reason = "only two decimal places are shown"
     )]
     let scaled = |unit: u64| value as f64 / unit as f64;
     match value {

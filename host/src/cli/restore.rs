@@ -59,7 +59,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let open = || Reader::open(os.blocks.as_ref(), backup);
     let reader = open()?;
     let cluster = reader.header().cluster.clone();
-    console.say(&format!("reading all of {}", arguments.backup.display()));
+    console.say(&format!("verifying {}", arguments.backup.display()));
     let sections = reader.check()?;
     let names: Vec<&str> = sections
         .iter()
@@ -69,7 +69,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if cluster != config.cluster.name.as_str() {
         let name = &config.cluster.name;
         console.say(&format!(
-            "it is of cluster {cluster}; what its services keep begins again in {name}"
+            "the backup is from cluster {cluster}; restoring its services into {name}"
         ));
     }
     let beginners = beginners(arguments, &config, &services)?;
@@ -82,7 +82,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         let made = os.disk.create_folder(&beginner.folder);
         made.map_err(|error| {
             let folder = beginner.folder.display();
-            Failure::failed(format!("cannot make {folder}: {error}"))
+            Failure::failed(format!("cannot create {folder}: {error}"))
         })?;
         locks.push(lock(&beginner.folder, &beginner.host, os)?);
         // Do this before writing anything: a host must never start with restored data and an
@@ -107,7 +107,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         return Ok(output::json(&done)?);
     }
     Ok(output::line(&format!(
-        "what the backup has of {} is on {}; start {}",
+        "restored {} to {}; start {}",
         services.join(", "),
         hosts.join(", "),
         if hosts.len() == 1 { "it" } else { "them" }
@@ -148,7 +148,7 @@ fn chosen<'a>(
         .collect();
     if chosen.is_empty() {
         return Err(Failure::usage(format!(
-            "{backup} has nothing but the own state of its cluster, which no other cluster takes over; start the hosts with {}",
+            "{backup} contains only its cluster's control state, which cannot be restored into another cluster; start the hosts with {}",
             config.path.display()
         )));
     }
@@ -168,13 +168,13 @@ fn beginners(
     if let Some((_, reason)) = config.misdivided(services.iter().copied()).pop_first() {
         let file = config.path.display();
         return Err(Failure::usage(format!(
-            "{file} does not fit the backup: {reason}"
+            "{file} does not match the backup: {reason}"
         )));
     }
     for name in services {
         if service_of(name).is_none() {
             return Err(Failure::usage(format!(
-                "the backup has {name}, which is no replicated service of {}; add it there, or name those to restore, each with --service",
+                "the backup contains {name}, which is not a replicated service in {}; add it there, or select the services to restore with --service",
                 config.path.display()
             )));
         }
@@ -228,7 +228,7 @@ async fn refuse_others(
         let answering = answering(config, service, others, os).await;
         if !answering.is_empty() {
             return Err(Failure::failed(format!(
-                "there are replicas of {service} on {}, with what they have themselves; stop all hosts, and move away what they keep, first",
+                "{service} still has replicas with their own data on {}; first stop all hosts and move their data away",
                 answering.join(", ")
             )));
         }

@@ -63,7 +63,7 @@ fn text(state: &ControlPart, now_ms: u64, style: Style) -> String {
     if let Some(turn) = &state.turn {
         let since = ago(turn.since_ms);
         lines.push(format!(
-            "{} is switching to revision {}, begun {since}",
+            "{} is switching to revision {}, started {since}",
             turn.host, turn.revision
         ));
     }
@@ -73,8 +73,8 @@ fn text(state: &ControlPart, now_ms: u64, style: Style) -> String {
             let is_current = standing.revision == current.revision;
             let outcome = match &standing.outcome {
                 Outcome::Running if is_current => Cell::new(Paint::Good, "running"),
-                Outcome::Running => Cell::new(Paint::Warn, "running an older one"),
-                Outcome::Ready => Cell::new(Paint::Warn, "ready, waits for its turn"),
+                Outcome::Running => Cell::new(Paint::Warn, "running an older revision"),
+                Outcome::Ready => Cell::new(Paint::Warn, "ready, waiting for its turn"),
                 Outcome::Failed(reason) => Cell::new(Paint::Bad, format!("failed: {reason}")),
             };
             hosts.row([

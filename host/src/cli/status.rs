@@ -113,7 +113,11 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             &field::lines(&answer, path).map_err(Failure::failed)?,
         )?);
     }
-    let status: Status = serde_json::from_value(answer).map_err(|error| Failure::failed(format!("the status is not what is expected here ({error}); are host and command of the same version?")))?;
+    let status: Status = serde_json::from_value(answer).map_err(|error| {
+        Failure::failed(format!(
+            "unexpected status response ({error}); are the host and the CLI the same version?"
+        ))
+    })?;
     Ok(output::line(&text(&status, Style::of_stdout()))?)
 }
 

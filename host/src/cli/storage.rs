@@ -17,12 +17,12 @@ mod readable;
 pub enum Command {
     /// Read all data of the hosts, verify every checksum, and report the contents and any problems
     #[command(
-        after_help = "The hosts must not run: stop them first (`bookshop-host stop-host NAME`). Nothing is changed.\nThe exit code is 0 if all is well, 1 if something is damaged or missing.\n\nExamples:\n  bookshop-host storage check config/cluster.toml\n  bookshop-host storage check config/cluster.toml --host beta --json"
+        after_help = "Stop the hosts first (`bookshop-host stop-host NAME`). Nothing is changed.\nThe exit code is 0 if there are no problems, and 1 if data is corrupt or missing.\n\nExamples:\n  bookshop-host storage check config/cluster.toml\n  bookshop-host storage check config/cluster.toml --host beta --json"
     )]
     Check(audit::Arguments),
     /// Print the service data on a host: keys and values, timers, messages, sessions
     #[command(
-        after_help = "The host must not run: stop it first (`bookshop-host stop-host NAME`). Nothing is changed.\nBytes that are text are printed as text, others as 0x and hexadecimal digits.\n\nExamples:\n  bookshop-host storage dump config/cluster.toml --host beta --service order-queue\n  bookshop-host storage dump config/cluster.toml --host beta --entries --limit 20 --json"
+        after_help = "Stop the host first (`bookshop-host stop-host NAME`). Nothing is changed.\nText is printed as text, and other bytes in hexadecimal with a 0x prefix.\n\nExamples:\n  bookshop-host storage dump config/cluster.toml --host beta --service order-queue\n  bookshop-host storage dump config/cluster.toml --host beta --entries --limit 20 --json"
     )]
     Dump(dump::Arguments),
 }

@@ -128,18 +128,18 @@ fn percent(text: &str) -> Result<u32, String> {
     let number = text.trim().trim_end_matches('%').trim_end();
     let number: Option<u32> = number.parse().ok();
     let number = number.filter(|number| (1..=100).contains(number));
-    number.ok_or_else(|| "a share is 1% to 100%".into())
+    number.ok_or_else(|| "a share must be between 1% and 100%".into())
 }
 
 fn check_shares(shares: &[u32]) -> Result<(), Failure> {
     if shares.first() == Some(&100) {
         return Err(Failure::usage(
-            "a canary cannot start at 100 %; leave --canary out",
+            "a canary cannot start at 100 %; omit --canary",
         ));
     }
     match shares.windows(2).find(|pair| pair[0] >= pair[1]) {
         Some(pair) => Err(Failure::usage(format!(
-            "shares grow: {}% comes after {}%",
+            "shares must increase, but {}% comes after {}%",
             pair[1], pair[0]
         ))),
         None => Ok(()),
@@ -167,7 +167,7 @@ impl Rollback {
             let mut others = versions.iter().filter(|it| it.digest != in_force.digest);
             let Some(before) = others.find(is_good) else {
                 return Err(Failure::failed(format!(
-                    "{} had no other component in the revisions that are kept; `bookshop-host versions {0}` lists them",
+                    "{} has no other component in the retained revisions; `bookshop-host versions {0}` lists them",
                     self.service
                 )));
             };

@@ -61,7 +61,7 @@ impl Table {
         assert_eq!(
             row.len(),
             self.headings.len(),
-            "a row has a field for each heading"
+            "a row must have one cell per heading"
         );
         self.rows.push(row);
     }

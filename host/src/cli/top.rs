@@ -34,7 +34,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if !stream::is_output_read() {
         return Err(Failure::usage(
-            "top draws on a terminal, and nobody sees one here; programs use `bookshop-host status --json`",
+            "top requires a terminal; use `bookshop-host status --json` in scripts",
         ));
     }
     let mut figures = Figures::default();

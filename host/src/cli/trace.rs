@@ -67,7 +67,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_.:".contains(it);
     if id.is_empty() || !id.chars().all(is_plain) {
         return Err(Failure::usage(format!(
-            "{id:?} is no identity of an order or a trace: letters, digits, and - _ . :"
+            "invalid order or trace ID {id:?}: use letters, digits, and - _ . :"
         )));
     }
     let path = format!("/v1/traces/{id}");
@@ -83,7 +83,9 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
 
 fn show(lists: &Lists, style: Style) -> Result<(), Failure> {
     if lists.latest.is_empty() {
-        output::line("No trace was recorded yet. One begins with each request: send some.")?;
+        output::line(
+            "No traces have been recorded yet. Each request starts one, so send some requests.",
+        )?;
     }
     let kinds = [
         ("Latest", &lists.latest),
@@ -105,7 +107,7 @@ fn show(lists: &Lists, style: Style) -> Result<(), Failure> {
     if !lists.silent.is_empty() {
         let silent = lists.silent.join(", ");
         output::line(&format!(
-            "\n{silent} did not answer, so its traces are missing."
+            "\n{silent} did not respond, so some traces may be missing."
         ))?;
     }
     Ok(())

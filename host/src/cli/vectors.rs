@@ -93,7 +93,7 @@ fn chosen(all: &[Callable], target: &str) -> Result<Vec<Callable>, Failure> {
     match chosen.is_empty() {
         false => Ok(chosen),
         true => Err(Failure::usage(format!(
-            "no service that runs is called {target}, or has an interface or a function of that name; `bookshop-host status` has the services"
+            "{target} is not a running service, interface or function; `bookshop-host status` lists the services"
         ))),
     }
 }
@@ -159,7 +159,7 @@ async fn check(
     }
     if all.is_empty() {
         return Err(Failure::usage(format!(
-            "no function of {} takes one value and returns one of the same type, so there is nothing to compare; write one for the types that you want to try",
+            "no function of {} takes one value and returns the same type, so there is nothing to compare; write one for the types that you want to test",
             arguments.target
         )));
     }
@@ -174,7 +174,7 @@ async fn check(
     match is_well {
         true => Ok(()),
         false => Err(Failure::failed(format!(
-            "values came back from {} otherwise than they went",
+            "some values came back changed from {}",
             client.address()
         ))),
     }
@@ -224,7 +224,7 @@ impl std::fmt::Display for Checked {
         let equal = values - different.len();
         write!(
             formatter,
-            "{service}.{function}: {equal} of {values} values returned as they went"
+            "{service}.{function}: {equal} of {values} values returned unchanged"
         )?;
         let short = |value: &Value| -> String {
             value.to_string().chars().take(SHOWN_CHARACTERS).collect()

@@ -23,12 +23,12 @@ pub enum Command {
     Packages(show::Arguments),
     /// Convert a core WebAssembly module into a component
     #[command(
-        after_help = "The module imports and exports functions by the names and in the form that the component model gives them, as compilers of C, Go and others make it.\n\nExample:\n  bookshop-host wit component core.wasm --out greeter.wasm"
+        after_help = "The module's imports and exports must follow the component model's names and ABI, as produced by compilers for C, Go and other languages.\n\nExample:\n  bookshop-host wit component core.wasm --out greeter.wasm"
     )]
     Component(component::Arguments),
     /// Generate bindings for a service written in Go or C
     #[command(
-        after_help = "In Go, import the package wit_exports for its side effects, and fill in the functions in export_*/service.go: they are written once and stay as you edit them.\n\nExamples:\n  bookshop-host wit bindings go\n  bookshop-host wit bindings c --out ."
+        after_help = "In Go, import the package wit_exports for its side effects, and fill in the functions in export_*/service.go. Those files are generated once, so your edits are preserved.\n\nExamples:\n  bookshop-host wit bindings go\n  bookshop-host wit bindings c --out ."
     )]
     Bindings(bindings::Arguments),
     /// Write the packages without `async` to wit/sync, for toolchains that do not support it
@@ -64,7 +64,7 @@ fn sync(root: &Path, check: bool, os: &Os) -> Result<(), Failure> {
     let disk = os.disk.as_ref();
     let files = read(disk, root).map_err(|error| {
         Failure::usage(format!(
-            "cannot read the WIT packages in {}: {error}; name their folder with --root",
+            "cannot read the WIT packages in {}: {error}; specify their directory with --root",
             root.display()
         ))
     })?;

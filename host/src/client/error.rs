@@ -9,7 +9,7 @@ use std::time::Duration;
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// No host is reachable at the address. Start it or try another host. No call was made.
-    #[error("no host answers at {address}; is it running, and is this its `api` address?")]
+    #[error("cannot connect to a host at {address}; is it running, and is this its `api` address?")]
     Connect {
         /// The host's address.
         address: SocketAddr,
@@ -30,7 +30,7 @@ pub enum ClientError {
     },
     /// The host sent no response in time, not even a deadline error, so the host or the network is
     /// stuck. The call may have been executed.
-    #[error("the host at {address} did not answer within {} ms", .after.as_millis())]
+    #[error("the host at {address} did not respond within {} ms", .after.as_millis())]
     Timeout {
         /// The host's address.
         address: SocketAddr,
@@ -53,7 +53,7 @@ pub enum ClientError {
     #[error("the arguments cannot be sent: {0}")]
     Arguments(String),
     /// The server is not a host, or is a host of a different version.
-    #[error("the answer of {address} cannot be read: {reason}; is it the api address of a host?")]
+    #[error("cannot parse the response from {address}: {reason}; is it the api address of a host?")]
     Protocol {
         /// The server's address.
         address: SocketAddr,

@@ -170,7 +170,7 @@ impl Client {
                     message: message.to_owned(),
                 }
             }
-            (Err(error), _) => self.protocol(&format!("it answers {status}, and {error}")),
+            (Err(error), _) => self.protocol(&format!("the status is {status}, and {error}")),
         }
     }
 
@@ -199,7 +199,7 @@ impl Client {
 fn malformed(error: &http::Error) -> ClientError {
     ClientError::Rejected {
         code: "malformed".into(),
-        message: format!("the request cannot be written: {error}"),
+        message: format!("cannot build the request: {error}"),
     }
 }
 

@@ -52,7 +52,7 @@ impl RemoteFunction {
             if ty.hash().to_string() == message.hash {
                 Ok(ty)
             } else {
-                Err(client.protocol("its types do not have the hash that it says"))
+                Err(client.protocol("its types do not match the hash that it reports"))
             }
         };
         let types = Types {
@@ -101,7 +101,7 @@ impl RemoteFunction {
             .get(TYPE_HEADER)
             .and_then(|value| value.to_str().ok()?.parse().ok());
         if hash != Some(read.hash()) {
-            let reason = "the result was written with other types than those that were asked for";
+            let reason = "the result was encoded with different types than requested";
             return Err(self.client.protocol(reason));
         }
         read.decode(&answer.body, RESULT_BYTES_MAX)

@@ -199,7 +199,7 @@ impl Client {
         let mut answer: Value = self.parse(&answer.body)?;
         match answer.get_mut("result") {
             Some(result) => Ok(result.take()),
-            None => Err(self.protocol("the answer has no result")),
+            None => Err(self.protocol("the response has no result")),
         }
     }
 

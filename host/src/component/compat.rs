@@ -67,7 +67,7 @@ pub enum Rule {
     },
     /// A required field is missing.
     #[error(
-        "{reader} needs the field {field}, which {writer} does not give; only a field of type option may be missing"
+        "{reader} requires the field {field}, which {writer} does not provide; only a field of type option may be missing"
     )]
     FieldMissing {
         /// The side that requires the field.
@@ -78,7 +78,7 @@ pub enum Rule {
         field: String,
     },
     /// The writer has a case that the reader cannot decode.
-    #[error("{writer} may give the {kind} {name}, which {reader} does not know")]
+    #[error("{writer} may send the {kind} {name}, which {reader} does not know")]
     Unknown {
         /// The side that lacks the case.
         reader: Side,
@@ -90,7 +90,7 @@ pub enum Rule {
         name: String,
     },
     /// Fields or cases have been reordered.
-    #[error("the {kind}s {first} and {second} have changed places; their order may not change")]
+    #[error("the {kind}s {first} and {second} have been swapped; their order must not change")]
     Order {
         /// `field`, `case` or `flag`.
         kind: &'static str,

@@ -72,7 +72,7 @@ pub enum CompileError {
     #[error("the compiler did not finish within {} s", COMPILE_TIMEOUT.as_secs())]
     Timeout,
     /// The output cannot be written.
-    #[error("cannot write {}; let this user write there, or choose another folder: data below [cluster], or --data", .path.display())]
+    #[error("cannot write {}; give this user write access, or choose another directory with data under [cluster] or --data", .path.display())]
     Write {
         /// The file in the cache.
         path: PathBuf,
@@ -164,7 +164,7 @@ impl Compiler {
         let found = self.look(path);
         if found == Found::Damaged {
             let line = format!(
-                "the compiled code in {} is damaged, and is made again",
+                "the compiled code in {} is corrupt; recompiling",
                 path.display()
             );
             match &self.log {
@@ -226,7 +226,7 @@ impl Compiler {
             return Ok(path);
         }
         let message = match message.trim() {
-            "" => format!("the compiler ended with {status}"),
+            "" => format!("the compiler exited with {status}"),
             message => message.trim_start_matches("error: ").to_owned(),
         };
         Err(match status.code() {
@@ -339,23 +339,23 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    #[allow(clippy::disallowed_methods, reason = "there is no data folder")]
+    #[allow(clippy::disallowed_methods, reason = "the test has no data directory")]
     async fn what_another_process_compiled_meanwhile_is_taken() {
         let os = Os::real();
         let folder = std::env::temp_dir().join(format!("bookshop-compile-{}", process::id()));
         // Stand-in for the compiler: `yes` never exits, whatever its arguments.
         let compiler = Compiler::new("yes".into(), folder.clone(), os.clone());
-        let engine = engine::compiler().expect("it runs here");
+        let engine = engine::compiler().expect("wasmtime supports this platform");
         let path = compiler.path("digest", &engine);
         let other = async {
             sleep(os.clock.as_ref(), LOOK).await;
             os.disk
                 .write_atomic(&path, &sealed::seal(b"code".to_vec()))
-                .expect("it can be written");
+                .expect("the file is writable");
         };
         let wasm = Path::new("a.wasm");
         let (compiled, ()) = tokio::join!(compiler.compiled(wasm, "digest", &engine), other);
-        assert_eq!(compiled.expect("it is there"), path);
-        os.disk.remove(&path).expect("it is there");
+        assert_eq!(compiled.expect("the compiled code is found"), path);
+        os.disk.remove(&path).expect("the file exists");
     }
 }

@@ -34,25 +34,27 @@ const ENDING: &str = ".wasm";
 #[derive(Debug, thiserror::Error)]
 pub enum DepotError {
     /// The name is not a valid digest.
-    #[error("{0:?} is not a sha256 digest, which has 64 digits of 0-9 and a-f")]
+    #[error("{0:?} is not a sha256 digest: expected 64 digits of 0-9 and a-f")]
     NotADigest(String),
     /// The component is not on this host, or its file was corrupt.
     #[error("component {0} is not on this host")]
     Missing(Digest),
     /// The component is too large.
-    #[error("a component of {bytes} bytes is larger than {COMPONENT_BYTES_MAX}")]
+    #[error("a component of {bytes} bytes exceeds the limit of {COMPONENT_BYTES_MAX}")]
     TooLarge {
         /// The component's size.
         bytes: usize,
     },
     /// The component would exceed the depot's capacity.
-    #[error("{bytes} bytes of components are kept, and may not become more than {TOTAL_BYTES_MAX}")]
+    #[error(
+        "{bytes} bytes of components are already stored, and the total may not exceed {TOTAL_BYTES_MAX}"
+    )]
     Full {
         /// Bytes currently stored.
         bytes: u64,
     },
     /// A disk operation failed.
-    #[error("cannot use {}", .path.display())]
+    #[error("cannot access {}", .path.display())]
     Disk {
         /// The file or directory.
         path: PathBuf,

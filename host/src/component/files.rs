@@ -27,7 +27,7 @@ pub const ENTRY_BYTES: u64 = 256;
 pub enum FilesError {
     /// A path does not exist on this host, or this user may not read it.
     #[error(
-        "cannot read {} on this host; what `files` and `stdin` name has to be on every host that runs the service", .path.display()
+        "cannot read {} on this host; the paths in `files` and `stdin` must exist on every host that runs the service", .path.display()
     )]
     Read {
         /// The unreadable path.
@@ -45,7 +45,7 @@ pub enum FilesError {
         expected: &'static str,
     },
     /// A symlink could expose files that the component was not given, or forms a cycle.
-    #[error("{} leads out of the folder of the service, or around in it; put there what it leads to", .path.display())]
+    #[error("{} points outside the service's directory or forms a cycle; replace the link with its target", .path.display())]
     LeadsOut {
         /// The symlink.
         path: PathBuf,
@@ -53,7 +53,7 @@ pub enum FilesError {
     /// A key, a token, a secret or a host's data would be exposed to the component and to every
     /// recipient of the packed application.
     #[error(
-        "{} would expose {}, which is {what}; put what the service reads into a folder of its own, and name that", .named.display(), .path.display()
+        "{} would expose {}, which is {what}; move the service's files into a dedicated directory and configure that instead", .named.display(), .path.display()
     )]
     Private {
         /// The path configured in `files` or `stdin`.
@@ -71,7 +71,7 @@ pub enum FilesError {
     },
     /// The files exceed the service's size limit.
     #[error(
-        "files and stdin take more than {limit} bytes; raise limits.files, or remove what the service does not need"
+        "files and stdin exceed {limit} bytes; raise limits.files, or remove files that the service does not need"
     )]
     TooLarge {
         /// `limits.files`.

@@ -84,7 +84,7 @@ const BETWEEN_LOOKS_NS_MAX: u64 = 2_000_000;
 
 /// The guest exceeded its CPU time limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the call used more CPU time than it may")]
+#[error("the call exceeded its CPU time limit")]
 pub struct CpuExceeded;
 
 impl CpuMeter {
@@ -190,7 +190,7 @@ mod tests {
 
     impl Clock for Still {
         fn monotonic(&self) -> Duration {
-            *self.0.lock().expect("no test panics while it holds this")
+            *self.0.lock().expect("the lock is not poisoned")
         }
 
         fn wall(&self) -> Duration {
@@ -207,7 +207,7 @@ mod tests {
         let clock = Arc::new(Still::default());
         let meter = CpuMeter::new(Arc::clone(&clock) as Arc<dyn Clock>);
         let pass = |milliseconds| {
-            *clock.0.lock().expect("no test panics while it holds this") +=
+            *clock.0.lock().expect("the lock is not poisoned") +=
                 Duration::from_millis(milliseconds);
         };
         meter.resume();
@@ -229,7 +229,7 @@ mod tests {
         let meter = CpuMeter::new(Arc::clone(&clock) as Arc<dyn Clock>);
         let counters = Counters::default();
         let compute = |milliseconds| {
-            *clock.0.lock().expect("no test panics while it holds this") +=
+            *clock.0.lock().expect("the lock is not poisoned") +=
                 Duration::from_millis(milliseconds);
         };
         for _ in 0..2 {
@@ -252,7 +252,11 @@ mod tests {
                 compute(2);
                 tokio::task::yield_now().await;
             }
-            assert_eq!(counters.snapshot().cpu_ns, 12_000_000, "it goes on");
+            assert_eq!(
+                counters.snapshot().cpu_ns,
+                12_000_000,
+                "counted while running"
+            );
         };
         Metered::new(meter, &counters, daemon).await;
         assert_eq!(counters.snapshot().cpu_ns, 20_000_000);

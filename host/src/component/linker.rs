@@ -477,7 +477,8 @@ fn check_import(
         exporter: exporter.name.clone(),
         source: Box::new(source),
     })?;
-    let unnamed = || not_a_value("its name has characters that no request may have".into());
+    let unnamed =
+        || not_a_value("its name contains characters that are invalid in a request".into());
     let signature = Signature::new(&exporter.name, function.clone(), imported);
     signature.map(Arc::new).ok_or_else(unnamed)
 }

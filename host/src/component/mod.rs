@@ -52,7 +52,7 @@ pub enum LoadError {
         source: io::Error,
     },
     /// The file is not WebAssembly at all.
-    #[error("{} is not a WebAssembly component: it does not begin with the bytes of one", .path.display())]
+    #[error("{} is not a WebAssembly component: the file header is missing or invalid", .path.display())]
     NotWasm {
         /// The file.
         path: PathBuf,
@@ -64,7 +64,7 @@ pub enum LoadError {
         path: PathBuf,
     },
     /// The file is corrupt, or uses features that wasmtime does not support.
-    #[error("cannot compile {}; build it again, since it is damaged or made for another engine", .path.display())]
+    #[error("cannot compile {}, which is corrupt or built for another runtime; rebuild it", .path.display())]
     Compile {
         /// The file.
         path: PathBuf,
@@ -73,7 +73,7 @@ pub enum LoadError {
         source: CompileError,
     },
     /// The component may be valid, but its compiled code cannot be produced or stored.
-    #[error("cannot make the compiled code of {}", .path.display())]
+    #[error("cannot produce compiled code for {}", .path.display())]
     Code {
         /// The file.
         path: PathBuf,
@@ -171,7 +171,7 @@ pub fn check_header(path: &Path, bytes: &[u8]) -> Result<(), LoadError> {
 /// The file is missing, or was compiled with a different wasmtime version or settings.
 #[allow(
     unsafe_code,
-    reason = "the engine maps code from a folder that only this program writes, keyed by the digest of its source"
+    reason = "wasmtime maps code from a directory that only this binary writes, keyed by the digest of its source"
 )]
 pub fn map(engine: &Engine, code: &Path) -> wasmtime::Result<Component> {
     // SAFETY: `compile` writes these files by atomic rename, from this process or its child, and

@@ -127,7 +127,7 @@ mod tests {
         };
         let names = Names::default();
         for turn in 1..=3 {
-            let found = names.look_up("shop.test", &os).await.expect("it has one");
+            let found = names.look_up("shop.test", &os).await.expect("it resolves");
             assert_eq!(found, [address(turn)]);
         }
         for turn in 1..=3 {

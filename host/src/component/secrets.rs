@@ -19,7 +19,7 @@ const SECRET_BYTES_MAX: usize = 64 << 10;
 pub enum SecretError {
     /// The secret's file cannot be read on this host.
     #[error(
-        "{key}: cannot read {secret} on this host; put the file there, for the user who runs the host"
+        "{key}: cannot read {secret} on this host; create the file and make it readable by the user who runs the host"
     )]
     File {
         /// The key, with its table.
@@ -31,7 +31,9 @@ pub enum SecretError {
         source: io::Error,
     },
     /// The variable is not set.
-    #[error("{key}: the environment of this host has no {name}; set it where the host is started")]
+    #[error(
+        "{key}: {name} is not set in the environment of this host; set it where the host is started"
+    )]
     Env {
         /// The key, with its table.
         key: String,
@@ -39,7 +41,7 @@ pub enum SecretError {
         name: String,
     },
     /// The value is not UTF-8, or is too long.
-    #[error("{key}: {secret} is not text of at most {SECRET_BYTES_MAX} bytes")]
+    #[error("{key}: {secret} is not UTF-8 text of at most {SECRET_BYTES_MAX} bytes")]
     NotText {
         /// The key, with its table.
         key: String,

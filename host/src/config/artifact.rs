@@ -84,11 +84,11 @@ impl FromStr for Artifact {
             part.starts_with(|c: char| c.is_ascii_alphanumeric()) && part.chars().all(fits)
         };
         if !name.split('/').all(is_part) {
-            return Err(invalid("has no name that a registry knows"));
+            return Err(invalid("has an invalid repository name"));
         }
         let letter = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         if tag.is_empty() || tag.len() > TAG_CHARACTERS_MAX || !tag.chars().all(letter) {
-            return Err(invalid("has no tag that a registry knows"));
+            return Err(invalid("has an invalid tag"));
         }
         let version = match digest {
             None => tag,

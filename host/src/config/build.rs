@@ -62,7 +62,7 @@ impl RawBuild {
             (Some(_), Some(command)) => {
                 problem(
                     &command,
-                    "cargo makes the component already; remove one of them",
+                    "cannot be combined with cargo; remove one of them",
                 );
                 None
             }
@@ -70,7 +70,7 @@ impl RawBuild {
                 for place in OF_COMMANDS.into_iter().filter_map(has) {
                     problem(
                         &place,
-                        "cargo knows that itself; remove this key, or write command instead of cargo",
+                        "does not apply to cargo; remove this key, or use command instead of cargo",
                     );
                 }
                 cargo.map(Self::Cargo)
@@ -150,7 +150,7 @@ fn package(text: &str) -> Result<String, InvalidValue> {
 fn not_empty(text: &str) -> Result<String, InvalidValue> {
     match text.trim().is_empty() || text.contains('\0') {
         true => Err(InvalidValue(format!(
-            "{text:?} is no command; write what you would type in a shell"
+            "{text:?} is not a command; write it as you would type it in a shell"
         ))),
         false => Ok(text.to_owned()),
     }

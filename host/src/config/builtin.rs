@@ -142,13 +142,13 @@ fn queries(interface: &str, functions: &[&str]) -> Vec<Query> {
     let interface = without_version(interface);
     let query = |function: &&str| {
         let query = format!("{interface}.{function}");
-        query.parse().expect("it is written as in a file")
+        query.parse().expect("a valid query")
     };
     functions.iter().map(query).collect()
 }
 
 fn name() -> ServiceName {
-    CONTROL.parse().expect("it is a name")
+    CONTROL.parse().expect("a valid name")
 }
 
 /// Returns the largest odd number of replicas that `hosts` hosts allow.
@@ -176,7 +176,7 @@ pub(super) fn refuse_name(name: Option<&ServiceName>, section: &Section<'_>) {
     if name.is_some_and(|name| name.as_str() == CONTROL) {
         section.problem(
             &section.place,
-            "with cluster.control = true the host itself has a service of this name; give this one another",
+            "with cluster.control = true this name is reserved for a built-in service; rename this service",
         );
     }
 }

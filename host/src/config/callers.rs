@@ -42,7 +42,7 @@ impl Callers {
             Self::All => None,
             Self::Hosts => (!caller.starts_with(HOSTS)).then(|| {
                 format!(
-                    "{caller} may not call it: it keeps the cluster file with all that is in it, and answers hosts only; `bookshop-host control` shows it to operators"
+                    "{caller} may not call it: it stores the complete cluster file and accepts calls only from hosts; operators can view it with `bookshop-host control`"
                 )
             }),
             Self::Named(names) => {
@@ -61,7 +61,7 @@ impl Callers {
                 let is_user = names.iter().any(|name| name.as_str() == caller);
                 (!is_user && !caller.starts_with(HOSTS)).then(|| {
                     format!(
-                        "{caller} may not use it: it is a store, for services that have it in stores, and for operators by `bookshop-host store`"
+                        "{caller} may not use it: a store is available only to services that list it in stores, and to operators through `bookshop-host store`"
                     )
                 })
             }

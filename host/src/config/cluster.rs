@@ -129,7 +129,7 @@ fn check_election(section: &Section<'_>, heartbeat: Duration, election: Duration
         && let Some(place) = place
     {
         let message = format!(
-            "election-timeout ({election:?}) is less than {HEARTBEATS_MIN} times heartbeat-interval ({heartbeat:?}), so one late heartbeat would end a leader; write election-timeout = \"{}ms\" or more, or a shorter heartbeat-interval",
+            "election-timeout ({election:?}) is less than {HEARTBEATS_MIN} times heartbeat-interval ({heartbeat:?}), so one late heartbeat would trigger an election; write election-timeout = \"{}ms\" or more, or a shorter heartbeat-interval",
             least.as_millis().max(10)
         );
         section.problem(&place, message);

@@ -55,7 +55,7 @@ impl ConfigError {
     /// Creates the error for a file that cannot be read.
     pub(crate) fn unreadable(file: &Path, cause: &io::Error) -> Self {
         let remedy = match cause.kind() {
-            io::ErrorKind::PermissionDenied => "let this user read it",
+            io::ErrorKind::PermissionDenied => "give this user read access",
             io::ErrorKind::InvalidData => "save it as UTF-8 text",
             _ => "give the path of a cluster file, for example config/cluster.toml",
         };

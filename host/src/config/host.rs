@@ -76,7 +76,7 @@ impl RawHost {
             section.problem(
                 &name.place,
                 format!(
-                    "\"{}\" is a name that files of the cluster need for themselves; write another, for example \"alpha\"",
+                    "\"{}\" is reserved for the cluster's own files; choose another name, for example \"alpha\"",
                     name.value
                 ),
             );
@@ -91,7 +91,7 @@ impl RawHost {
             section.problem(
                 &any.place,
                 format!(
-                    "{} is no address by which others reach this host; write one of its own, or \"127.0.0.1:{port}\" for this machine alone",
+                    "other hosts cannot reach this host at {}; write a specific address of this host, or \"127.0.0.1:{port}\" for local access only",
                     any.value
                 ),
             );
@@ -99,7 +99,7 @@ impl RawHost {
         let listen = section.text("listen", |text| {
             text.parse::<IpAddr>().map_err(|_| {
                 InvalidValue(format!(
-                    "{text:?} is no IP address; write that of this machine, or \"::\" for all"
+                    "{text:?} is not an IP address; write an address of this machine, or \"::\" for all of them"
                 ))
             })
         });
@@ -114,7 +114,7 @@ impl RawHost {
             (Some(peer), Some(listen)) if machine.is_some() => peer.value.set_ip(listen.value),
             (Some(_), Some(listen)) => section.problem(
                 &listen.place,
-                "peer has an address, at which the host listens; remove this key, or write the name of its machine there",
+                "peer is an IP address, which the host already listens on; remove this key, or use the machine's name in peer",
             ),
             (_, _) => {}
         }

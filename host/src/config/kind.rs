@@ -64,17 +64,17 @@ impl Kind {
             Self::Table => "table",
             Self::Tables => "tables",
             Self::Text => "text",
-            Self::Texts => "table of texts, { file = \"PATH\" }, { env = \"NAME\" }",
-            Self::Arguments => "list of texts",
+            Self::Texts => "table of strings, { file = \"PATH\" }, { env = \"NAME\" }",
+            Self::Arguments => "list of strings",
             Self::Name => "name (kebab-case, at most 63 characters)",
             Self::Interface => "interface (namespace:package/interface)",
             Self::Path => "path",
             Self::Paths => "list of paths",
-            Self::UrlPath => "path of a URL",
+            Self::UrlPath => "URL path",
             Self::Address => "address (IP:PORT)",
             Self::Size => "size (B, KiB, MiB, GiB)",
             Self::Duration => "duration (us, ms, s, min, h)",
-            Self::Count => "whole number",
+            Self::Count => "integer",
             Self::Boolean => "boolean (true or false)",
             Self::Hosts => "\"all\" or list of host names",
             Self::Callers => "\"all\" or list of service names and \"api\"",
@@ -86,7 +86,7 @@ impl Kind {
             Self::Queries => "list of \"INTERFACE\", \"INTERFACE.FUNCTION\"",
             Self::Stores => "table of store names, { BUCKET = \"STORE\" }",
             Self::Collector => {
-                "\"grpc://HOST:PORT\" or \"http://HOST:PORT/PATH\"; grpcs and https with TLS"
+                "\"grpc://HOST:PORT\" or \"http://HOST:PORT/PATH\"; grpcs and https for TLS"
             }
         }
     }
@@ -151,24 +151,24 @@ impl Kind {
         match self {
             Self::Table => (
                 "a table",
-                "keys in braces or below a header",
+                "keys in braces or under a table header",
                 "{ key = \"value\" }",
             ),
             Self::Tables => (
                 "a list of tables",
-                "one header in double brackets for each",
+                "a header in double brackets for each table",
                 "[[host]]",
             ),
             Self::Text => ("text", "it in quotes", "value"),
             Self::Texts => (
-                "a table of texts",
-                "keys in braces or below a header",
+                "a table of strings",
+                "keys in braces or under a table header",
                 "{ threshold = \"0.8\" }",
             ),
             Self::Arguments => ("text", "each in quotes", "[\"--verbose\"]"),
             Self::Name => (
                 "a name",
-                "lower-case letters, digits and single hyphens, a letter first, at most 63 characters",
+                "lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters",
                 "fraud-detection",
             ),
             Self::Interface => (
@@ -179,37 +179,37 @@ impl Kind {
             Self::Path => ("a path", "it in quotes", "fraud_detection.wasm"),
             Self::Paths => (
                 "a list of paths",
-                "each in quotes, in brackets",
+                "quoted paths in brackets",
                 "[\"src\", \"wit\"]",
             ),
             Self::UrlPath => (
                 "a path prefix",
-                "a slash, then names divided by slashes, no slash at the end",
+                "a leading slash, then segments separated by slashes, with no trailing slash",
                 "/api",
             ),
             Self::Address => ("an address", "IP:PORT", "127.0.0.1:8080"),
             Self::Size => ("a size", "a number with B, KiB, MiB or GiB", "64MiB"),
             Self::Duration => ("a duration", "a number with us, ms, s, min or h", "250ms"),
-            Self::Count => ("a whole number", "digits without quotes", "128"),
+            Self::Count => ("an integer", "digits without quotes", "128"),
             Self::Boolean => ("a boolean", "true or false without quotes", "true"),
             Self::Hosts => (
-                "a choice of hosts",
+                "a host selection",
                 "\"all\" or a list of names",
                 "[\"alpha\", \"beta\"]",
             ),
             Self::Callers => (
-                "a choice of callers",
-                "\"all\" or a list of services, with \"api\" for programs outside",
+                "a caller selection",
+                "\"all\" or a list of services, with \"api\" for external clients",
                 "[\"orchestrator\"]",
             ),
-            Self::Storage => ("a way to keep state", "\"volatile\"", "volatile"),
+            Self::Storage => ("a storage mode", "\"volatile\"", "volatile"),
             Self::Collector => (
-                "a collector",
-                "grpc://HOST:PORT or http://HOST:PORT, with TLS grpcs or https",
+                "a collector address",
+                "grpc://HOST:PORT or http://HOST:PORT (grpcs or https for TLS)",
                 "grpc://127.0.0.1:4317",
             ),
             Self::Instance => (
-                "a way to keep instances",
+                "an instance mode",
                 "\"per-call\", \"per-request\" or \"pooled\"",
                 "per-call",
             ),
@@ -219,13 +219,13 @@ impl Kind {
                 "http:api.example.org:443",
             ),
             Self::Queries => (
-                "an interface or a function of one",
+                "an interface or function name",
                 "namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version",
                 "bookshop:shop/order-queue.depth",
             ),
             Self::Stores => (
                 "a table of stores",
-                "the name that the component opens, and the store that it gets",
+                "each bucket name that the component opens, with the store it maps to",
                 "{ default = \"sessions\" }",
             ),
         }

@@ -126,11 +126,11 @@ impl Config {
             };
             let message = match mistake.message() {
                 "duplicate key" => format!(
-                    "{} is written twice; keep one of them",
+                    "{} is defined twice; remove one of them",
                     report.source(&place.span)
                 ),
                 other => {
-                    format!("not valid TOML: {other}; see https://toml.io for how it is written")
+                    format!("not valid TOML: {other}; see https://toml.io for the syntax")
                 }
             };
             report.add(&place, message);
@@ -148,7 +148,7 @@ impl Config {
         report.finish()?;
         Ok(raw
             .complete(path, folder)
-            .expect("a part that could not be read was reported"))
+            .expect("every unreadable part was reported"))
     }
 
     /// Overrides the data directory.

@@ -46,7 +46,7 @@ impl Partitions {
         for At { value, place } in &across {
             if !queries.iter().any(|query| query.covers(value)) {
                 let message = format!(
-                    "\"{value}\" is not among queries; only what reads can ask all partitions, so add it there, or remove it here"
+                    "\"{value}\" is not in queries; only read-only functions can be sent to all partitions, so add it to queries or remove it here"
                 );
                 section.problem(place, message);
             }
@@ -54,15 +54,14 @@ impl Partitions {
         let is_written = |key| section.place_if_present(key);
         if is_written("partitions").is_none() {
             if let Some(place) = is_written("by").or_else(|| is_written("across")) {
-                let message =
-                    "the service is not divided; write partitions = 8, for example, or remove this";
+                let message = "the service is not partitioned; write partitions = 8, for example, or remove this key";
                 section.problem(&place, message);
             }
             return None;
         }
         if count > 1 && is_written("by").is_none() {
             let place: Place = is_written("partitions").unwrap_or_else(|| section.place.clone());
-            let message = "by is missing: the name of the argument by which calls find their partition; add by = \"order-id\", for example";
+            let message = "by is missing: it names the argument that selects a call's partition; add by = \"order-id\", for example";
             section.problem(&place, message);
         }
         Some(Self {
@@ -114,7 +113,7 @@ impl FromStr for GroupName {
         let partition = text.split_once(':').map(|(_, number)| {
             let partition = number.parse().ok().and_then(|it: u32| it.checked_sub(1));
             partition.ok_or_else(|| InvalidValue(format!(
-                "{text:?} is not a partition; write SERVICE:NUMBER as `status` does, for example \"{service}:1\""
+                "{text:?} is not a partition; write SERVICE:NUMBER as shown by `status`, for example \"{service}:1\""
             )))
         });
         Ok(Self {
@@ -167,11 +166,11 @@ impl Config {
             let reason = match group.parse::<GroupName>() {
                 Ok(name) if service.groups().any(|it| it == name) => return None,
                 Ok(name) => match (name.partition.map(|last| last + 1), is_divided) {
-                    (Some(count), true) => format!("is in {count} partitions, which cannot become fewer; write partitions = {count}, or more"),
-                    (Some(count), false) => format!("is divided; write partitions = {count}, and by as it was"),
-                    (None, _) => "was written without by, so nothing says which partition a key belongs to; remove partitions, by and across, or divide a service of another name and copy the data by its functions".to_owned(),
+                    (Some(count), true) => format!("has {count} partitions, and that number cannot be reduced; write partitions = {count}, or more"),
+                    (Some(count), false) => format!("is partitioned; write partitions = {count}, and restore the previous value of by"),
+                    (None, _) => "was written without by, so its keys cannot be assigned to partitions; remove partitions, by and across, or create a partitioned service under another name and copy the data through its functions".to_owned(),
                 },
-                Err(_) => format!("has a group {group}, of a kind that this program cannot read; run the program that wrote it"),
+                Err(_) => format!("has a group {group} of a kind that this version cannot read; run the version that wrote it"),
             };
             let name = service.name.to_string();
             let reason = format!("the state of service {name} {reason}");

@@ -16,7 +16,7 @@ pub(super) fn url_prefix(text: &str) -> Result<String, InvalidValue> {
     if let Some(above) = all.iter().find_map(|all| text.strip_suffix(all)) {
         let meant = if above.is_empty() { "/" } else { above };
         return Err(InvalidValue(format!(
-            "{text:?} has a wildcard, and here a path stands for all that is below it too; write {meant:?}"
+            "{text:?} has a wildcard, but a path already matches everything below it; write {meant:?}"
         )));
     }
     if is_prefix(text) {
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_path_begins_at_the_file_at_the_root_or_at_home() {
-        let home = process::variable("HOME").expect("whoever runs tests has one");
+        let home = process::variable("HOME").expect("HOME is set");
         let at = |text| at(Path::new("config"), text);
         assert_eq!(at("data"), Path::new("config/data"));
         assert_eq!(at("/data"), Path::new("/data"));

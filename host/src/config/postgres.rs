@@ -61,6 +61,6 @@ fn problem(address: &str) -> Option<&'static str> {
         );
     };
     parts.has_password().then_some(
-        "a password does not belong into this file, which is shown to operators and kept in histories and backups; write where each host finds the whole address: { env = \"DATABASE_URL\" } or { file = \"secrets/database\" }",
+        "a password does not belong in this file, which is shown to operators and stored in history and backups; have each host read the whole address from a secret: { env = \"DATABASE_URL\" } or { file = \"secrets/database\" }",
     )
 }

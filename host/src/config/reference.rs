@@ -19,7 +19,9 @@ pub fn reference() -> &'static [KeyDoc] {
 /// The key is not documented.
 pub(super) fn key(table: &str, name: &str) -> &'static KeyDoc {
     let found = KEYS.iter().find(|doc| below(table, doc.key) == Some(name));
-    found.unwrap_or_else(|| panic!("the key {name} of [{table}] is missing in config/reference.rs"))
+    found.unwrap_or_else(|| {
+        panic!("the key {name} of [{table}] is missing from config/reference.rs")
+    })
 }
 
 /// Returns the paths of all keys below `table`, relative to it: `limits`, `limits.memory`.
@@ -36,111 +38,111 @@ fn below(table: &str, key: &'static str) -> Option<&'static str> {
 }
 
 const KEYS: &[KeyDoc] = &[
-    KeyDoc::required("cluster", Kind::Table, "[cluster]", "The cluster as a whole."),
+    KeyDoc::required("cluster", Kind::Table, "[cluster]", "Cluster-wide settings."),
     KeyDoc::required("cluster.name", Kind::Name, "bookshop", "Name of the cluster, shown in status and telemetry."),
     KeyDoc::default(
         "cluster.data",
         Kind::Path,
         "bookshop-data",
-        "Folder for everything that is kept, one folder a host below it; relative to the folder of the cluster file.",
+        "Data directory, with one subdirectory per host. Relative to the cluster file's directory.",
     ),
     KeyDoc::optional(
         "cluster.certificates",
         Kind::Path,
-        "Folder of the certificates with which hosts know each other, certs below cluster.data unless set; relative to the folder of the cluster file.",
+        "Directory of the certificates that hosts use to authenticate each other. Relative to the cluster file's directory. Defaults to certs in cluster.data.",
     ),
     KeyDoc::default(
         "cluster.hops-max",
         Kind::Count,
         "16",
-        "Calls in a chain, each made by the one before, until the next is refused with hop-limit: what ends a cycle.",
+        "Maximum depth of nested calls. A deeper call is rejected with hop-limit, which stops call cycles.",
     )
     .within("1", "255"),
     KeyDoc::default(
         "cluster.drain-timeout",
         Kind::Duration,
         "10s",
-        "How long a stopping host waits for running calls before it ends them.",
+        "How long a stopping host waits for calls in flight before it aborts them.",
     )
     .within("1ms", "1h"),
     KeyDoc::default(
         "cluster.idle-timeout",
         Kind::Duration,
         "620s",
-        "How long a connection of an HTTP client is kept without a request. Longer than load balancers keep theirs, which is 600s at most, so that they never send a request into a connection that is being closed.",
+        "How long an idle HTTP client connection stays open. The default exceeds the idle timeout of load balancers (at most 600s), so they never send a request on a connection that the host is closing.",
     )
     .within("1s", "24h"),
     KeyDoc::default(
         "cluster.probe-interval",
         Kind::Duration,
         "250ms",
-        "How often a host asks each of the others whether it is alive, and what runs on it.",
+        "How often a host probes each peer to check that it is up and which services it runs.",
     )
     .within("10ms", "1min"),
     KeyDoc::default(
         "cluster.probe-timeout",
         Kind::Duration,
         "1s",
-        "How long another host may take to answer; then it gets no calls until it answers again, and calls under way to it end.",
+        "How long a peer may take to respond to a probe. After that, calls in flight to the peer are aborted, and it receives no calls until it responds again.",
     )
     .within("10ms", "1min"),
     KeyDoc::default(
         "cluster.heartbeat-interval",
         Kind::Duration,
         "20ms",
-        "How often the leader of a replicated service tells the other replicas that it is alive, when nothing else does.",
+        "How often the leader of a replicated service sends heartbeats to the other replicas when it has no other messages for them.",
     )
     .within("1ms", "10s"),
     KeyDoc::default(
         "cluster.election-timeout",
         Kind::Duration,
         "200ms",
-        "How long replicas hear nothing of their leader before they elect another one, or up to twice as long where that fails; at least five times heartbeat-interval.",
+        "How long replicas go without a message from their leader before they elect a new one. If the election fails, they wait up to twice as long. Must be at least five times heartbeat-interval.",
     )
     .within("10ms", "1min"),
     KeyDoc::default(
         "cluster.workers",
         Kind::Count,
         "0",
-        "Threads on which a host serves requests; 0 is one for each processor core.",
+        "Number of threads that serve requests on each host. 0 means one per processor core.",
     )
     .within("0", "1024"),
     KeyDoc::default(
         "cluster.state-threads",
         Kind::Count,
         "0",
-        "Threads on which a host runs the commands of replicated services: each service, or each of its partitions, always on one of them. 0 is one for each processor core, at most 16, and a single one with fewer than four cores.",
+        "Number of threads that run the commands of replicated services on each host. Each service, or each of its partitions, always runs on the same thread. 0 means one per processor core, up to 16, or a single thread on machines with fewer than four cores.",
     )
     .within("0", "64"),
     KeyDoc::default(
         "cluster.checkpoint-interval",
         Kind::Duration,
         "60s",
-        "How often a host folds what replicated services wrote from its log into its state store. Rarer is less work, but a longer start after a crash.",
+        "How often a host checkpoints the writes of replicated services from its log to its state store. A longer interval means less work, but slower recovery after a crash.",
     )
     .within("1s", "1h"),
     KeyDoc::default(
         "cluster.checkpoint-log",
         Kind::Size,
         "64MiB",
-        "How much the log may grow until the same is done earlier.",
+        "Amount of log growth that triggers a checkpoint before checkpoint-interval has passed.",
     )
     .within("1MiB", "16GiB"),
     KeyDoc::optional(
         "cluster.operators",
         Kind::Arguments,
-        "Clients whose certificates (certs issue FILE NAME --client) let them do everything at admin addresses that other machines reach. Unless set, only hosts and a client that shows a host's token.",
+        "Names of the clients whose certificates (certs issue FILE NAME --client) give full access to admin addresses that other machines can reach. If unset, only hosts and clients that present a host's token have access.",
     ),
     KeyDoc::optional(
         "cluster.readers",
         Kind::Arguments,
-        "The same for those who may look and change nothing.",
+        "Like operators, but with read-only access.",
     ),
     KeyDoc::default(
         "cluster.control",
         Kind::Boolean,
         "false",
-        "Whether the cluster keeps its own state, this file first, in a replicated service of its own called control, so that apply can change it while it runs. Cannot be switched off again.",
+        "Whether the cluster stores its own state, including this file, in a built-in replicated service called control. This lets apply change the configuration while the cluster runs. Cannot be turned off once enabled.",
     ),
     KeyDoc::required("host", Kind::Tables, "[[host]]", "One process of the cluster."),
     KeyDoc::required("host.name", Kind::Name, "alpha", "Name of the host, unique in the file."),
@@ -148,345 +150,345 @@ const KEYS: &[KeyDoc] = &[
         "host.http",
         Kind::Address,
         "127.0.0.1:8080",
-        "Where services with http answer. Port 0 takes a free one, for tests.",
+        "Listen address for services with http. Port 0 selects a free port, for tests.",
     ),
     KeyDoc::required(
         "host.peer",
         Kind::Address,
         "127.0.0.1:7101",
-        "Where the other hosts of the cluster connect. NAME:PORT is a machine whose address may change: they look it up for each connection.",
+        "Address that the other hosts of the cluster connect to. Use NAME:PORT for a machine whose IP address may change: the name is resolved for each connection.",
     ),
     KeyDoc::optional(
         "host.listen",
         Kind::Text,
-        "IP address at which the host listens for the others, if peer has a name. Unless set, all of IPv4; \"::\" is all of IPv6 and IPv4.",
+        "IP address on which the host listens for other hosts, if peer uses a name. Defaults to all IPv4 addresses; \"::\" means all IPv6 and IPv4 addresses.",
     ),
-    KeyDoc::required("host.api", Kind::Address, "127.0.0.1:7201", "Where programs outside the cluster call services."),
+    KeyDoc::required("host.api", Kind::Address, "127.0.0.1:7201", "Listen address for calls to services from clients outside the cluster."),
     KeyDoc::required(
         "host.admin",
         Kind::Address,
         "127.0.0.1:9101",
-        "Where status, logs, metrics and commands are served: to root and the user who runs the host, and to a client that shows a token of the host's folder: admin-token may do everything, read-token may look. At an address that other machines reach over TLS only, and also to hosts, cluster.operators and cluster.readers by their certificates.",
+        "Listen address for status, logs, metrics and admin commands. Access is allowed for root, the user who runs the host, and clients that present a token from the host's directory: admin-token for full access, read-token for read-only access. An address that other machines can reach serves only TLS, and also accepts the certificates of hosts, cluster.operators and cluster.readers.",
     ),
     KeyDoc::optional(
         "service.NAME",
         Kind::Table,
-        "A service: a component with its place, limits and capabilities. NAME is kebab-case.",
+        "A service: a component with its placement, limits and capabilities. NAME is kebab-case.",
     ),
     KeyDoc::optional(
         "service.NAME.wasm",
         Kind::Path,
-        "The component, relative to the folder of the cluster file; with build.cargo, the name of the file that cargo writes. Left out only beside build.output. oci://HOST/NAME@sha256:DIGEST is one in a registry; a tag instead of the digest is followed once, when it is fetched.",
+        "Path of the component, relative to the cluster file's directory. With build.cargo, the name of the file that cargo writes. Required unless build.output is set. oci://HOST/NAME@sha256:DIGEST refers to a component in a registry; a tag in place of the digest is resolved once, when the component is fetched.",
     ),
-    KeyDoc::optional("service.NAME.build", Kind::Table, "How build, run and dev make the component: by cargo, or by a command."),
+    KeyDoc::optional("service.NAME.build", Kind::Table, "How the build, run and dev commands build the component: with cargo or with a shell command."),
     KeyDoc::optional(
         "service.NAME.build.cargo",
         Kind::Text,
-        "Cargo package of the workspace that is built for wasm32-wasip2 in the profile component.",
+        "Cargo package in the workspace. It is built for wasm32-wasip2 with the component profile.",
     ),
     KeyDoc::optional(
         "service.NAME.build.command",
         Kind::Text,
-        "Command of any toolchain, as typed in a shell. It runs when its output is missing, or the contents of watch have changed.",
+        "Shell command that builds the component with any toolchain. It runs when its output is missing or the contents of the files in watch have changed.",
     ),
     KeyDoc::optional(
         "service.NAME.build.output",
         Kind::Path,
-        "The component that the command writes, relative to build.folder.",
+        "Path of the component that the command writes, relative to build.folder.",
     ),
     KeyDoc::default(
         "service.NAME.build.folder",
         Kind::Path,
         ".",
-        "Where the command runs, relative to the folder of the cluster file.",
+        "Working directory of the command, relative to the cluster file's directory.",
     ),
     KeyDoc::optional(
         "service.NAME.build.watch",
         Kind::Paths,
-        "Files and folders that the component is made from, relative to build.folder. Unless set, all of that folder. Hidden files, node_modules, target and __pycache__ do not count.",
+        "Source files and directories of the component, relative to build.folder. Defaults to that whole directory. Hidden files, node_modules, target and __pycache__ are ignored.",
     ),
     KeyDoc::optional(
         "service.NAME.build.install",
         Kind::Text,
-        "Command that runs once before, if the program that the command begins with is missing.",
+        "Shell command that runs once before the build if the executable that build.command starts with is missing.",
     ),
     KeyDoc::default("service.NAME.hosts", Kind::Hosts, "all", "Hosts that run the service."),
     KeyDoc::default(
         "service.NAME.callers",
         Kind::Callers,
         "all",
-        "Services that may call this one, with \"api\" for programs outside; all others are refused with not-granted. HTTP requests are let in by http, not by this. Unless set, every service may call it, and so may every program that reaches the api address.",
+        "Services that may call this service; \"api\" allows external clients. Other callers are rejected with not-granted. HTTP requests are controlled by http, not by this key. By default, every service may call it, as may every client that can reach the api address.",
     ),
     KeyDoc::default(
         "service.NAME.instance",
         Kind::Instance,
         "per-call",
-        "A fresh instance for every call, for each request that causes calls, or instances used again by anybody, one call at a time: each faster than the one before it, but what a call leaves behind in memory the next one that gets the instance can see.",
+        "How instances are reused. per-call creates a fresh instance for every call. per-request shares one among the calls of a request. pooled reuses instances for any caller, one call at a time. Each mode is faster than the previous one, but a call can see what earlier calls left in the memory of its instance.",
     ),
     KeyDoc::default(
         "service.NAME.retire-after",
         Kind::Count,
         "1000",
-        "Calls after which a pooled instance is replaced, give or take a random part. Only with instance = \"pooled\".",
+        "Number of calls after which a pooled instance is replaced, with random jitter. Requires instance = \"pooled\".",
     )
     .within("1", "1000000"),
     KeyDoc::optional(
         "service.NAME.storage",
         Kind::Storage,
-        "Whether the service may keep state in storage; volatile state is in the memory of each host and ends with it.",
+        "Allows the service to use storage. Volatile state is held in each host's memory and is lost when that host stops.",
     ),
     KeyDoc::optional(
         "service.NAME.replicated",
         Kind::Table,
-        "The service keeps state in storage, timers and outbox that outlives its host: a call is answered once what it wrote is safe on disk. Not together with storage, http or grants.",
+        "Makes the service's storage, timers and outbox durable: a call returns only after its writes are safely on disk. Cannot be combined with storage, http or grants.",
     ),
     KeyDoc::required(
         "service.NAME.replicated.replicas",
         Kind::Count,
         "1",
-        "Hosts that keep the state: 1, 3, 5 or 7. hosts has to name exactly so many, or the file to have so many. The service goes on as long as more than half of them are there.",
+        "Number of hosts that store the state: 1, 3, 5 or 7. Must equal the number of hosts in hosts, or in the file if hosts is unset. The service is available while a majority of them are up.",
     ),
     KeyDoc::optional(
         "service.NAME.replicated.queries",
         Kind::Queries,
-        "Functions that only read: they run beside each other on the state as it was when they began, and may not write. All others run one after another.",
+        "Read-only functions. They run concurrently, each on a snapshot of the state from when it started, and may not write. All other functions run sequentially.",
     ),
     KeyDoc::default(
         "service.NAME.replicated.partitions",
         Kind::Count,
         "1",
-        "Groups among which the state is divided, each with a leader of its own, so that commands run on several cores and hosts. Can be raised while the service serves, and not lowered.",
+        "Number of groups across which the state is partitioned. Each group has a separate leader, so commands run on several cores and hosts. Can be increased without downtime, but never decreased.",
     )
     .within("1", "64"),
     KeyDoc::optional(
         "service.NAME.replicated.by",
         Kind::Name,
-        "The argument by which a call finds its partition: a parameter of this name, or a field of a record; text or a whole number. Needed with partitions. Cannot be added or changed once the service keeps something.",
+        "The partition key: the name of a parameter, or of a field of a record parameter, of string or integer type. Required with partitions. Cannot be added or changed once the service has stored data.",
     ),
     KeyDoc::optional(
         "service.NAME.replicated.across",
         Kind::Queries,
-        "Queries that ask all 64 slices of the state, and answer with their lists one after the other. Every other function has to have the argument that by names.",
+        "Queries that run on all 64 slices of the state and return the concatenation of the resulting lists. Every other function must have the argument that by names.",
     ),
     KeyDoc::default(
         "service.NAME.replicated.session-age",
         Kind::Duration,
         "24h",
-        "How long the answer to an idempotency key is kept and given again; a call with an older one gets key-expired.",
+        "How long the result for an idempotency key is stored and returned to retries. A call with an older key fails with key-expired.",
     )
     .within("1s", "720h"),
     KeyDoc::default(
         "service.NAME.replicated.sessions",
         Kind::Size,
         "16MiB",
-        "What kept answers may take; the oldest go when there are more.",
+        "Maximum total size of the results stored for idempotency keys. The oldest are evicted first.",
     )
     .within("64KiB", "4GiB"),
-    KeyDoc::optional("service.NAME.http", Kind::Table, "The service answers HTTP requests."),
+    KeyDoc::optional("service.NAME.http", Kind::Table, "Makes the service handle HTTP requests."),
     KeyDoc::default(
         "service.NAME.http.path",
         Kind::UrlPath,
         "/",
-        "Requests whose path is this or below it go to the service; the longest prefix wins. Unique on each host.",
+        "Path prefix of the requests that are routed to the service. The longest matching prefix wins. Must be unique on each host.",
     ),
     KeyDoc::default(
         "service.NAME.http.deduplicate",
         Kind::Boolean,
         "false",
-        "Whether the calls that the handler makes to stores and replicated services have one effect when a client repeats a request with the same Idempotency-Key, method, path and credentials. Unless set, the handler decides what the key means.",
+        "Whether the handler's calls to stores and replicated services take effect only once when a client retries a request with the same Idempotency-Key, method, path and credentials. If false, the handler decides what the key means.",
     ),
     KeyDoc::optional(
         "service.NAME.swap",
         Kind::Table,
-        "How a host watches a component that has just taken the place of another while it serves. If it is worse than that, the other is put back, and no further host takes it. Only with cluster.control.",
+        "How a host monitors a new component after a hot swap. If the component exceeds these thresholds, the host rolls back to the previous one and the rollout stops. Requires cluster.control.",
     ),
     KeyDoc::default(
         "service.NAME.swap.watch",
         Kind::Duration,
         "2s",
-        "How long each host watches before the next one takes it too; up to five times as long while it looks worse, but too little was seen to say so.",
+        "How long each host monitors the new component before the next host swaps. Extended up to fivefold while the component looks worse but too few calls have been observed to decide.",
     )
     .within("1ms", "1min"),
     KeyDoc::default(
         "service.NAME.swap.errors-max-permille",
         Kind::Count,
         "5",
-        "How many of a thousand calls may fail beyond those that failed before: traps and missed deadlines, not refusals. Counts from the third on, or if none was answered.",
+        "Allowed increase in failed calls over the previous version, per thousand calls. Traps and missed deadlines count as failures; rejected calls do not. A rollback needs at least three failures, unless no call has succeeded.",
     )
     .within("0", "1000"),
     KeyDoc::default(
         "service.NAME.swap.latency-max-percent",
         Kind::Count,
         "300",
-        "How long the median call may take, in percent of what the version before takes at the same time: under load that one keeps a quarter of the calls while the new one is watched. Where it cannot, the new one has to be twice as slow as this, for five times as long as it is watched.",
+        "Maximum median latency, as a percentage of the previous version's during the same period: under load, the previous version keeps a quarter of the calls while the new one is monitored. If the two cannot run side by side, the new version is rolled back only if it exceeds twice this limit for five times the watch period.",
     )
     .within("100", "100000"),
-    KeyDoc::optional("service.NAME.limits", Kind::Table, "What one service may use. Every limit is always on."),
+    KeyDoc::optional("service.NAME.limits", Kind::Table, "Resource limits of the service. No limit can be disabled."),
     KeyDoc::default("service.NAME.limits.memory", Kind::Size, "64MiB", "Linear memory of one instance.")
         .within("1MiB", "4GiB"),
     KeyDoc::default(
         "service.NAME.limits.time",
         Kind::Duration,
         "5s",
-        "Time one call may take, waiting included; then the caller gets deadline-exceeded. For HTTP it is the time until the answer begins, without what the client takes to send its request, and once more the time for what a handler does after its answer.",
+        "Maximum duration of one call, including waiting. After that, the caller receives deadline-exceeded. For HTTP, this limits the time until the response starts, excluding the time that the client takes to send its request. The same limit applies again to work that the handler does after its response.",
     )
     .within("1ms", "1h"),
     KeyDoc::default(
         "service.NAME.limits.stall",
         Kind::Duration,
         "60s",
-        "How long the body of an HTTP request or answer may stand still, whether client or handler is to blame; as long as it moves it may take any time. Event streams need a sign of life more often than this, as for most load balancers.",
+        "How long the body of an HTTP request or response may make no progress, whether because of the client or the handler. A body that keeps moving may take any time. Event streams must send keep-alives more often than this, as most load balancers also require.",
     )
     .within("1ms", "1h"),
     KeyDoc::default(
         "service.NAME.limits.cpu",
         Kind::Duration,
         "1s",
-        "Processor time one call may use; then it is trapped.",
+        "Maximum CPU time of one call. A call that exceeds it traps.",
     )
     .within("1ms", "1h"),
-    KeyDoc::default("service.NAME.limits.concurrency", Kind::Count, "128", "Calls that run at once on one host.")
+    KeyDoc::default("service.NAME.limits.concurrency", Kind::Count, "128", "Maximum number of concurrent calls on each host.")
         .within("1", "10000"),
     KeyDoc::default(
         "service.NAME.limits.queue",
         Kind::Count,
         "1024",
-        "Calls that wait on one host for a place among the running; the next one gets overloaded.",
+        "Maximum number of calls that wait for a concurrency slot on each host. Further calls are rejected with overloaded.",
     )
     .within("0", "100000"),
-    KeyDoc::default("service.NAME.limits.arguments", Kind::Size, "1MiB", "Size of the arguments of one call.")
+    KeyDoc::default("service.NAME.limits.arguments", Kind::Size, "1MiB", "Maximum size of the arguments of one call.")
         .within("1KiB", "256MiB"),
-    KeyDoc::default("service.NAME.limits.result", Kind::Size, "1MiB", "Size of the result of one call.")
+    KeyDoc::default("service.NAME.limits.result", Kind::Size, "1MiB", "Maximum size of the result of one call.")
         .within("1KiB", "256MiB"),
     KeyDoc::default(
         "service.NAME.limits.scratch",
         Kind::Size,
         "16MiB",
-        "What the service keeps in scratch on one host; more is refused.",
+        "Maximum size of the service's scratch data on each host. Writes beyond it are rejected.",
     )
     .within("4KiB", "4GiB"),
     KeyDoc::default(
         "service.NAME.limits.storage",
         Kind::Size,
         "64MiB",
-        "What the service keeps in storage; a call that would exceed it fails. Only with storage or replicated.",
+        "Maximum size of the service's storage. A call that would exceed it fails. Applies only with storage or replicated.",
     )
     .within("4KiB", "64GiB"),
     KeyDoc::default(
         "service.NAME.limits.files",
         Kind::Size,
         "64MiB",
-        "What the files and the stdin of the service may take: each host keeps them in memory, once for all instances.",
+        "Maximum total size of the service's files and stdin. Each host holds one copy in memory, shared by all instances.",
     )
     .within("4KiB", "16GiB"),
     KeyDoc::default(
         "service.NAME.limits.postgres-connections",
         Kind::Count,
         "10",
-        "Connections from one host to each database in postgres; calls wait for one that is free.",
+        "Maximum number of connections from each host to each database in postgres. Calls wait for a free connection.",
     )
     .within("1", "1000"),
     KeyDoc::default(
         "service.NAME.limits.log-lines-per-second",
         Kind::Count,
         "1000",
-        "Log lines kept on one host; more in a second are dropped, and counted.",
+        "Maximum number of log lines per second on each host. Excess lines are dropped and counted.",
     )
     .within("0", "1000000"),
     KeyDoc::optional(
         "service.NAME.config",
         Kind::Texts,
-        "What the component reads by wasi:config, under keys of its choice. What is secret stays out of this file, which is shown to operators and kept in histories and backups: token = { file = \"secrets/token\" } is the text of a file, relative to the folder of the cluster file, token = { env = \"TOKEN\" } a variable of the host's environment. Each host reads its own when it loads the service.",
+        "Values that the component reads through wasi:config, under keys of its choice. Keep secrets out of this file, which is shown to operators and stored in history and backups. Instead, token = { file = \"secrets/token\" } reads a file, relative to the cluster file's directory, and token = { env = \"TOKEN\" } reads a variable from the host's environment. Each host reads its secrets locally when it loads the service.",
     ),
     KeyDoc::optional(
         "service.NAME.env",
         Kind::Texts,
-        "Variables of the component's environment. Of the host's own it sees none that is not named here or in grants. Secrets as in config.",
+        "Environment variables of the component. It sees the host's variables only if they are named here or in grants. Secrets work as in config.",
     ),
-    KeyDoc::optional("service.NAME.args", Kind::Arguments, "Arguments of the component, after its name."),
+    KeyDoc::optional("service.NAME.args", Kind::Arguments, "Command-line arguments of the component, after its name."),
     KeyDoc::optional(
         "service.NAME.stdin",
         Kind::Path,
-        "A file that the component reads as its standard input, from the beginning in each call; relative to the folder of the cluster file. Nothing unless set.",
+        "File that the component reads as its standard input, from the beginning in each call. Relative to the cluster file's directory. If unset, standard input is empty.",
     ),
     KeyDoc::optional(
         "service.NAME.files",
         Kind::Path,
-        "A folder that the component sees as /, to read and not to write; relative to the folder of the cluster file. It has to be on every host that runs the service. Each host reads it when it loads the service.",
+        "Directory that the component sees as /, read-only. Relative to the cluster file's directory. It must exist on every host that runs the service. Each host reads it when it loads the service.",
     ),
     KeyDoc::optional(
         "service.NAME.postgres",
         Kind::Texts,
-        "PostgreSQL databases that the component uses by bookshop:platform/postgres, under names of its choice: postgres://USER@HOST:PORT/DATABASE. An address with a password stays out of this file: default = { env = \"DATABASE_URL\" }. grants has to name the server too: \"tcp:HOST:PORT\". Not together with replicated.",
+        "PostgreSQL databases that the component uses through bookshop:platform/postgres, under names of its choice: postgres://USER@HOST:PORT/DATABASE. An address with a password must come from a secret: default = { env = \"DATABASE_URL\" }. grants must also list the server: \"tcp:HOST:PORT\". Cannot be combined with replicated.",
     ),
-    KeyDoc::optional("service.NAME.grants", Kind::Grants, "What the component may reach outside. Nothing by default."),
+    KeyDoc::optional("service.NAME.grants", Kind::Grants, "External resources that the component may access. Nothing is granted by default."),
     KeyDoc::optional(
         "service.NAME.links.INTERFACE",
         Kind::Table,
-        "Which service an imported interface leads to; needed only where two services export it.",
+        "Selects the service that provides an imported interface. Needed only if more than one service exports the interface.",
     ),
     KeyDoc::required(
         "service.NAME.links.INTERFACE.to",
         Kind::Name,
         "suggestions",
-        "The service that is called. It must be in the file.",
+        "The service to call. It must be defined in this file.",
     ),
     KeyDoc::optional(
         "service.NAME.stores",
         Kind::Stores,
-        "Stores that the component uses by wasi:keyvalue, under the names by which it opens them; a component that opens one without a name gets default. Not together with replicated.",
+        "Stores that the component uses through wasi:keyvalue, keyed by the bucket name that it opens. An empty bucket name maps to default. Cannot be combined with replicated.",
     ),
     KeyDoc::optional(
         "store.NAME",
         Kind::Table,
-        "A store: keys and values on disk, for services of any kind that name it in stores, and nobody else. Each operation is atomic, and seen at once on every host. NAME is kebab-case, and no service has it too.",
+        "A durable key-value store, available only to services of any kind that list it in stores. Each operation is atomic and immediately visible on every host. NAME is kebab-case and must differ from every service name.",
     ),
     KeyDoc::required(
         "store.NAME.replicas",
         Kind::Count,
         "3",
-        "Hosts that keep it: 1, 3, 5 or 7. hosts has to name exactly so many, or the file to have so many. It is available while more than half of them run.",
+        "Number of hosts that hold the store: 1, 3, 5 or 7. Must equal the number of hosts in hosts, or in the file if hosts is unset. The store is available while a majority of them are up.",
     ),
-    KeyDoc::default("store.NAME.hosts", Kind::Hosts, "all", "Hosts that keep it."),
+    KeyDoc::default("store.NAME.hosts", Kind::Hosts, "all", "Hosts that hold the store."),
     KeyDoc::optional(
         "store.NAME.ttl",
         Kind::Duration,
-        "How long a value is kept after it was written last, from 1s to 87600h; for ever unless set. Another time counts for what is written from then on.",
+        "How long a value lives after its last write, from 1s to 87600h. If unset, values never expire. Changing it affects only later writes.",
     ),
-    KeyDoc::optional("store.NAME.limits", Kind::Table, "What the store may use."),
+    KeyDoc::optional("store.NAME.limits", Kind::Table, "Resource limits of the store."),
     KeyDoc::default(
         "store.NAME.limits.storage",
         Kind::Size,
         "64MiB",
-        "What it keeps. A key with its value counts the bytes of both and about 80 more, with ttl or a value above 1 KiB twice that and its key again; what would exceed it is refused with an error that the component can handle.",
+        "Maximum size of the store. Each entry counts as its key and value plus about 80 bytes of overhead. With ttl, or for a value above 1 KiB, the overhead and the key count twice. A write that would exceed the limit is rejected with an error that the component can handle.",
     )
     .within("4KiB", "64GiB"),
-    KeyDoc::optional("telemetry", Kind::Table, "What hosts record of the calls that they carry out, for people and for programs."),
+    KeyDoc::optional("telemetry", Kind::Table, "How hosts record traces of the calls that they run, for operators and monitoring tools."),
     KeyDoc::default(
         "telemetry.traces-per-second",
         Kind::Count,
         "50",
-        "Traces that a host records in a second, of those that begin with a call of one service. Of the others only a first call that failed is recorded. 0 records nothing.",
+        "Maximum number of traces that a host records per second for each service that traces start with. Beyond that, a trace's first call is recorded only if it fails. 0 disables recording.",
     )
     .within("0", "1000000"),
     KeyDoc::default(
         "telemetry.traces-memory",
         Kind::Size,
         "16MiB",
-        "What recorded traces take of a host's memory: half for the latest, half for those that failed or were slow, which are kept longer.",
+        "Memory for recorded traces on each host. Half holds the most recent traces. The other half holds failed and slow traces, which are retained longer.",
     )
     .within("64KiB", "4GiB"),
     KeyDoc::optional(
         "telemetry.otlp",
         Kind::Collector,
-        "An OpenTelemetry collector that receives every recorded trace. Takes precedence over OTEL_EXPORTER_OTLP_ENDPOINT. A slow or missing collector costs traces, never a call.",
+        "An OpenTelemetry collector that receives every recorded trace. Takes precedence over OTEL_EXPORTER_OTLP_ENDPOINT. A slow or unreachable collector can lose traces, but never affects calls.",
     ),
-    KeyDoc::optional("chaos", Kind::Table, "Faults that are injected while the cluster runs, to see what it does then."),
+    KeyDoc::optional("chaos", Kind::Table, "Fault injection into a running cluster, to test how it behaves."),
     KeyDoc::default(
         "chaos.enabled",
         Kind::Boolean,
         "false",
-        "Whether bookshop-host chaos may drop and delay messages between hosts and stop services. Not where people rely on the cluster.",
+        "Whether bookshop-host chaos may drop and delay messages between hosts and stop services. Do not enable this in production.",
     ),
 ];
 

@@ -203,7 +203,7 @@ pub(super) fn read_functions(section: &Section<'_>, key: &str) -> Vec<At<Query>>
                 place,
             }),
             Some(other) if *other == query => {
-                section.problem(&place, format!("\"{query}\" is named twice; remove one"));
+                section.problem(&place, format!("\"{query}\" is listed twice; remove one"));
             }
             Some(other) => {
                 let (part, whole) = if other.covers(&query) {
@@ -213,7 +213,7 @@ pub(super) fn read_functions(section: &Section<'_>, key: &str) -> Vec<At<Query>>
                 };
                 section.problem(
                     &place,
-                    format!("\"{part}\" is part of \"{whole}\"; remove one"),
+                    format!("\"{part}\" is already covered by \"{whole}\"; remove one"),
                 );
             }
         }
@@ -277,7 +277,7 @@ mod tests {
 
     #[track_caller]
     fn check_refused(text: &str, expected: Expect) {
-        let message = text.parse::<Query>().expect_err("no query").to_string();
+        let message = text.parse::<Query>().expect_err("not a query").to_string();
         expected.assert_eq(&message);
     }
 

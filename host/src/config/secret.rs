@@ -50,7 +50,7 @@ impl Settings {
     pub fn read(section: &Section<'_>, key: &str) -> Self {
         let mut settings = Self::default();
         let secret = |value: &DeValue<'_>| {
-            secret(value).ok_or("write text in quotes, or where each host finds it: { file = \"secrets/token\" } or { env = \"TOKEN\" }")
+            secret(value).ok_or("write a quoted string, or a source that each host reads: { file = \"secrets/token\" } or { env = \"TOKEN\" }")
         };
         for (name, value) in section.texts_or(key, secret) {
             match value {

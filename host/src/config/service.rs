@@ -283,7 +283,7 @@ impl RawService {
                 .unwrap_or_default()
                 .display();
             let message = format!(
-                "{:?} is a path, but build puts the component into cargo's target folder; write the name alone, for example \"{file}\"",
+                "{:?} is a path, but build writes the component to cargo's target directory; write only the file name, for example \"{file}\"",
                 wasm.value
             );
             section.problem(&wasm.place, message);
@@ -439,20 +439,20 @@ fn refuse_beside_replicated(section: &Section<'_>, has_grants: bool) {
     };
     refuse(
         "storage",
-        "a replicated service keeps its state on disk, so it cannot be volatile; remove this key, or replicated",
+        "a replicated service stores its state on disk, so it cannot be volatile; remove either this key or replicated",
     );
     refuse(
         "http",
-        "a replicated service answers no HTTP, since an answer could leave before what it rests on is safe on disk; remove this key, and let another service answer that calls this one",
+        "a replicated service cannot serve HTTP, because a response could be sent before its writes are safely on disk; remove this key, and serve HTTP from another service that calls this one",
     );
     refuse(
         "postgres",
-        "a replicated service reaches nothing outside, since what it did there could not be taken back with the call; remove this key, and let another service use the database that calls this one",
+        "a replicated service has no external access, because external effects cannot be rolled back with the call; remove this key, and use the database from another service that calls this one",
     );
     if has_grants {
         refuse(
             "grants",
-            "a replicated service reaches nothing outside, since what it did there could not be taken back with the call; remove this key, and tell other services by bookshop:platform/outbox",
+            "a replicated service has no external access, because external effects cannot be rolled back with the call; remove this key, and notify other services through bookshop:platform/outbox",
         );
     }
 }

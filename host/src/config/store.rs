@@ -102,7 +102,7 @@ pub(super) fn read(name: Option<ServiceName>, section: Section<'_>) -> RawServic
 
 fn read_ttl(text: &str) -> Result<Duration, InvalidValue> {
     let ttl = duration::parse(text)?;
-    let [least, most] = TTL.map(|text| duration::parse(text).expect("it is a duration"));
+    let [least, most] = TTL.map(|text| duration::parse(text).expect("a valid duration"));
     if (least..=most).contains(&ttl) {
         return Ok(ttl);
     }
@@ -120,7 +120,7 @@ pub(super) fn read_stores(section: &Section<'_>) -> Vec<(String, At<ServiceName>
     {
         section.problem(
             &place,
-            "a replicated service keeps what it sets by wasi:keyvalue in its own state; remove this key, or replicated",
+            "a replicated service stores its wasi:keyvalue data in its own state; remove either this key or replicated",
         );
     }
     stores

@@ -37,9 +37,8 @@ impl RawSurroundings {
         let env = Settings::read(section, "env");
         if let Some(place) = section.place_if_present("env") {
             for name in env.names().filter(|name| !is_variable(name)) {
-                let message = format!(
-                    "{name:?} cannot be the name of a variable; write one without = and without spaces"
-                );
+                let message =
+                    format!("{name:?} is not a valid variable name; write one without = or spaces");
                 section.problem(&place, message);
             }
         }
@@ -72,7 +71,7 @@ fn is_variable(name: &str) -> bool {
 fn argument(text: &str) -> Result<String, InvalidValue> {
     match text.contains('\0') {
         true => Err(InvalidValue(format!(
-            "{text:?} has a zero byte, which ends an argument; remove it"
+            "{text:?} contains a NUL byte, which would end the argument; remove it"
         ))),
         false => Ok(text.to_owned()),
     }

@@ -44,7 +44,7 @@ fn a_minimal_file_has_defaults_for_the_rest() {
     assert_eq!(config.cluster.drain_timeout, Duration::from_secs(10));
     assert_eq!(config.cluster.workers, 0);
     assert!(!config.chaos.enabled);
-    let echo = config.service("echo").expect("it is there");
+    let echo = config.service("echo").expect("the service exists");
     assert_eq!(echo.hosts, [config.hosts[0].name.clone()]);
     assert_eq!(echo.instance, InstanceMode::PerCall);
     assert_eq!((&echo.http, &echo.build), (&None, &None));
@@ -116,12 +116,14 @@ fn every_key_is_read() {
     );
     assert!(telemetry.otlp.is_some());
     assert!(config.chaos.enabled);
-    let service = config.service("fraud-detection").expect("it is there");
+    let service = config
+        .service("fraud-detection")
+        .expect("the service exists");
     assert_eq!(
         service.wasm_path(Path::new("t")),
         Path::new("t/wasm32-wasip2/component/fraud_detection.wasm")
     );
-    let beta = config.host("beta").expect("it is there");
+    let beta = config.host("beta").expect("the host exists");
     assert!(service.is_placed_on(&beta.name));
     assert!(
         service.link("bookshop:shop/suggestions@0.1.0").is_some()
@@ -425,7 +427,7 @@ fn problems(text: &str) -> String {
 fn the_output_of_a_command_is_the_component() {
     let build = "build = { folder = \"../echo\", command = \"make\", output = \"out/echo.wasm\", watch = [\"src\"] }";
     let config = good(&format!("{BASE}[service.echo]\n{build}\n"));
-    let echo = config.service("echo").expect("it is there");
+    let echo = config.service("echo").expect("the service exists");
     let Some(Build::Command(command)) = &echo.build else {
         panic!("{:?}", echo.build)
     };

@@ -37,7 +37,7 @@ fn host_names_are_unique(hosts: &[RawHost], report: &Report<'_>) {
             let line = report.line(&first.place);
             report.add(
                 &name.place,
-                format!("the host on line {line} has this name too; give each host its own"),
+                format!("the host on line {line} has the same name; give each host a unique name"),
             );
         }
     }
@@ -57,7 +57,7 @@ fn addresses_do_not_meet(hosts: &[RawHost], report: &Report<'_>) {
         if let Some((_, first)) = addresses[..index].iter().find(meets) {
             let (first, line) = (&first.place.key, report.line(&first.place));
             let message = format!(
-                "{} is taken by {first} on line {line}; give each a port of its own",
+                "{} is already used by {first} on line {line}; use a different port for each",
                 address.value
             );
             report.add(&address.place, message);
@@ -86,7 +86,7 @@ fn service_hosts_exist(service: &RawService, hosts: &[RawHost], report: &Report<
         if names[..index].iter().any(|first| first.value == name.value) {
             report.add(
                 &name.place,
-                format!("\"{}\" is named twice; remove one", name.value),
+                format!("\"{}\" is listed twice; remove one", name.value),
             );
         } else if !known.contains(&name.value.as_str()) {
             report.add(
@@ -132,7 +132,7 @@ fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<
         // An invalid host name is reported separately.
         if hosts.len() < replicas {
             let message = format!(
-                "{replicas} replicas need {replicas} hosts, and this file has {}; add hosts, or write replicas = {}",
+                "{replicas} replicas need {replicas} hosts, but this file has {}; add hosts, or write replicas = {}",
                 hosts.len(),
                 fewer(hosts.len())
             );
@@ -144,11 +144,11 @@ fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<
     let noun = service.noun();
     let message = if replicas == 1 {
         format!(
-            "the state of one replica is on one host, and this {noun} has several; {verb} hosts = [{hosts}]"
+            "one replica needs exactly one host, but this {noun} has several; {verb} hosts = [{hosts}]"
         )
     } else {
         format!(
-            "{replicas} replicas are on {replicas} hosts, and this {noun} has {placed}; {verb} hosts = [{hosts}]"
+            "{replicas} replicas need exactly {replicas} hosts, but this {noun} has {placed}; {verb} hosts = [{hosts}]"
         )
     };
     report.add(place, message);
@@ -181,7 +181,7 @@ pub(super) fn check_grants(hosts: &[RawHost], services: &[RawService], report: &
                 .as_ref()
                 .map_or("a host", |name| name.value.as_str());
             let message = format!(
-                "\"{}\" leads to the admin interface of {name}, which can change anything of the cluster; no component may, so remove this grant",
+                "\"{}\" points to the admin interface of {name}, which gives full control of the cluster; components may not access it, so remove this grant",
                 grant.value
             );
             report.add(&grant.place, message);
@@ -243,7 +243,7 @@ fn stores_exist(
         }
         let message = match known.as_slice() {
             [] => format!(
-                "there is no store \"{name}\"; add a section [store.{name}], and below it replicas = {}",
+                "there is no store \"{name}\"; add a section [store.{name}] with replicas = {}",
                 fewer(hosts.len()).min(3)
             ),
             known => unknown("store", name, known, "this file"),
@@ -260,7 +260,7 @@ fn stores_have_names_of_their_own(services: &[RawService], report: &Report<'_>) 
             continue;
         };
         if known.contains(&name.as_str()) {
-            let message = "a service has this name too; give the store another";
+            let message = "a service has the same name; rename the store";
             report.add(&section.place, message);
         }
     }
@@ -289,7 +289,7 @@ fn prefixes_do_not_meet(services: &[RawService], hosts: &[RawHost], report: &Rep
         if let Some((other, host)) = meeting {
             let prefix_text = &prefix.value.path;
             let message = format!(
-                "{other} answers {prefix_text} on host {host} too; give one of them another path or other hosts"
+                "{other} also serves {prefix_text} on host {host}; give one of them a different path or different hosts"
             );
             report.add(&prefix.place, message);
         }

@@ -63,7 +63,7 @@ impl<'a> Section<'a> {
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
     ) -> At<T> {
         let documented =
-            || parse(self.default(name)).expect("defaults can be read: a test reads them all");
+            || parse(self.default(name)).expect("defaults parse: a test reads them all");
         let read = self.text(name, &parse);
         read.unwrap_or_else(|| At {
             value: documented(),
@@ -187,7 +187,7 @@ impl<'a> Section<'a> {
         if values.is_empty() && doc.kind == Kind::Hosts {
             self.report.add(
                 &place_at(&place, value),
-                "no host is named; name one, or write \"all\"",
+                "the list of hosts is empty; add a host, or write \"all\"",
             );
         }
         let mut read = Vec::new();
@@ -294,8 +294,7 @@ impl<'a> Section<'a> {
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
     ) -> T {
-        let documented =
-            |text| parse(text).expect("the reference can be read: a test reads all of it");
+        let documented = |text| parse(text).expect("the reference parses: a test reads all of it");
         self.written(name, &parse)
             .unwrap_or_else(|| documented(self.default(name)))
     }
@@ -323,7 +322,7 @@ impl<'a> Section<'a> {
             .map_err(|error| self.report.add(&place, error.to_string()))
             .ok()?;
         let (least, greatest) = doc.range?;
-        let bound = |text| parse(text).expect("the reference can be read: a test reads all of it");
+        let bound = |text| parse(text).expect("the reference parses: a test reads all of it");
         if number < bound(least) || number > bound(greatest) {
             let (least, greatest) = (doc.kind.literal(least), doc.kind.literal(greatest));
             self.report.add(

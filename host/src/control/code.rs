@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// A built-in component cannot be written.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot write {}, which is part of this program", .path.display())]
+#[error("cannot write the built-in component {}", .path.display())]
 pub struct CodeError {
     /// The file.
     pub path: PathBuf,

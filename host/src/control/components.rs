@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum ComponentsError {
     /// The component's file does not exist.
-    #[error("service {service}: there is no {}; {remedy}", .path.display())]
+    #[error("service {service}: {} does not exist; {remedy}", .path.display())]
     Missing {
         /// The service.
         service: String,

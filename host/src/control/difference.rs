@@ -280,7 +280,7 @@ fn placed(service: &ServiceConfig) -> String {
 }
 
 fn keeps_nothing(service: &ServiceConfig) -> String {
-    format!("what it keeps is lost on {}", keys::names(&service.hosts))
+    format!("its data is lost on {}", keys::names(&service.hosts))
 }
 
 /// Describes the effect of changing a service's hosts.

@@ -23,7 +23,7 @@ const BEGINNINGS_MAX: u32 = 3;
 #[derive(Debug, thiserror::Error)]
 pub enum RevisionError {
     /// A disk operation failed.
-    #[error("cannot read or write {}, which says what of the cluster's state this host has taken up", .path.display())]
+    #[error("cannot read or write {}, which records the revision that this host runs", .path.display())]
     Disk {
         /// The file.
         path: PathBuf,
@@ -32,7 +32,7 @@ pub enum RevisionError {
         source: io::Error,
     },
     /// The file is corrupt or was modified externally.
-    #[error("{} is not as this program wrote it ({reason}); remove it to start with the cluster file alone", .path.display())]
+    #[error("{} is corrupt ({reason}); remove it to start from the cluster file alone", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -41,7 +41,7 @@ pub enum RevisionError {
     },
     /// This binary cannot read a revision that a newer one adopted.
     #[error(
-        "this version of bookshop-host cannot read revision {revision} of the cluster file, which this host runs; start it with the version that it ran with"
+        "this version of bookshop-host cannot read revision {revision} of the cluster file, which this host runs; start the host with the version that it last ran"
     )]
     Config {
         /// The revision.
@@ -123,9 +123,8 @@ impl Taken {
         if trial.beginnings < BEGINNINGS_MAX {
             trial.beginnings += 1;
         } else {
-            let reason = format!(
-                "the host ended before it served with it, {BEGINNINGS_MAX} times one after the other"
-            );
+            let reason =
+                format!("the host exited before serving with it, {BEGINNINGS_MAX} times in a row");
             self.fail(reason);
         }
         true
@@ -211,7 +210,7 @@ impl RevisionFile {
     /// # Errors
     /// [`RevisionError::Disk`]. The file keeps its previous content.
     pub fn write(&self) -> Result<(), RevisionError> {
-        let bytes = serde_json::to_vec(&self.taken).expect("it is made of texts and numbers");
+        let bytes = serde_json::to_vec(&self.taken).expect("it contains only strings and numbers");
         let written = self.os.disk.write_private(&self.path, &bytes);
         written.map_err(|source| RevisionError::Disk {
             path: self.path.clone(),
@@ -314,7 +313,7 @@ mod tests {
         taken.settle(value(1));
         taken.try_out(value(2), Before::default());
         assert_eq!(begun(&mut taken, 5), [2, 2, 2, 1, 1]);
-        let failed = taken.failed.expect("it says so");
+        let failed = taken.failed.expect("the failure is recorded");
         assert_eq!(failed.revision, 2);
     }
 

@@ -226,15 +226,15 @@ pub struct Application {
 pub enum RegistryError {
     /// The cluster does not run the `control` service.
     #[error(
-        "the cluster keeps no state of its own; write control = true below [cluster] in its file, and start its hosts again"
+        "the cluster does not store its own state; write control = true under [cluster] in the cluster file, and restart the hosts"
     )]
     Off,
     /// The call failed, most likely because `control` has no quorum.
-    #[error("the service control does not answer")]
+    #[error("the control service is not responding")]
     Call(#[from] CallError),
     /// The registry is of a different version than this host.
     #[error(
-        "the service control answers with something else than this version of the host expects ({0})"
+        "the control service returned a response that this version of the host does not understand ({0})"
     )]
     Foreign(String),
 }

@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(left, None);
         for room in 0..all.len() {
             let (mut written, left) = write_some(save(1, Some(7), &[8, 9]), room);
-            let (rest, left) = write_some(left.expect("there was no room for all"), usize::MAX);
+            let (rest, left) = write_some(left.expect("not all pieces fit"), usize::MAX);
             written.extend(rest);
             assert_eq!(written, all, "{room}");
             assert_eq!(left, None);
@@ -153,7 +153,7 @@ mod tests {
         backlog.push(save(2, Some(118), &[]));
         backlog.push(save(3, None, &[119]));
         assert!(backlog.begins_anew());
-        let first = backlog.pop().expect("two wait");
+        let first = backlog.pop().expect("two saves are queued");
         assert_eq!((first.token, first.restart), (2, Some(118)));
         assert!(!backlog.begins_anew());
         backlog.put_back(first);

@@ -74,7 +74,7 @@ pub struct Total {
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// An I/O operation failed.
-    #[error("cannot work with {}", .path.display())]
+    #[error("cannot access {}", .path.display())]
     Io {
         /// The file.
         path: PathBuf,
@@ -83,13 +83,13 @@ pub enum BackupError {
         source: io::Error,
     },
     /// The file is not a backup.
-    #[error("{} is no backup of this program", .path.display())]
+    #[error("{} is not a bookshop-host backup", .path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
     /// The backup was written by a newer version.
-    #[error("{} has format {format}, and this program reads {FORMAT}: use the version that wrote it", .path.display())]
+    #[error("{} has format {format}, but this version reads format {FORMAT}: use the version that wrote it", .path.display())]
     Version {
         /// The file.
         path: PathBuf,
@@ -97,7 +97,7 @@ pub enum BackupError {
         format: u32,
     },
     /// The backup is corrupt.
-    #[error("{} is damaged at byte {offset}: {what}", .path.display())]
+    #[error("{} is corrupt at byte {offset}: {what}", .path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -350,7 +350,7 @@ impl Reader {
         }
         let (kind, content) = reader.frame()?;
         if kind != 1 {
-            return Err(reader.damaged("it does not say what it is of"));
+            return Err(reader.damaged("the header is missing"));
         }
         // Read `format` first: it is the only field that other format versions must share.
         let format: serde_json::Value = reader.parse(&content)?;
@@ -396,7 +396,7 @@ impl Reader {
                 while !reader.is_at_end() {
                     let mut next = || reader.text().ok();
                     let pair = next().and_then(|key| Some((key, next()?)));
-                    pairs.push(pair.ok_or_else(|| self.damaged("keys and values end early"))?);
+                    pairs.push(pair.ok_or_else(|| self.damaged("a key or value is truncated"))?);
                 }
                 self.adding.add(&pairs);
                 Ok(Item::Pairs(pairs))
@@ -410,8 +410,8 @@ impl Reader {
                 Ok(Item::Total(total))
             }
             (5, false) if content[..] == before[..] && self.offset == self.length => Ok(Item::End),
-            (5, false) => Err(self.damaged("its checksum is that of another file")),
-            _ => Err(self.damaged("its parts are not in their order")),
+            (5, false) => Err(self.damaged("the file checksum does not match")),
+            _ => Err(self.damaged("frames are out of order")),
         }
     }
 
@@ -443,14 +443,14 @@ impl Reader {
         }
         let content = self.take(bytes)?;
         if frame_head(head[0], length, &content)[..] != head[..] {
-            return Err(self.damaged("a checksum does not fit"));
+            return Err(self.damaged("a frame checksum does not match"));
         }
         Ok((head[0], content))
     }
 
     fn take(&mut self, bytes: usize) -> Result<Bytes, BackupError> {
         if self.offset + bytes as u64 > self.length {
-            return Err(self.damaged("it ends early"));
+            return Err(self.damaged("the file is truncated"));
         }
         let mut read = vec![0; bytes];
         let done = self.file.read_at(self.offset, &mut read);
@@ -464,7 +464,8 @@ impl Reader {
     }
 
     fn parse<T: DeserializeOwned>(&self, content: &[u8]) -> Result<T, BackupError> {
-        serde_json::from_slice(content).map_err(|_| self.damaged("a description cannot be read"))
+        serde_json::from_slice(content)
+            .map_err(|_| self.damaged("a metadata frame cannot be parsed"))
     }
 
     fn damaged(&self, what: &'static str) -> BackupError {

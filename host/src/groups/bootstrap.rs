@@ -149,7 +149,7 @@ async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
         rounds = rounds.saturating_add(1);
         let is_slow = is_removed || rounds >= QUICK_ROUNDS;
         if let Some(reason) = reason.as_ref().filter(|_| is_slow && reason != logged) {
-            let line = format!("the replica of {} waits: {reason}", parts.name);
+            let line = format!("the replica of {} is waiting: {reason}", parts.name);
             parts.log.warn(None, &line);
             logged = Some(reason.clone());
         }
@@ -252,17 +252,16 @@ async fn join(parts: &Parts, leader: &HostName, founding: Founding) -> Result<u6
     match question(parts, leader, &Question::Join(parts.name.to_string())).await {
         Some(Reply::Joined(Ok(id))) if Founding::of(id).fits(founding) => {
             let (name, number) = (&parts.name, founding::number(id));
-            let line = format!(
-                "{name} joins its group as replica {number}, and is brought up to date by {leader}"
-            );
+            let line =
+                format!("{name} joins its group as replica {number}, and catches up from {leader}");
             parts.log.info(None, &line);
             Ok(id)
         }
         Some(Reply::Joined(Err(reason))) => Err(format!(
-            "{leader} does not add a replica of {}: {reason}",
+            "{leader} refused to add a replica of {}: {reason}",
             parts.name
         )),
-        Some(_) | None => Err(format!("there is no answer from its leader {leader}")),
+        Some(_) | None => Err(format!("no response from its leader {leader}")),
     }
 }
 
@@ -339,7 +338,7 @@ async fn erase(parts: &mut Parts, void: Identity) -> Result<(), Stopped> {
         Err(error) => Err(format!("cannot start a thread: {error}")),
         Ok(_) => match forgotten.await {
             Ok(forgotten) => forgotten.map_err(|error| chain(&error)),
-            Err(_) => Err("the thread that gives up a state ended".into()),
+            Err(_) => Err("the thread that erases a replica's state exited unexpectedly".into()),
         },
     };
     if let Err(reason) = forgotten {

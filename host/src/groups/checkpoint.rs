@@ -70,7 +70,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
             Err(Failed::Later(reason)) => {
                 if !is_late {
                     let line = format!(
-                        "{reason}: no checkpoint could be made; commands are refused once the log has no room either"
+                        "{reason}: the checkpoint failed; commands will be rejected once the log is full too"
                     );
                     checkpoints.log.warn(None, &line);
                 }
@@ -131,7 +131,7 @@ impl Checkpoints {
         }
         let folded = folded
             .await
-            .map_err(|_| Failed::Broken("the thread of the checkpoint panicked".into()))?;
+            .map_err(|_| Failed::Broken("the checkpoint thread panicked".into()))?;
         match folded {
             Ok(()) => {
                 // Notify idle groups too. While any group holds the state of an earlier checkpoint,

@@ -97,7 +97,7 @@ fn give_up(services: &Services, sender: &str, target: &str, error: &CallError) {
     if let Some(slot) = services.find(sender) {
         let figures = &slot.service.figures;
         figures.gave_up();
-        let line = format!("a message to {target} was given up: {error}");
+        let line = format!("gave up on a message to {target}: {error}");
         slot.service.log.warn(&line);
     }
 }
@@ -114,7 +114,7 @@ pub async fn attempt(
 ) -> Option<Result<String, CallError>> {
     let message = &outgoing.message;
     let Some(slot) = services.find(&message.service) else {
-        let error = gone(message, "no service of this cluster has that name any more");
+        let error = gone(message, "the service no longer exists in this cluster");
         return Some(Err(error));
     };
     // A service that failed to load has no types yet, so retry later.
@@ -124,7 +124,10 @@ pub async fn attempt(
         function: message.function.clone(),
     };
     let Some(types) = types.get(&name).cloned() else {
-        return Some(Err(gone(message, "it has no such function any more")));
+        return Some(Err(gone(
+            message,
+            "the service no longer has this function",
+        )));
     };
     let arguments = match address::kept_arguments(&types, &message.arguments) {
         Ok(arguments) => arguments,

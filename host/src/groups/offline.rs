@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum OfflineError {
     /// The host's data is unusable.
-    #[error("what host {host} keeps cannot be used")]
+    #[error("the data of host {host} is unusable")]
     Recovery {
         /// The host.
         host: HostName,
@@ -32,7 +32,7 @@ pub enum OfflineError {
         source: RecoveryError,
     },
     /// The host has no such replica.
-    #[error("host {host} has no replica of {service} that has anything: {what}")]
+    #[error("host {host} has no replica of {service} with data: {what}")]
     Nothing {
         /// The host.
         host: HostName,
@@ -42,7 +42,7 @@ pub enum OfflineError {
         what: &'static str,
     },
     /// The host already has data.
-    #[error("{} is not empty: move away what host {host} keeps there first (`log` and `state`)", .folder.display())]
+    #[error("{} is not empty: first move the data of host {host} (`log` and `state`) elsewhere", .folder.display())]
     NotEmpty {
         /// The host.
         host: HostName,
@@ -144,9 +144,9 @@ impl Survivor {
         let found = found.ok_or_else(|| nothing("it never had one"))?;
         let identity = found
             .identity
-            .ok_or_else(|| nothing("it never took part"))?;
+            .ok_or_else(|| nothing("it never joined the group"))?;
         if identity.birth == Birth::Void {
-            return Err(nothing("what it had was given up"));
+            return Err(nothing("its data was discarded"));
         }
         let mut view = View::new(opened.store.base(found.id)?);
         let roster = member::roster(&view, &identity)?;
@@ -157,7 +157,7 @@ impl Survivor {
             view.apply([(Bytes::from_static(ROSTER), Some(identity.first.to_bytes()))]);
         }
         if applied == 0 {
-            return Err(nothing("it was added, and has not got the state yet"));
+            return Err(nothing("it was added, but has not received the state yet"));
         }
         let options = group::Options {
             name: service.to_owned(),

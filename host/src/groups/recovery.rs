@@ -129,7 +129,7 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
     } = opened;
     if let Some(cut) = cut {
         let message = format!(
-            "cut {} bytes off the end of {}: they were being written when the host was ended, and nobody was told of them",
+            "truncated {} bytes from the end of {}: they were being written when the host was terminated, and were never acknowledged",
             cut.bytes,
             cut.file.display()
         );

@@ -260,7 +260,7 @@ impl ReplicaTask {
 
     fn log_ended(&self) -> Ended {
         // If the log thread failed, it has already reported why, and the first report wins.
-        self.parts.fatal.report("the thread of the log has ended");
+        self.parts.fatal.report("the log thread has exited");
         Ended::Alone
     }
 
@@ -315,7 +315,7 @@ impl ReplicaTask {
             Output::Failed(reason) => self.parts.log.warn(
                 None,
                 &format!(
-                    "the consensus engine of {} failed and is started again: {reason}",
+                    "the Raft instance of {} failed and is being restarted: {reason}",
                     self.parts.name
                 ),
             ),
@@ -378,7 +378,7 @@ impl ReplicaTask {
         }
         if standing.serves && standing.has_others && !self.parts.standing.borrow().serves {
             let (name, term) = (&self.parts.name, standing.term);
-            let line = format!("leads the replicas of {name}, in term {term}");
+            let line = format!("became the leader of {name} in term {term}");
             self.parts.log.info(None, &line);
         }
         self.parts.standing.send_replace(standing);

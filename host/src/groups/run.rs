@@ -120,7 +120,7 @@ pub async fn run(
                 let reply = types.types.results.encode(&results).map_err(|error| {
                     CallError::Incompatible {
                         service: service(),
-                        message: format!("its answer cannot be kept: {error}"),
+                        message: format!("its result cannot be stored: {error}"),
                     }
                 })?;
                 Some(Recorded {

@@ -70,13 +70,13 @@ impl Host {
         if cut_off > 0 {
             self.log.warn(
                 None,
-                &format!("{cut_off} calls outlived cluster.drain-timeout and were cut off"),
+                &format!("{cut_off} calls exceeded cluster.drain-timeout and were aborted"),
             );
         }
         if let Some(traces) = self.dispatch.traces()
             && timeout(clock, FLUSH_TIMEOUT, traces.flush()).await.is_err()
         {
-            let line = "the collector did not take the last traces in time";
+            let line = "the collector did not accept the last traces in time";
             self.log.warn(None, line);
         }
         self.tasks.clear();

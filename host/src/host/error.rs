@@ -20,13 +20,13 @@ pub enum StartError {
         known: String,
     },
     /// Another process runs this host.
-    #[error("the data folder {} is in use by another process; stop that host, or give this one another --data", .path.display())]
+    #[error("the data directory {} is in use by another process; stop that host, or give this one a different --data", .path.display())]
     DataInUse {
         /// The directory.
         path: PathBuf,
     },
     /// The data directory cannot be used.
-    #[error("cannot use the data folder {}", .path.display())]
+    #[error("cannot use the data directory {}", .path.display())]
     Data {
         /// The directory.
         path: PathBuf,
@@ -36,7 +36,7 @@ pub enum StartError {
     },
     /// The host appears to have been renamed.
     #[error(
-        "host {host} keeps nothing yet, and {} has what it kept under the name {before}; write name = \"{before}\" to go on with that, or move that folder out of the data folder to begin with nothing", .folder.display()
+        "host {host} has no data yet, but {} holds its data under the name {before}; write name = \"{before}\" to continue with that data, or move that directory out of the data directory to start empty", .folder.display()
     )]
     Renamed {
         /// The host.
@@ -54,7 +54,7 @@ pub enum StartError {
     Taken(#[from] RevisionError),
     /// A port is already in use.
     #[error(
-        "host {host} cannot listen on {address} (its {key}): the port is in use; stop the other program, or change {key} in the configuration"
+        "host {host} cannot listen on {address} (its {key}): the port is in use; stop the other process, or change {key} in the configuration"
     )]
     PortInUse {
         /// The host.
@@ -84,7 +84,7 @@ pub enum StartError {
     #[error(transparent)]
     State(#[from] RecoveryError),
     /// wasmtime cannot run on this machine.
-    #[error("cannot start the engine: {0}")]
+    #[error("cannot start wasmtime: {0}")]
     Engine(String),
     /// The machine has no threads left.
     #[error("cannot start a thread")]

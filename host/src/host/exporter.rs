@@ -135,7 +135,7 @@ impl Exporter {
             let sent = send::send(&self.client, &self.settings, &message, clock.as_ref());
             let sent = timeout(clock.as_ref(), within, sent).await;
             let late = |Elapsed| {
-                let reason = format!("it did not answer within {} ms", within.as_millis());
+                let reason = format!("it did not respond within {} ms", within.as_millis());
                 Err(Failure::Retryable(reason, None))
             };
             let (reason, asked) = match sent.unwrap_or_else(late) {
@@ -146,7 +146,7 @@ impl Exporter {
                 }
                 Err(Failure::Retryable(reason, asked)) => (reason, asked),
             };
-            self.warn("takes no traces", &reason);
+            self.warn("is not accepting traces", &reason);
             if self.is_stopping() {
                 return None;
             }
@@ -177,7 +177,7 @@ impl Exporter {
         } else if self.warned.take().is_some() {
             let (name, dropped) = (&self.settings.name, self.traces.unsent().dropped());
             let line = format!(
-                "{name} takes traces again; {dropped} spans were dropped since this host started"
+                "{name} is accepting traces again; {dropped} spans were dropped since this host started"
             );
             self.log.info(None, &line);
         }

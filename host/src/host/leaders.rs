@@ -96,7 +96,9 @@ impl Leaders {
             if self.peers.find(host.as_str()).is_some_and(is_up) && is_current(group, &host).await {
                 *since = now;
                 if group.transfer(host.clone()).await.is_ok() {
-                    let line = format!("{host} leads {name} now, to spread the leaders");
+                    let line = format!(
+                        "transferred leadership of {name} to {host} to balance the leaders"
+                    );
                     self.log.info(Some(&slot.service.name), &line);
                 }
                 return;

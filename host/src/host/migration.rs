@@ -80,7 +80,7 @@ impl Migrator {
                     let at = hands_over_at.entry(place).or_default();
                     if now >= *at {
                         *at = now.saturating_add(HAND_OVER);
-                        let line = format!("{stuck}; another replica is to lead");
+                        let line = format!("{stuck}; transferring leadership to another replica");
                         self.log.warn(Some(&slot.service.name), &line);
                         // Another replica's version may be able to use the state. Without another
                         // replica, this one waits for its component to be replaced.
@@ -109,7 +109,9 @@ impl Migrator {
         let mut is_migrated = false;
         for meta in shown.states() {
             if slot.writer(meta.form).is_none() {
-                return Err("its state is of a version that this host does not have".into());
+                return Err(
+                    "its state was written by a version that this host does not have".into(),
+                );
             }
             if let Some(name) = version
                 .migration
@@ -125,7 +127,7 @@ impl Migrator {
             }
         }
         if is_migrated {
-            let line = "its state is of the version that runs now";
+            let line = "its state was migrated to the running version";
             self.log.info(Some(&slot.service.name), line);
         }
         Ok(())
@@ -163,7 +165,7 @@ impl Migrator {
             Ok(Ok(Err(
                 error @ (CallError::Trapped { .. } | CallError::DeadlineExceeded { .. }),
             ))) => Err(format!(
-                "what an older version wrote could not be migrated: {error}"
+                "the state written by an older version could not be migrated: {error}"
             )),
             // Another host is now the leader, this host is stopping, or its disk is full.
             Ok(Ok(Err(_)) | Err(_)) | Err(_) => Ok(false),

@@ -105,7 +105,7 @@ fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker
         Allocation::PoolingWithoutPagemap => log.warn(None, "this kernel lacks PAGEMAP_SCAN (Linux 6.7): calls cost about twice as much"),
         Allocation::OnDemand(reason) => log.warn(
             None,
-            &format!("cannot reserve memory for {} calls at once ({reason}): calls cost about three times as much; lower limits.concurrency, or raise the address space limit (ulimit -v)", room.calls),
+            &format!("cannot reserve memory for {} concurrent calls ({reason}): calls cost about three times as much; lower limits.concurrency, or raise the address space limit (ulimit -v)", room.calls),
         ),
     }
     let ticker = Ticker::start(&engine).map_err(StartError::Thread)?;

@@ -20,7 +20,7 @@ pub(super) fn close_folders(config: &Config, name: &str, log: &Log, os: &Os) {
             let folder = folder.display();
             log.warn(
                 None,
-                &format!("cannot keep other users of this machine out of {folder}: {error}; let it belong to the user who runs this host"),
+                &format!("cannot keep other users of this machine out of {folder}: {error}; make the user who runs this host its owner"),
             );
         }
     }

@@ -127,7 +127,7 @@ impl Rollout {
                         || clock.monotonic().saturating_sub(well_since) >= PATIENCE;
                     if lasts && problem != said {
                         let line = format!(
-                            "cannot follow the cluster's state, and runs on with revision {}: {problem}",
+                            "cannot follow the cluster's state; continuing with revision {}: {problem}",
                             self.taken.taken.revision()
                         );
                         self.log.warn(None, &line);
@@ -149,7 +149,7 @@ impl Rollout {
         if text.is_ok_and(|text| text != running.config) {
             let (revision, file) = (running.revision, self.file.path.display());
             let line = format!(
-                "runs revision {revision} of the cluster file, and {file} is another: `bookshop-host apply {file}` makes it active"
+                "runs revision {revision} of the cluster file, which differs from {file}: `bookshop-host apply {file}` makes that file active"
             );
             self.log.info(None, &line);
         }
@@ -278,7 +278,7 @@ impl Rollout {
             progress.successors = hosts;
             progress.left_out = Some(revision);
             let line = format!(
-                "revision {revision} of the cluster file has no host {0} any more: stop this host (`bookshop-host stop-host {0}`)",
+                "revision {revision} of the cluster file no longer has the host {0}: stop this host (`bookshop-host stop-host {0}`)",
                 self.host
             );
             self.log.warn(None, &line);
@@ -317,8 +317,9 @@ impl Rollout {
         self.registry
             .report(&self.host, revision, &Outcome::Ready)
             .await?;
-        let line =
-            format!("is ready for revision {revision} of the cluster file, and waits for its turn");
+        let line = format!(
+            "is ready for revision {revision} of the cluster file, and is waiting for its turn"
+        );
         self.log.info(None, &line);
         let (swapped, next_form) = match &step {
             Step::Swap {

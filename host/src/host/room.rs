@@ -55,7 +55,7 @@ impl Room {
             log.warn(
                 None,
                 &format!(
-                    "this host may open {} files, so it keeps {} connections of HTTP clients at most and closes idle ones for new ones; raise the hard limit of open files (ulimit -Hn) for more",
+                    "this host may open {} files, so it accepts at most {} HTTP client connections and closes idle ones to admit new ones; to allow more, raise the hard limit of open files (ulimit -Hn)",
                     self.open_files, self.http
                 ),
             );
@@ -81,7 +81,7 @@ mod tests {
         };
         let hosts: String = (0..hosts).map(host).collect();
         let file = format!("[cluster]\nname = \"c\"\n{hosts}");
-        let config = Config::parse(Path::new("c.toml"), &file).expect("it is right");
+        let config = Config::parse(Path::new("c.toml"), &file).expect("a valid cluster file");
         let room = Room::of(&config, threads, open_files);
         assert_eq!((room.http, room.api), expected);
     }

@@ -59,7 +59,7 @@ impl Whose {
 /// [`StartError::Data`].
 pub(super) fn note(config: &Config, host: &Host, os: &Os) -> Result<(), StartError> {
     let path = config.cluster.data.join(host.name.as_str()).join(FILE);
-    let note = serde_json::to_vec(&Whose::of(config, host)).expect("it is made of texts");
+    let note = serde_json::to_vec(&Whose::of(config, host)).expect("it contains only strings");
     if os.disk.read(&path).is_ok_and(|known| known == note) {
         return Ok(());
     }

@@ -154,7 +154,7 @@ fn given(process: Option<&str>, count: Option<&str>, id: u32) -> std::ops::Range
 /// Takes ownership of an inherited file descriptor if it is a listening socket.
 #[allow(
     unsafe_code,
-    reason = "a descriptor comes over an exec as a number, and nothing but this turns it into a socket again"
+    reason = "a file descriptor crosses an exec as an integer, and no safe API turns it back into a socket"
 )]
 fn adopt(descriptor: RawFd) -> Option<TcpListener> {
     // SAFETY: the descriptor is only inspected, by calls that return an error if it is not open.
@@ -226,13 +226,16 @@ mod tests {
     #[tokio::test]
     async fn what_is_passed_on_is_adopted_again_and_once() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let address = listener.local_addr().expect("it is bound");
-        listener.set_nonblocking(true).expect("it can be");
-        let listener = tokio::net::TcpListener::from_std(listener).expect("a runtime is there");
+        let address = listener.local_addr().expect("the listener is bound");
+        listener
+            .set_nonblocking(true)
+            .expect("non-blocking mode can be set");
+        let listener = tokio::net::TcpListener::from_std(listener).expect("a runtime is running");
         let mut held = Listeners::default();
-        held.hold(&listener).expect("descriptors are left");
+        held.hold(&listener)
+            .expect("a file descriptor is available");
         drop(listener);
-        let text = held.pass().expect("it can be passed on");
+        let text = held.pass().expect("the listener can be passed on");
         let [(named, descriptor)] = parse(&text, std::process::id())[..] else {
             panic!("{text}");
         };
@@ -242,9 +245,12 @@ mod tests {
             use std::os::fd::IntoRawFd;
             let _ = held.into_raw_fd();
         });
-        let adopted = adopt(descriptor).expect("it listens");
-        assert_eq!(adopted.local_addr().expect("it is bound"), address);
-        assert!(adopt(descriptor).is_none(), "it has an owner");
+        let adopted = adopt(descriptor).expect("the socket is listening");
+        assert_eq!(adopted.local_addr().expect("the socket is bound"), address);
+        assert!(
+            adopt(descriptor).is_none(),
+            "the descriptor already has an owner"
+        );
         let inherited = Inherited(Mutex::new(vec![(address, adopted)]));
         assert!(inherited.take(address).is_some());
         assert!(inherited.take(address).is_none());
@@ -252,8 +258,8 @@ mod tests {
 
     #[test]
     fn what_does_not_listen_is_left_alone() {
-        let file = std::fs::File::open("/dev/null").expect("it is there");
-        fcntl_setfd(&file, FdFlags::empty()).expect("it is open");
+        let file = std::fs::File::open("/dev/null").expect("/dev/null exists");
+        fcntl_setfd(&file, FdFlags::empty()).expect("the file is open");
         assert!(adopt(file.as_raw_fd()).is_none());
         assert!(adopt(RawFd::MAX).is_none());
     }

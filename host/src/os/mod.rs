@@ -8,7 +8,7 @@
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
-    reason = "this is where the outside world is"
+    reason = "this module wraps the operating system"
 )]
 
 use std::sync::Arc;

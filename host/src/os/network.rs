@@ -83,7 +83,7 @@ impl Network for RealNetwork {
         socket.set_reuseaddr(true)?;
         socket.bind(address).map_err(|error| match self.inherited.on_port(address.port()) {
             Some(held) if error.kind() == io::ErrorKind::AddrInUse => io::Error::other(format!(
-                "the service manager, or this host before its restart, holds that port on {held} only; write ListenStream={address} in the socket unit, or stop the host and start it again"
+                "that port is held on {held} only, by the service manager or by this host from before its restart; set ListenStream={address} in the socket unit, or stop the host and start it again"
             )),
             Some(_) | None => error,
         })?;

@@ -183,22 +183,26 @@ mod tests {
             let Ok(listener) = std::net::TcpListener::bind(any) else {
                 continue;
             };
-            let ours = listener.local_addr().expect("it is bound");
+            let ours = listener.local_addr().expect("the listener is bound");
             let to = match ours.ip().is_unspecified() {
                 true => SocketAddr::from(([127, 0, 0, 1], ours.port())),
                 false => ours,
             };
-            let client = std::net::TcpStream::connect(to).expect("it listens");
+            let client =
+                std::net::TcpStream::connect(to).expect("the listener accepts connections");
             let (accepted, theirs) = listener.accept().expect("it came");
-            let ours = accepted.local_addr().expect("it is connected");
+            let ours = accepted.local_addr().expect("the socket is connected");
             let user = super::super::process::user();
-            let users = || ways.map(|users| users(&[(theirs, ours)]).expect("it is said"));
+            let users = || ways.map(|users| users(&[(theirs, ours)]).expect("the lookup succeeds"));
             assert_eq!(users(), [[Some(user)], [Some(user)]], "{any}");
             drop(client);
             assert_eq!(users(), [[None], [None]], "{any}");
             // A listening socket is not a connection.
             let nobody = SocketAddr::new(theirs.ip(), 1);
-            assert_eq!(owners(&[(ours, nobody)]).expect("it is said"), [None]);
+            assert_eq!(
+                owners(&[(ours, nobody)]).expect("the lookup succeeds"),
+                [None]
+            );
         }
     }
 }

@@ -86,14 +86,14 @@ mod tests {
             path.display().to_string(),
             format!("@bookshop-notify-{}", std::process::id()),
         ] {
-            let address = address(&text).expect("it is one");
-            let listening = UnixDatagram::bind_addr(&address).expect("nobody listens there");
-            send(State::Ready, &address).expect("somebody listens");
+            let address = address(&text).expect("the address is valid");
+            let listening = UnixDatagram::bind_addr(&address).expect("the address is free");
+            send(State::Ready, &address).expect("the socket is listening");
             let mut heard = [0; 32];
-            let length = listening.recv(&mut heard).expect("it was sent");
+            let length = listening.recv(&mut heard).expect("the datagram was sent");
             assert_eq!(&heard[..length], b"READY=1", "{text}");
         }
-        std::fs::remove_file(&path).expect("it was made");
+        std::fs::remove_file(&path).expect("the socket file exists");
     }
 
     #[test]

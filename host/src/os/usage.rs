@@ -25,7 +25,12 @@ pub fn own() -> io::Result<Usage> {
         fs::read_to_string("/proc/self/stat")?,
         fs::read_to_string("/proc/self/status")?,
     );
-    let foreign = || io::Error::new(io::ErrorKind::InvalidData, "the kernel lists it otherwise");
+    let foreign = || {
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            "the kernel reports usage in an unexpected format",
+        )
+    };
     read(&stat, &status).ok_or_else(foreign)
 }
 
@@ -71,9 +76,9 @@ mod tests {
 
     #[test]
     fn this_process_takes_some() {
-        let usage = own().expect("Linux lists it");
+        let usage = own().expect("Linux reports usage");
         assert!(usage.memory_bytes > 1 << 20, "{usage:?}");
-        let before = open_files().expect("Linux lists them");
-        assert!(before >= 3, "the standard ones: {before}");
+        let before = open_files().expect("Linux lists file descriptors");
+        assert!(before >= 3, "the standard streams are open: {before}");
     }
 }

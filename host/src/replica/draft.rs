@@ -14,7 +14,7 @@ pub enum DraftError {
     #[error(transparent)]
     Read(#[from] ReadError),
     /// The state contains a record that no host could have written.
-    #[error("the state holds a record of a group that cannot be understood")]
+    #[error("the state contains a group record that cannot be decoded")]
     Unreadable(#[from] Unreadable),
 }
 

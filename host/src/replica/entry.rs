@@ -51,7 +51,9 @@ pub enum EntryError {
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
     /// A newer host version wrote the entry.
-    #[error("it has format {0}, this program reads formats up to {FORMAT}; run the newer program")]
+    #[error(
+        "the entry has format {0}, but this binary reads formats up to {FORMAT}; run the newer binary"
+    )]
     Newer(u8),
 }
 

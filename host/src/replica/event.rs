@@ -117,10 +117,10 @@ pub enum Answer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Doubt {
     /// Another replica is now the leader.
-    #[error("another replica took over before this one knew that the call took effect")]
+    #[error("the leader changed before this replica could confirm that the call took effect")]
     Deposed,
     /// The disk is full.
-    #[error("the disk of its host is full; the call takes effect when there is room")]
+    #[error("its host's disk is full; the call takes effect once space is available")]
     DiskFull,
 }
 
@@ -128,27 +128,27 @@ pub enum Doubt {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The idempotency key belongs to a different call.
-    #[error("its idempotency key was used before, for another function or other arguments")]
+    #[error("its idempotency key was already used for a different function or different arguments")]
     KeyReused,
     /// The idempotency key was used, and its stored result has expired.
-    #[error("its idempotency key was used so long ago that the answer is no longer kept")]
+    #[error("its idempotency key was already used, and the stored result has expired")]
     KeyExpired,
     /// The disk is full.
-    #[error("the disk of its host is full; it takes commands again when there is room")]
+    #[error("its host's disk is full; it accepts commands again once space is available")]
     DiskFull,
     /// The entry would be too large.
     #[error(
-        "its changes and the answer kept for its idempotency key take {bytes} bytes, at most {ENTRY_BYTES_MAX} fit into one entry; change or return less in one call"
+        "its changes and the result stored for its idempotency key take {bytes} bytes, but a log entry holds at most {ENTRY_BYTES_MAX}; change or return less in one call"
     )]
     TooLarge {
         /// The entry's size.
         bytes: usize,
     },
     /// The command queue is full.
-    #[error("as many commands wait for it as may")]
+    #[error("its command queue is full")]
     Overloaded,
     /// Another replica is the leader, or there is no leader.
-    #[error("its replica on this host does not lead")]
+    #[error("its replica on this host is not the leader")]
     NotLeading,
     /// Another partition owns the command's slice, or is about to.
     #[error("its slice is not in this partition")]

@@ -59,7 +59,7 @@ pub enum GroupError {
     #[error(transparent)]
     State(#[from] DraftError),
     /// A log entry cannot be applied.
-    #[error("entry {index} of the log cannot be applied")]
+    #[error("log entry {index} cannot be applied")]
     Entry {
         /// The entry's index.
         index: u64,
@@ -191,7 +191,7 @@ impl Group {
     /// # Panics
     /// If this replica is the leader, which never needs a snapshot.
     pub fn replace(&mut self, committed: View, index: u64) -> Result<(), GroupError> {
-        assert!(self.speculative.is_none(), "a leader is given a state");
+        assert!(self.speculative.is_none(), "a leader received a snapshot");
         self.committed = committed;
         self.index = index;
         self.timers = Schedule::default();
@@ -414,7 +414,7 @@ impl Group {
         data: &Bytes,
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
-        assert_eq!(index, self.index + 1, "entries are applied in their order");
+        assert_eq!(index, self.index + 1, "entries are applied in order");
         let mine = self
             .pending
             .front()
@@ -437,7 +437,7 @@ impl Group {
         }
         assert!(
             self.pending.is_empty() || self.has(Mutant::KeepDeposed),
-            "entry {index} was not made here, and others were"
+            "entry {index} was not proposed here, but other entries are pending"
         );
         if data.is_empty() {
             return Ok(());

@@ -407,8 +407,8 @@ impl<C: Consensus> Member<C> {
         let low = low.max(self.group.committed().2 + 1);
         for index in low..=high {
             let entry = self.engine.window().get(index);
-            let entry =
-                entry.expect("what is committed was saved here, and is kept until it is applied");
+            let entry = entry
+                .expect("a committed entry was saved here and is retained until it is applied");
             let data = match entry.kind {
                 wit::EntryKind::Normal => entry.data.clone(),
                 wit::EntryKind::Change => Bytes::new(),

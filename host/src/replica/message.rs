@@ -60,7 +60,7 @@ pub enum MessageError {
     Unreadable,
     /// A newer host version wrote the message.
     #[error(
-        "the message has format {0}, this program reads formats up to {FORMAT}; run the newer program"
+        "the message has format {0}, but this binary reads formats up to {FORMAT}; run the newer binary"
     )]
     Newer(u8),
     /// A limit is exceeded.

@@ -133,10 +133,10 @@ pub struct ChunkRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkError {
     /// The host no longer has a snapshot at that index. Start over with another snapshot.
-    #[error("the snapshot is gone")]
+    #[error("the snapshot is no longer available")]
     Gone,
     /// The host has no replica of that service, or the replica is not ready.
-    #[error("the service's state is not served there")]
+    #[error("that host does not serve the service's state")]
     NotServing,
 }
 
@@ -144,10 +144,10 @@ pub enum ChunkError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FetchError {
     /// See [`ChunkError::Gone`].
-    #[error("the snapshot is gone")]
+    #[error("the snapshot is no longer available")]
     Gone,
     /// See [`ChunkError::NotServing`].
-    #[error("the service's state is not served there")]
+    #[error("that host does not serve the service's state")]
     NotServing,
     /// The host did not respond. A retry may succeed.
     #[error("host {0}")]
@@ -251,7 +251,7 @@ mod tests {
     fn a_request_is_read_as_it_was_written_and_nowhere_when_cut() {
         for after in [None, Some(Bytes::new()), Some(Bytes::from_static(b"key"))] {
             let written = request(after, 1 << 20).to_bytes();
-            let read = ChunkRequest::from_bytes(written.clone()).expect("it is whole");
+            let read = ChunkRequest::from_bytes(written.clone()).expect("the request is complete");
             assert_eq!(read.to_bytes(), written);
             for length in 0..written.len() {
                 let read = ChunkRequest::from_bytes(written.slice(..length));

@@ -129,7 +129,7 @@ mod tests {
             };
             let part = read(&view, &request).expect("readable");
             lengths.push(part.len());
-            let part = decode(part).expect("it was just written");
+            let part = decode(part).expect("the chunk was just encoded");
             found.extend(part.pairs);
             if part.is_last {
                 assert!(found == *pairs, "{} pairs of {}", found.len(), pairs.len());

@@ -98,7 +98,7 @@ impl Window {
     pub fn push(&mut self, entry: Entry) {
         let kept = self.position(entry.index);
         let kept = kept.filter(|kept| *kept <= self.entries.len());
-        let kept = kept.expect("an entry follows the last one or replaces one that is there");
+        let kept = kept.expect("an entry follows the last one or replaces an existing one");
         for dropped in self.entries.drain(kept..) {
             self.bytes -= dropped.data.len();
         }
@@ -126,7 +126,9 @@ impl Window {
     /// # Panics
     /// If there is no such entry, which is a host bug.
     pub fn compact(&mut self, through: u64) {
-        let term = self.term(through).expect("what is compacted was there");
+        let term = self
+            .term(through)
+            .expect("the compacted entry is in the window");
         let count = through - self.start.0;
         for dropped in self
             .entries

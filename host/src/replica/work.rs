@@ -43,11 +43,11 @@ const PAIR_BYTES: u64 = 64;
 pub enum WorkError {
     /// A query tried to write.
     #[error(
-        "it is configured as a query (replicated.queries) and may only read, but it writes; take it out of the list"
+        "it is configured as a read-only query (replicated.queries) but tried to write; remove it from the list"
     )]
     ReadOnly,
     /// A key, payload or tag is too long.
-    #[error("{what} has {bytes} bytes, {max} are allowed")]
+    #[error("{what} has {bytes} bytes, at most {max} are allowed")]
     TooLong {
         /// The item that is too long.
         what: &'static str,
@@ -58,7 +58,7 @@ pub enum WorkError {
     },
     /// All changes together are too large for an entry.
     #[error(
-        "it changes at least {bytes} bytes at once, at most {CHANGES_BYTES_MAX} fit into one entry; change less in one call"
+        "it changes at least {bytes} bytes, but a log entry holds at most {CHANGES_BYTES_MAX}; change less in one call"
     )]
     TooLarge {
         /// Bytes so far.
@@ -363,20 +363,20 @@ impl Work {
         if !change.is_within(self.data_bytes_max) {
             let (data, max) = (change.after, self.data_bytes_max);
             return Err(WorkError::Full(format!(
-                "the service would store {data} bytes, its limit is {max}; raise limits.storage, or delete something"
+                "the service would store {data} bytes, but its limit is {max}; raise limits.storage, or delete data"
             )));
         }
         let set = self.timers.values().flatten().count() as u64;
         if set > 0 && self.meta.timers.saturating_add(set) > TIMERS_MAX {
             let timers = self.meta.timers;
             return Err(WorkError::Full(format!(
-                "the service has {timers} timers set, it may have {TIMERS_MAX}"
+                "the service has {timers} timers set, and its limit is {TIMERS_MAX}"
             )));
         }
         let sent: usize = self.messages.iter().map(Message::bytes).sum();
         if sent > 0 && self.meta.message_bytes.saturating_add(sent as u64) > MESSAGES_BYTES_MAX {
             return Err(WorkError::Full(format!(
-                "{} messages of the service are on their way, more than {MESSAGES_BYTES_MAX} bytes with these; look at the services they are for",
+                "the service has {} pending messages, and the new ones would exceed the limit of {MESSAGES_BYTES_MAX} bytes; check the services that receive them",
                 self.meta.messages
             )));
         }

@@ -35,7 +35,7 @@ impl Router {
                 service: slot.service.name.to_string(),
                 retry_after: retry_after(slot),
             },
-            Refusal::Deadline => late(&slot.service, "got no free slot", started, deadline),
+            Refusal::Deadline => late(&slot.service, "did not get a free slot", started, deadline),
         })
     }
 

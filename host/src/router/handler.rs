@@ -111,11 +111,11 @@ impl Router {
             Ok(Ok(response)) => Ok(Payload::Response(answer(response, &method, pace, handling))),
             Ok(Err(code)) => {
                 handling.release();
-                Err(trapped(format!("answered with the HTTP error {code}")))
+                Err(trapped(format!("responded with the HTTP error {code}")))
             }
             Err(_dropped) => {
                 let served = std::future::poll_fn(|context| handling.poll(context)).await;
-                served.and_then(|()| Err(trapped("returned without an answer".into())))
+                served.and_then(|()| Err(trapped("returned without a response".into())))
             }
         }
     }
@@ -187,14 +187,14 @@ fn has_body(method: &Method, response: &Response<Body>) -> bool {
 fn ended(service: &Service, over: Over, time: Duration) -> CallError {
     let limits = &service.config.limits;
     let message = match over {
-        Over::Late => return failures::late(service, "did not answer", Duration::ZERO, time),
+        Over::Late => return failures::late(service, "did not respond", Duration::ZERO, time),
         Over::RequestStalled => return CallError::Cancelled,
         Over::AnswerStalled => format!(
-            "was ended in the middle of its answer, of which nothing came for {} ms; raise limits.stall",
+            "was terminated mid-response after sending nothing for {} ms; raise limits.stall",
             limits.stall.as_millis()
         ),
         Over::Unfinished => format!(
-            "was ended {} ms after the end of its answer, since it was not done; raise limits.time",
+            "was terminated because it was still running {} ms after the end of its response; raise limits.time",
             limits.time.as_millis()
         ),
     };
@@ -228,8 +228,8 @@ fn conclude(
                 service.figures.faulted();
             }
             let when = match pace.is_answer_written() {
-                true => "after its answer",
-                false => "in the middle of its answer",
+                true => "after its response",
+                false => "in the middle of its response",
             };
             service.log.failure(&format!("{when}: {error}"));
         }

@@ -366,7 +366,7 @@ fn elsewhere(slot: &Slot, standing: &Standing) -> CallError {
         },
         Some(_) | None => CallError::Unavailable {
             service: slot.service.name.to_string(),
-            message: "its replicas have no leader now".into(),
+            message: "its replicas currently have no leader".into(),
             maybe_executed: false,
         },
     }

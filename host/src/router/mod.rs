@@ -345,7 +345,7 @@ impl Router {
             if reply.is_none()
                 && let Some(what) = failure(&called)
             {
-                service.log.failure(&format!("after its answer: {what}"));
+                service.log.failure(&format!("after its response: {what}"));
             }
             called
         });
@@ -364,10 +364,10 @@ impl Router {
         Err(match (&mut task).await {
             Ok(Ok(Ok(()))) => CallError::Trapped {
                 service: slot.service.name.to_string(),
-                message: "returned without an answer".into(),
+                message: "returned without a response".into(),
             },
             Ok(Ok(Err(error))) => error,
-            Ok(Err(_elapsed)) => late(&slot.service, "did not answer", started, deadline),
+            Ok(Err(_elapsed)) => late(&slot.service, "did not respond", started, deadline),
             Err(error) => host_failed(&slot.service, error),
         })
     }
@@ -412,7 +412,7 @@ impl Router {
                     .unwrap_or_else(|| "the host is shutting down".into()),
                 maybe_executed: true,
             }),
-            Err(_elapsed) => Err(late(&slot.service, "did not answer", started, deadline)),
+            Err(_elapsed) => Err(late(&slot.service, "did not respond", started, deadline)),
         }
     }
 }

@@ -59,7 +59,7 @@ impl Router {
                 return Err(CallError::Incompatible {
                     service: slot.service.name.to_string(),
                     message: format!(
-                        "the answers of all partitions take at least {bytes} bytes, its limit is {bytes_max}; raise limits.result"
+                        "the results of all partitions take at least {bytes} bytes, but its limit is {bytes_max}; raise limits.result"
                     ),
                 });
             }

@@ -65,7 +65,7 @@ impl Accepting {
         if self.said.is_none_or(is_new) {
             self.said = Some(now);
             let message = format!(
-                "cannot take connections: {error}; if files are meant, raise the limit of open files (ulimit -n)"
+                "cannot accept connections: {error}; if the process is out of file descriptors, raise the limit on open files (ulimit -n)"
             );
             self.log.warn(None, &message);
         }

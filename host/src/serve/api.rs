@@ -208,7 +208,7 @@ impl Api {
             Payload::Values(results) => Ok(results),
             Payload::Request(_) | Payload::Response(_) => Err(CallError::Incompatible {
                 service: found.slot.service.name.to_string(),
-                message: "the function does not answer with values".into(),
+                message: "the function does not return values".into(),
             }
             .into()),
         }
@@ -218,7 +218,7 @@ impl Api {
 fn late(found: &Found<'_>) -> ApiError {
     CallError::DeadlineExceeded {
         service: found.slot.service.name.to_string(),
-        message: "the arguments did not arrive in time; the call was not begun".into(),
+        message: "the arguments did not arrive in time; the call was not started".into(),
     }
     .into()
 }

@@ -152,7 +152,7 @@ mod tests {
         let mut seats = Vec::new();
         for _ in 0..3 {
             clock.advance(Duration::from_secs(1));
-            seats.push(crowd.enter(&clock).await.expect("there is room"));
+            seats.push(crowd.enter(&clock).await.expect("a slot is free"));
         }
         seats[0].works();
         let oldest = seats.remove(1);
@@ -161,7 +161,7 @@ mod tests {
             drop(oldest);
         };
         let (came, ()) = tokio::join!(crowd.enter(&clock), leaves);
-        seats.push(came.expect("one has left"));
+        seats.push(came.expect("an idle connection was evicted"));
         seats.iter().for_each(Seat::works);
         let refused = async {
             tokio::select! {
@@ -170,7 +170,7 @@ mod tests {
                 () = async { loop { clock.advance(LEAVE_WITHIN); crate::os::task::yield_now().await } } => false,
             }
         };
-        assert!(refused.await, "all are at work");
+        assert!(refused.await, "all connections are busy");
         seats[2].waits(clock.monotonic());
         drop(seats.pop());
         assert!(crowd.enter(&clock).await.is_some());

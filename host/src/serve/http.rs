@@ -195,7 +195,7 @@ impl Front {
                 let (uploads, places) = (&self.options.uploads, route.limits.concurrency);
                 let upload = uploads.begin(route.service, visitor.address, places);
                 let upload = upload.ok_or_else(|| {
-                    let message = "too many requests from this address are still coming in";
+                    let message = "too many uploads from this address are still in progress";
                     refusal::overloaded(message, UPLOAD_RETRY_AFTER)
                 })?;
                 http_body_util::BodyExt::boxed_unsync(coming.counted(upload))
@@ -203,7 +203,7 @@ impl Front {
             Err(ReadError::Late) => return Err(refusal::timed_out().into()),
             Err(ReadError::Broken) => {
                 // The client has most likely disconnected.
-                let message = "the request broke off";
+                let message = "the request was aborted";
                 let refusal = refusal::failure(StatusCode::BAD_REQUEST, "BAD_REQUEST", message);
                 return Err(refusal.into());
             }

@@ -19,17 +19,17 @@ const FETCH_MODE: &str = "sec-fetch-mode";
 pub enum OriginError {
     /// A web page sent the request.
     #[error(
-        "the request has an Origin header, so a page in a browser sent it; only programs are served here"
+        "the request has an Origin header, so a web page sent it; this endpoint does not serve browsers"
     )]
     Page,
     /// A page other than this host's console sent the request.
     #[error(
-        "a page of another origin sent the request; this host answers programs, and the console that it serves itself"
+        "the request came from a page of another origin; this host serves only non-browser clients and its own console"
     )]
     Foreign,
     /// The request was addressed to a domain name.
     #[error(
-        "the Host header {0:?} is not an address; only requests to addresses and to localhost are served here"
+        "the Host header {0:?} is not an IP address; only requests to IP addresses and localhost are served here"
     )]
     Name(String),
 }

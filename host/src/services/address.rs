@@ -65,7 +65,7 @@ impl Services {
             .collect();
         let whose = linked.map_or_else(
             || "no service".to_owned(),
-            |to| format!("{to}, where links leads,"),
+            |to| format!("{to}, the service named in links,"),
         );
         let verb = if linked.is_some() {
             "does not export"
@@ -115,12 +115,12 @@ pub fn kept_arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, Stri
 pub fn arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, String> {
     let parameters = types.types.arguments.parts();
     if !text.trim_start().starts_with('[') {
-        return Err("the arguments are no JSON array".into());
+        return Err("the arguments are not a JSON array".into());
     }
     json::arguments(text.as_bytes(), parameters, usize::MAX).map_err(|error| match error {
-        ArgumentsError::NotJson(error) => format!("the arguments are no JSON array: {error}"),
+        ArgumentsError::NotJson(error) => format!("the arguments are not a JSON array: {error}"),
         ArgumentsError::Count(count) => format!(
-            "{} takes {} arguments, there are {count}",
+            "{} takes {} arguments, but {count} were given",
             types.name,
             parameters.len()
         ),
@@ -129,6 +129,6 @@ pub fn arguments(types: &FunctionType, text: &str) -> Result<Vec<Val>, String> {
         ArgumentsError::NoArguments
         | ArgumentsError::Unknown(_)
         | ArgumentsError::Missing(_)
-        | ArgumentsError::TooLarge(_) => "the arguments are no JSON array".into(),
+        | ArgumentsError::TooLarge(_) => "the arguments are not a JSON array".into(),
     })
 }

@@ -26,7 +26,7 @@ impl Dispatch for Nobody {
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
         Box::pin(std::future::ready(Err(CallError::Unavailable {
             service: invocation.function.to_string(),
-            message: "nobody is called before there is a call to serve".into(),
+            message: "an instance cannot make calls before it has a call to serve".into(),
             maybe_executed: false,
         })))
     }

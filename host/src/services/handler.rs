@@ -175,7 +175,7 @@ fn addressed(mut request: Request<Body>) -> wasmtime::Result<Request<Body>> {
     let mut parts = std::mem::take(request.uri_mut()).into_parts();
     if parts.authority.is_none() {
         let host = request.headers().get(header::HOST);
-        let host = host.context("the request does not say whom it is for")?;
+        let host = host.context("the request has no Host header")?;
         parts.authority = Some(Authority::try_from(host.as_bytes())?);
     }
     parts.scheme = Some(Scheme::HTTP);

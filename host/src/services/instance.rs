@@ -198,13 +198,15 @@ impl Instance {
         if bytes > limits.arguments_bytes {
             return Err(self
                 .incompatible(format!(
-                    "the arguments take {bytes} bytes, its limit is {}; raise limits.arguments",
+                    "the arguments take {bytes} bytes, but its limit is {}; raise limits.arguments",
                     limits.arguments_bytes
                 ))
                 .into());
         }
         let Some(function) = self.instance.get_func(&mut self.store, export.index) else {
-            return Err(self.incompatible("the function is gone".into()).into());
+            return Err(self
+                .incompatible("the function no longer exists".into())
+                .into());
         };
         let mut results = vec![Val::Bool(false); export.ty.results().len()];
         let called = if export.ty.async_() {
@@ -324,7 +326,7 @@ pub(crate) fn store(
 
 /// The result exceeds the service's limit.
 #[derive(Debug, thiserror::Error)]
-#[error("its result takes {bytes} bytes, the limit is {limit}; raise limits.result")]
+#[error("its result takes {bytes} bytes, but the limit is {limit}; raise limits.result")]
 struct ResultTooLarge {
     bytes: u64,
     limit: u64,
@@ -398,7 +400,7 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
         return CallError::Incompatible { service, message };
     }
     if let Some(error) = error.downcast_ref::<wasmtime::PoolConcurrencyLimitError>() {
-        let message = format!("the host has no room for another instance: {error}");
+        let message = format!("the host has no capacity for another instance: {error}");
         return CallError::Unavailable {
             service,
             message,
@@ -412,7 +414,7 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
     };
     let message = if error.is::<CpuExceeded>() {
         format!(
-            "used {} ms of CPU time, its limit is {} ms; raise {key}cpu or look for an endless loop",
+            "used {} ms of CPU time, but its limit is {} ms; raise {key}cpu or look for an endless loop",
             meter.used().as_millis(),
             limits.cpu.as_millis()
         )
@@ -427,12 +429,12 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
         "overflowed its stack, most likely by endless recursion".to_owned()
     } else if is_too_large(error) {
         format!(
-            "passed more data at once than its limit of {} bytes; raise limits.result or limits.arguments",
+            "passed more data in one call than its limit of {} bytes; raise limits.result or limits.arguments",
             limits.arguments_bytes.max(limits.result_bytes)
         )
     } else if let Some(ResourceTableError::Full) = error.downcast_ref::<ResourceTableError>() {
         format!(
-            "held more than {RESOURCES_MAX} handles at once; drop streams, sockets and timers when they are done"
+            "held more than {RESOURCES_MAX} open handles; drop streams, sockets and timers when they are no longer needed"
         )
     } else if let Some(lost) = error.downcast_ref::<RestLost>() {
         lost.to_string()

@@ -36,7 +36,7 @@ impl Slot {
         let text = text.ok_or_else(|| CallError::Incompatible {
             service: self.service.name.to_string(),
             message: format!(
-                "{} has no argument {:?}, by which its partition is found",
+                "{} has no argument {:?}, which selects its partition",
                 function.name, partitions.by
             ),
         })?;

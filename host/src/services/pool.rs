@@ -153,7 +153,7 @@ pub async fn command(
         (Ok(Some(effects)), Ok(results)) => Ok((results, effects)),
         (Ok(_), _) => Err(CallError::Trapped {
             service: service(),
-            message: "returned without an answer".into(),
+            message: "returned without a response".into(),
         }),
         (Err(Failure::Call(error)), _) => Err(error),
         (Err(Failure::Conflict), _) => Err(CallError::Unavailable {

@@ -26,7 +26,7 @@ pub async fn run(version: &Version, store: &mut Store<StoreData>, meter: &CpuMet
     let ran = async {
         let instance = version.pre.instantiate_async(&mut *store).await?;
         let index = version.run.ok_or_else(|| {
-            wasmtime::format_err!("it exports no wasi:cli/run, which is what programs do")
+            wasmtime::format_err!("it does not export wasi:cli/run, which a program requires")
         })?;
         let run = instance.get_typed_func::<(), (Result<(), ()>,)>(&mut *store, index)?;
         let (result,) = run.call_async(&mut *store, ()).await?;

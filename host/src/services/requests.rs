@@ -18,7 +18,7 @@ const PIECE_BYTES: usize = 64;
 /// Provides the request for each run of a call.
 #[expect(
     clippy::large_enum_variant,
-    reason = "there is one for each call, and a box would be one more allocation"
+    reason = "there is one per call, and boxing would add an allocation"
 )]
 pub enum Requests {
     /// The call runs only once.

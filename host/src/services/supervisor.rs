@@ -59,7 +59,7 @@ pub enum SupervisorError {
         reason: String,
     },
     /// The service's files on this host cannot be read, so it continues with the previous ones.
-    #[error("service {service} goes on with the files that it had: {reason}")]
+    #[error("service {service} continues with its previous files: {reason}")]
     Unread {
         /// The service.
         service: String,
@@ -67,10 +67,12 @@ pub enum SupervisorError {
         reason: String,
     },
     /// Calls outlived the drain timeout. They keep running on the old version.
-    #[error("service {0} takes no new calls, but some of its calls outlived cluster.drain-timeout")]
+    #[error(
+        "service {0} accepts no new calls, but some of its calls outlived cluster.drain-timeout"
+    )]
     DrainTimeout(String),
     /// A swap was refused, and the current component keeps running.
-    #[error("service {service} keeps what it runs: {reason}")]
+    #[error("service {service} keeps its current component: {reason}")]
     NotSwapped {
         /// The service.
         service: String,

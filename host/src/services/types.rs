@@ -99,7 +99,7 @@ mod tests {
                 (instance $exported (export "f" (func $f)))
                 (export "{interface}" (instance $exported)))"#
         );
-        let bytes = wat::parse_str(text).expect("a component's text");
+        let bytes = wat::parse_str(text).expect("valid component WAT");
         let engine = engine::compiler().expect("an engine");
         let loaded = Loaded {
             digest: String::new(),

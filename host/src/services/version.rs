@@ -141,7 +141,9 @@ impl Version {
         let fit = export.fits.find(own, &caller.types);
         fit.map_err(|mismatch| CallError::Incompatible {
             service: self.service.name.to_string(),
-            message: format!("{function} has other types than the caller knows: {mismatch}"),
+            message: format!(
+                "the types of {function} differ from those that the caller expects: {mismatch}"
+            ),
         })
     }
 

@@ -160,7 +160,7 @@ mod tests {
         let mut after = pin!(waits.beyond("a", &published, 0, SECOND, &clock));
         for wait in [before.as_mut(), after.as_mut()] {
             let Poll::Ready(Err(CallError::Unavailable { .. })) = poll(wait) else {
-                panic!("it is told so");
+                panic!("the wait should fail as unavailable");
             };
         }
     }

@@ -102,7 +102,7 @@ impl World<'_> {
             Err(text) => return violated(format!("{service}.{function}: {text}")),
         };
         let Some(slot) = services.find(service) else {
-            return violated(format!("{service} does not run"));
+            return violated(format!("{service} is not running"));
         };
         let is_query = !slot.service.config.is_command(&types.name);
         let slice = slice(slot, &types, &values).map_err(Stop::Violated)?;
@@ -184,12 +184,12 @@ impl World<'_> {
         let at = format!("{name} on {}", self.names[host]);
         if shown < index {
             return violated(format!(
-                "{at} shows queries the state of entry {shown}, and says that they see entry {index}"
+                "{at} publishes the state of entry {shown} to queries, but reports read index {index}"
             ));
         }
         if shown < asked.since {
             return violated(format!(
-                "{at} answers a query from the state of entry {shown}, although callers had been told of entry {} when it came",
+                "{at} serves a query from the state of entry {shown}, although entry {} had been acknowledged when the query arrived",
                 asked.since
             ));
         }
@@ -284,7 +284,7 @@ impl World<'_> {
                     let key = pending.key.unwrap_or_default();
                     let Some(entry) = history.entry_of(&key) else {
                         return violated(format!(
-                            "{name}: a caller is given a kept answer, and nothing with its key is committed"
+                            "{name}: a caller received a stored result, but no entry with its key is committed"
                         ));
                     };
                     history.acknowledge(entry, None).map_err(wrong)?;
@@ -299,7 +299,7 @@ impl World<'_> {
                 match types.types.results.decode(&recorded.reply, 1 << 24) {
                     Ok(values) => Ok(values),
                     Err(error) => {
-                        return violated(format!("a kept answer cannot be read: {error}"));
+                        return violated(format!("a stored result cannot be decoded: {error}"));
                     }
                 }
             }
@@ -407,7 +407,7 @@ impl World<'_> {
     /// Sends a group's outbox message to the last known leader of its receiver.
     pub(super) fn deliver(&mut self, host: usize, group: GroupId, outgoing: Outgoing) {
         self.tell_of(host, || {
-            format!("message {:?} of group {} leaves", outgoing.id, group.0)
+            format!("message {:?} of group {} is sent", outgoing.id, group.0)
         });
         let any = self.any_host();
         let life = self.hosts[host].life;

@@ -103,7 +103,7 @@ impl World<'_> {
             Reply::Heard(heard) => self.hear(client, attempt, &heard),
             Reply::Elsewhere(leader) => {
                 if request.key.is_none() {
-                    self.deny(client, attempt, &request, "to ask elsewhere")?;
+                    self.deny(client, attempt, &request, "a redirect")?;
                 }
                 let any = self.any_host();
                 self.clients[client].host = leader.unwrap_or(any);
@@ -124,7 +124,7 @@ impl World<'_> {
     fn deny(&mut self, client: usize, attempt: u64, request: &Request, told: &str) -> Step {
         if self.effects.contains(&(client, attempt)) {
             return violated(format!(
-                "client {client} hears {told} of {}, which took effect",
+                "client {client} receives {told} for {}, which took effect",
                 request.function
             ));
         }
@@ -153,7 +153,7 @@ impl World<'_> {
             Heard::Result(heard) if results.contains(heard) => {}
             Heard::Result(heard) => {
                 return violated(format!(
-                    "client {client} hears {heard} of {}, whose results were {results:?}",
+                    "client {client} receives {heard} for {}, whose results were {results:?}",
                     request.function
                 ));
             }
@@ -163,7 +163,7 @@ impl World<'_> {
             Heard::Error(_) | Heard::Nothing => {}
         }
         self.report.answered += 1;
-        self.tell(|| format!("client {client} hears {heard}"));
+        self.tell(|| format!("client {client} receives {heard}"));
         self.workload
             .heard(client, &request, heard)
             .map_err(Stop::Violated)?;

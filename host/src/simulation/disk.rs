@@ -372,7 +372,7 @@ impl BlockDisk for SimDisk {
         assert_eq!(
             from.parent(),
             to.parent(),
-            "a file keeps its folder when it is renamed"
+            "a rename stays within one directory"
         );
         let id = state.names.find(from).ok_or(io::ErrorKind::NotFound)?;
         if let Some(replaced) = state.names.rename(from, to, id) {

@@ -173,7 +173,7 @@ impl World<'_> {
             if let Some(replica) = self.hosts[host].replica_mut(group) {
                 replica.stuck.push(rest);
             }
-            self.tell_of(host, || format!("no room for group {}", group.0));
+            self.tell_of(host, || format!("no disk space for group {}", group.0));
             self.alive(host, self.now + TOLD, Local::Full(group, true));
             self.alive(host, self.now + RETRY, Local::Retry);
         }
@@ -237,7 +237,7 @@ impl World<'_> {
             }
             if is_stalled {
                 self.report.stuck += 1;
-                self.tell_of(host, || "no room for what the log has to write".into());
+                self.tell_of(host, || "no disk space for the log's pending writes".into());
                 self.alive(host, self.now + RETRY, Local::Retry);
             }
         }

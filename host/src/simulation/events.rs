@@ -202,7 +202,7 @@ impl World<'_> {
             })
             .collect();
         violated(format!(
-            "not everything is done, long after it should be: {}",
+            "work is still unfinished long after the deadline: {}",
             groups.join("; ")
         ))
     }

@@ -112,9 +112,7 @@ impl World<'_> {
         };
         let pause = Duration::from_micros(self.random.below(most_us));
         self.hosts[host].paused_until = self.now + pause;
-        self.tell_of(host, || {
-            format!("does nothing for {} ms", pause.as_millis())
-        });
+        self.tell_of(host, || format!("pauses for {} ms", pause.as_millis()));
         Ok(())
     }
 
@@ -141,7 +139,7 @@ impl World<'_> {
 
     pub(super) fn empty(&mut self, host: usize) -> Step {
         self.hosts[host].disk.set_capacity(u64::MAX);
-        self.tell_of(host, || "the disk has room".into());
+        self.tell_of(host, || "the disk has free space".into());
         Ok(())
     }
 
@@ -185,7 +183,9 @@ impl World<'_> {
                 && leads.is_some_and(|replica| replica.member.standing().serves)
             {
                 let to = self.names[to].clone();
-                self.tell_of(host, || format!("{to} is to lead group {}", group.0));
+                self.tell_of(host, || {
+                    format!("transfers leadership to {to} in group {}", group.0)
+                });
                 match self.step(host, group, Input::Transfer(to)) {
                     Err(Stop::Ended) => {
                         self.ended(host);

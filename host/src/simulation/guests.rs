@@ -38,7 +38,7 @@ const CALLS: u32 = 64;
 #[derive(Debug, thiserror::Error)]
 pub enum GuestsError {
     /// wasmtime cannot run here.
-    #[error("cannot start the engine: {0}")]
+    #[error("cannot start wasmtime or Raft: {0}")]
     Engine(String),
     /// The components embedded in the binary cannot be written to where they are loaded from.
     #[error(transparent)]
@@ -259,7 +259,7 @@ impl Dispatch for NoCalls {
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
         let error = CallError::Unavailable {
             service: invocation.function.to_string(),
-            message: "calls that are no messages are not simulated".into(),
+            message: "only outbox messages are simulated, not direct calls".into(),
             maybe_executed: false,
         };
         Box::pin(std::future::ready(Err(error)))

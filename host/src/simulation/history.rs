@@ -62,7 +62,7 @@ impl fmt::Display for Cause {
             }
             Self::Migration => write!(f, "a migration"),
             Self::Timer(key, _) => write!(f, "timer {key}"),
-            Self::Reply { tag, .. } => write!(f, "the answer for {tag}"),
+            Self::Reply { tag, .. } => write!(f, "the response for {tag}"),
         }
     }
 }
@@ -167,13 +167,13 @@ impl History {
     pub fn acknowledge(&mut self, index: u64, term: Option<u64>) -> Result<(), String> {
         if index > self.through {
             return Err(format!(
-                "a caller is told of entry {index}, and only {} are committed",
+                "entry {index} is acknowledged to a caller, but only {} are committed",
                 self.through
             ));
         }
         if term.is_some() && self.term(index) != term {
             return Err(format!(
-                "a caller is told of entry {index} of term {term:?}, in whose place one of term {:?} was committed",
+                "entry {index} of term {term:?} is acknowledged to a caller, but one of term {:?} was committed in its place",
                 self.term(index)
             ));
         }
@@ -208,7 +208,9 @@ impl History {
             return self.apply(&writes).map(|()| None);
         }
         let Some(origin) = origin else {
-            return Err(format!("entry {index} of term {term} was made by nobody"));
+            return Err(format!(
+                "entry {index} of term {term} was not created by any replica"
+            ));
         };
         if time_ms < self.time_ms {
             return Err(format!(
@@ -271,14 +273,14 @@ impl History {
                 let due = made_due(&self.timers, &kept, time_ms);
                 if !due.is_some_and(|due| self.timers.remove(&due)) {
                     return Err(format!(
-                        "timer {key:?} went off without being set, at entry {index}"
+                        "timer {key:?} fired without being set, at entry {index}"
                     ));
                 }
             }
             Cause::Reply { id, .. } => {
                 if !self.messages.contains(id) {
                     return Err(format!(
-                        "the answer of a message was handled twice, at entry {index}"
+                        "the response to a message was handled twice, at entry {index}"
                     ));
                 }
             }
@@ -360,7 +362,7 @@ impl History {
             return Ok(());
         }
         Err(format!(
-            "the state at entry {index} is not what it was elsewhere"
+            "the state at entry {index} differs from that of other replicas"
         ))
     }
 
@@ -374,7 +376,7 @@ impl History {
                 Some((other, wanted)) if *other == key && *wanted == value => {}
                 other => {
                     return Err(format!(
-                        "the state at entry {index} has {key:?} = {value:?} where there was {other:?}"
+                        "the state at entry {index} has {key:?} = {value:?}, expected {other:?}"
                     ));
                 }
             }

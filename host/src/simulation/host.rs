@@ -123,7 +123,7 @@ impl SimHost {
 }
 
 /// Returns the name of host `number`.
-#[allow(clippy::expect_used, reason = "the names are above")]
+#[allow(clippy::expect_used, reason = "the names are valid constants")]
 pub fn name(number: usize) -> HostName {
     NAMES[number % NAMES.len()].parse().expect("a host's name")
 }

@@ -86,12 +86,12 @@ impl World<'_> {
     ) -> Step {
         let Some(from) = self.find_host(from) else {
             return violated(format!(
-                "a state is to be fetched from {from}, which is no host"
+                "a snapshot is to be fetched from unknown host {from}"
             ));
         };
         self.hosts[host].has_fetched = true;
         self.tell_of(host, || {
-            format!("fetches the state of group {} at {at:?}", group.0)
+            format!("fetches the snapshot of group {} at {at:?}", group.0)
         });
         let Some(node) = &mut self.hosts[host].node else {
             return Ok(());
@@ -325,7 +325,7 @@ impl World<'_> {
         replica.fetching = None;
         let member = replica.member.id();
         self.tell_of(host, || {
-            format!("group {} has the state at {at:?}", group.0)
+            format!("group {} installed the snapshot at {at:?}", group.0)
         });
         let view = Box::new(View::new(base));
         self.step(host, group, Input::Installed(view))?;

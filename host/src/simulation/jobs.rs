@@ -55,7 +55,7 @@ pub(super) fn block<T>(future: impl Future<Output = T>) -> Result<T, Stop> {
             return Ok(output);
         }
     }
-    violated("a guest waits for something that a simulation does not have")
+    violated("a guest is waiting for something that the simulation does not provide")
 }
 
 pub(super) fn envelope(os: &Os, caller: &str, key: Option<&str>) -> Envelope {
@@ -108,7 +108,7 @@ impl World<'_> {
         if let Some(error) = &error
             && !matches!(error, CallError::Trapped { .. })
         {
-            return violated(format!("a job of {} ended: {error}", replica.name));
+            return violated(format!("a job of {} failed: {error}", replica.name));
         }
         // A job that ran on entries that the log has since refused is silently rerun.
         let runs_again = replica.member.group().is_stale();
@@ -180,7 +180,7 @@ impl World<'_> {
         };
         ran.job = replica.job;
         let Some(slot) = services.find(GroupName::service_of(&replica.name)) else {
-            return violated(format!("{} does not run", replica.name));
+            return violated(format!("{} is not running", replica.name));
         };
         ran.serving = serving(slot);
         let Some(version) = writer(slot, meta.form, self.plan.mutant) else {
@@ -205,7 +205,7 @@ impl World<'_> {
                 let known = (seen <= replica.applied).then(|| history?.1.term(seen));
                 let term = known.flatten().unwrap_or(replica.member.standing().term);
                 let Some(pending) = replica.commands.get_mut(&id) else {
-                    return violated("a command runs that nobody waits for");
+                    return violated("a command is running without a waiting caller");
                 };
                 ran.command = Some(id);
                 key = pending.key;
@@ -237,7 +237,7 @@ impl World<'_> {
             Job::Reply { id, tag } => {
                 let Some(reply) = replica.replies.get(&id) else {
                     return violated(format!(
-                        "the answer of message {id:?} is handled, which is not there"
+                        "the reply handler runs for message {id:?}, which has no response"
                     ));
                 };
                 let call = Call::reply(tag.clone(), reply, envelope(&os, CALLER, None));

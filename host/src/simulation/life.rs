@@ -109,7 +109,7 @@ impl World<'_> {
                 .iter()
                 .map(|begun| (begun.group.0, begun.start, begun.records.len()))
                 .collect();
-            format!("starts: groups, where their logs begin, how many entries: {places:?}")
+            format!("starts with (group, log start, entry count): {places:?}")
         });
         for begun in begun {
             self.take_up(host, begun)?;
@@ -197,7 +197,7 @@ impl World<'_> {
 
     pub(super) fn not_started(&mut self, host: usize, error: &node::StartError) -> Step {
         let text = crate::values::error_chain::chain(error);
-        self.tell_of(host, || format!("does not start: {text}"));
+        self.tell_of(host, || format!("fails to start: {text}"));
         if self.hosts[host].disk.is_down() {
             return Err(Stop::Ended);
         }
@@ -210,6 +210,6 @@ impl World<'_> {
             self.soon_on(host, 500_000, Local::Start);
             return Ok(());
         }
-        violated(format!("{} does not start: {text}", self.names[host]))
+        violated(format!("{} fails to start: {text}", self.names[host]))
     }
 }

@@ -87,7 +87,7 @@ pub(super) fn query(
     Ok(ended.and_then(|()| {
         replied.try_recv().map_err(|_| CallError::Trapped {
             service: service.name.to_string(),
-            message: "returned without an answer".into(),
+            message: "returned without a response".into(),
         })
     }))
 }
@@ -116,7 +116,7 @@ impl Look for Looker<'_> {
         let types = find(&self.0.services, service, interface, function)
             .ok_or_else(|| trapped(format!("no function {interface}.{function}")))?;
         let values = address::arguments(&types, &arguments.to_string()).map_err(trapped)?;
-        let missing = || trapped("no replica shows the state".into());
+        let missing = || trapped("no replica has published the state".into());
         let slot = self.0.services.find(service).ok_or_else(missing)?;
         let slice = slice(slot, &types, &values).map_err(trapped)?;
         let shown = self.0.shown_of(&self.0.locate(slot, slice));
@@ -125,11 +125,11 @@ impl Look for Looker<'_> {
             .ok_or_else(missing)?;
         let version = slot
             .reader(&shown.meta, &types.name)
-            .ok_or_else(|| trapped("no version reads the state".into()))?;
+            .ok_or_else(|| trapped("no version can read the state".into()))?;
         match query(self.0, CALLER, (version, shown), &types, values) {
             Ok(answer) => answer.map(|values| result(&types, &values)),
             Err(Stop::Violated(what)) => Err(trapped(what)),
-            Err(Stop::Ended) => Err(trapped("the host ended".into())),
+            Err(Stop::Ended) => Err(trapped("the host crashed".into())),
         }
     }
 

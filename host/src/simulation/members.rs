@@ -124,7 +124,9 @@ impl World<'_> {
         // Simulated groups start without an identity, like those of earlier versions.
         let replica = self.hosts[leader].replica(group);
         if replica.is_some_and(|it| !it.member.roster().founding().is_assigned()) {
-            self.tell_of(leader, || format!("gives group {} its identity", group.0));
+            self.tell_of(leader, || {
+                format!("assigns a founding to group {}", group.0)
+            });
             let change = Change::Identify(Founding::draw_migrated(self.random.next()));
             return self.elsewhere(leader, |world| {
                 world.step(leader, group, Input::Change(change))
@@ -192,7 +194,7 @@ impl World<'_> {
     /// Retires a replica. Its waiting callers get no response.
     fn gone(&mut self, host: usize, group: GroupId, id: u64) {
         self.tell_of(host, || {
-            format!("replica {id} of group {} takes part no more", group.0)
+            format!("replica {id} of group {} stops participating", group.0)
         });
         let state = &mut self.hosts[host];
         state.removed.remove(&group);
@@ -365,7 +367,7 @@ impl World<'_> {
                 .cloned();
             if let Some(host) = host {
                 self.tell_of(leader, || {
-                    format!("gives {host} a vote in group {}", group.0)
+                    format!("promotes {host} to voter in group {}", group.0)
                 });
                 let change = Input::Change(Change::Promote(host));
                 self.elsewhere(leader, |world| world.step(leader, group, change))?;

@@ -118,16 +118,16 @@ impl Network {
             }
             1 => {
                 self.part(|from, to| to == one && from != one);
-                format!("host {one} hears nothing")
+                format!("host {one} cannot receive")
             }
             2 => {
                 self.part(|from, to| from == one && to != one);
-                format!("host {one} is not heard")
+                format!("host {one} cannot send")
             }
             3 => {
                 let other = (one + 1) % self.hosts;
                 self.part(|from, to| (from, to) == (one, other) || (from, to) == (other, one));
-                format!("hosts {one} and {other} do not reach each other")
+                format!("hosts {one} and {other} cannot reach each other")
             }
             4 => {
                 // Both halves reach the bridge host, but not each other.
@@ -140,7 +140,7 @@ impl Network {
                 let side = |host: usize| many >> host & 1;
                 self.part(|from, to| side(from) != side(to));
                 format!(
-                    "the hosts are parted by {:b}",
+                    "the hosts are partitioned by mask {:b}",
                     many & ((1 << self.hosts) - 1)
                 )
             }

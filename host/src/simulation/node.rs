@@ -172,9 +172,9 @@ pub enum StartError {
     Read(#[from] state::ReadError),
     #[error(transparent)]
     Member(#[from] MemberError),
-    #[error("the first records of replicas cannot be kept")]
+    #[error("the replicas' initial records cannot be stored")]
     Append(#[from] wal::AppendError),
-    #[error("the first records of replicas cannot be kept")]
+    #[error("the replicas' initial records cannot be stored")]
     Sync(#[from] wal::SyncError),
 }
 
@@ -325,7 +325,10 @@ impl Node {
     }
 
     /// Starts a replica that is joining a group. Its identity record is already on disk.
-    #[allow(clippy::too_many_arguments, reason = "what every replica begins with")]
+    #[allow(
+        clippy::too_many_arguments,
+        reason = "every replica needs these to start"
+    )]
     pub fn begin_added(
         &mut self,
         host: &SimHost,

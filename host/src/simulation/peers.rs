@@ -21,7 +21,7 @@ impl World<'_> {
         message: wit::Message,
     ) -> Step {
         let Some(to) = self.find_host(to) else {
-            return violated(format!("a message goes to {to}, which is no host"));
+            return violated(format!("a message is sent to unknown host {to}"));
         };
         let promises = &mut self.invariants.promises;
         promises

@@ -14,7 +14,7 @@ impl Random {
     /// Returns the next number.
     #[allow(
         clippy::should_implement_trait,
-        reason = "the sequence has no end, so an iterator's options would be in the way"
+        reason = "the sequence is infinite, so an iterator's Option would only get in the way"
     )]
     #[inline]
     pub fn next(&mut self) -> u64 {

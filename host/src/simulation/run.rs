@@ -58,7 +58,7 @@ impl World<'_> {
                 pending.seen = (after, term);
             }
             let line = format!(
-                "makes entry {after} of term {term}, group {}: {}",
+                "creates entry {after} of term {term}, group {}: {}",
                 group.0, origin.cause
             );
             self.origins.insert((group, after, term), origin);
@@ -102,7 +102,7 @@ impl World<'_> {
         }
         let what = crate::values::error_chain::chain(&error);
         violated(format!(
-            "{}: a replica must not go on: {what}",
+            "{}: a replica hit a fatal error: {what}",
             self.names[host]
         ))
     }
@@ -160,12 +160,12 @@ impl World<'_> {
             }
             Output::Failed(reason) if self.swarm.engines.trapped > 0 => {
                 self.tell_of(host, || {
-                    format!("the engine of group {} failed: {reason}", group.0)
+                    format!("Raft failed in group {}: {reason}", group.0)
                 });
                 Ok(())
             }
             Output::Failed(reason) => violated(format!(
-                "the engine of group {} on {} failed: {reason}",
+                "Raft failed in group {} on {}: {reason}",
                 group.0, self.names[host]
             )),
         }
@@ -188,7 +188,7 @@ impl World<'_> {
                 Ok(())
             }
             Action::Append { .. } | Action::Confirm(_) => {
-                violated("a replica leaves to its host what is its own")
+                violated("a replica passed an internal action to its host")
             }
             Action::Abandon => {
                 if let Some(replica) = self.hosts[host].replica_mut(group) {
@@ -260,9 +260,7 @@ impl World<'_> {
             (true, false) => replica.hasty_ticks + 1,
         };
         if replica.hasty_ticks > HASTY_TICKS_MAX {
-            return violated(
-                "a replica wants to be woken again and again, although there is nothing that it can do",
-            );
+            return violated("a replica keeps requesting wake-ups although it has nothing to do");
         }
         let known = replica.wake;
         if replica.hasty_ticks > 0

@@ -64,7 +64,7 @@ impl World<'_> {
         let is_durable = durable.applies(group, id, index, term);
         is_durable.map_err(Stop::Violated)?;
         let Some((name, history)) = self.histories.get_mut(&group) else {
-            return violated("a group applies entries that nobody knows");
+            return violated("a group without a history applies entries");
         };
         if index <= history.through {
             let known = history.term(index);
@@ -72,7 +72,7 @@ impl World<'_> {
                 return Ok(());
             }
             return violated(format!(
-                "{name} on {}: entry {index} of term {term} is applied, where one of term {known:?} was committed",
+                "{name} on {}: entry {index} of term {term} is applied, but one of term {known:?} was committed",
                 self.names[host]
             ));
         }
@@ -87,7 +87,9 @@ impl World<'_> {
         });
         is_common.map_err(Stop::Violated)?;
         let Some(entry) = self.invariants.entries.get(group, index, term) else {
-            return violated(format!("{name}: nobody knows entry {index} of term {term}"));
+            return violated(format!(
+                "{name}: entry {index} of term {term} was never in any log"
+            ));
         };
         if entry.kind == EntryKind::Change {
             history.commit_change(term, &roster.to_bytes());
@@ -114,7 +116,7 @@ impl World<'_> {
             Cause::Client(caller, attempt, client) => {
                 if self.denied.contains(&(caller.0, *attempt)) {
                     return violated(format!(
-                        "{name}.{} took effect, although its caller was told that it did not",
+                        "{name}.{} took effect, although its caller was informed that it did not",
                         client.function
                     ));
                 }

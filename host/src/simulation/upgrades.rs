@@ -114,7 +114,7 @@ impl World<'_> {
         if !self.upgrading.contains(service) {
             if self.is_settling || self.random.chance(BEGINS) {
                 self.upgrading.insert(service);
-                self.tell(|| format!("another version of {service} is active"));
+                self.tell(|| format!("a new version of {service} is active"));
             }
             return Ok(());
         }
@@ -150,7 +150,9 @@ impl World<'_> {
         };
         if self.hosts[host].ready.insert(service) {
             slot.set_next_form(version.form);
-            self.tell_of(host, || format!("could run another version of {service}"));
+            self.tell_of(host, || {
+                format!("is ready to run the new version of {service}")
+            });
             return;
         }
         let leads = self.hosts[host].leads(service);
@@ -167,7 +169,7 @@ impl World<'_> {
         slot.set_next_form(0);
         self.hosts[host].upgraded.insert(service);
         self.report.upgrades += 1;
-        self.tell_of(host, || format!("runs another version of {service}"));
+        self.tell_of(host, || format!("runs the new version of {service}"));
     }
 
     fn group_of(&self, host: usize, service: &str) -> Option<GroupId> {

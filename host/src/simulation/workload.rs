@@ -36,7 +36,7 @@ impl fmt::Display for Heard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Result(result) => write!(f, "{result}"),
-            Self::Error(error) => write!(f, "that it failed: {error}"),
+            Self::Error(error) => write!(f, "an error: {error}"),
             Self::Nothing => f.write_str("nothing"),
         }
     }

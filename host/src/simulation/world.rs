@@ -158,7 +158,7 @@ impl<'a> World<'a> {
             world.work()
         }));
         let ran = ran
-            .unwrap_or_else(|panic| violated(format!("a host panics: {}", text(panic.as_ref()))));
+            .unwrap_or_else(|panic| violated(format!("a host panicked: {}", text(panic.as_ref()))));
         world.report.virtual_time = world.now;
         for host in 0..world.hosts.len() {
             let disk = &world.hosts[host].disk;
@@ -224,10 +224,10 @@ impl<'a> World<'a> {
             }
             self.happen(scheduled)?;
             if self.now > Duration::from_secs(60 * 60 * 24) {
-                return violated("the simulation does not come to an end");
+                return violated("the simulation does not terminate");
             }
         }
-        violated("nothing happens any more, although not everything is done")
+        violated("no events remain, but work is still unfinished")
     }
 
     fn happen(&mut self, scheduled: Scheduled) -> Step {
@@ -337,7 +337,7 @@ impl<'a> World<'a> {
         for (id, (name, history)) in &self.histories {
             for host in &self.hosts {
                 let Some(replica) = host.replica(*id) else {
-                    return violated(format!("{name} has no replica on {} any more", host.name));
+                    return violated(format!("{name} no longer has a replica on {}", host.name));
                 };
                 let (view, _, index) = replica.member.group().committed();
                 history
@@ -346,7 +346,7 @@ impl<'a> World<'a> {
                 let is_behind = is_all || self.hosts.len() == 1;
                 if is_behind && index != history.through {
                     return violated(format!(
-                        "{name} on {} is at entry {index}, and {} are committed",
+                        "{name} on {} is at entry {index}, but {} are committed",
                         host.name, history.through
                     ));
                 }
@@ -462,7 +462,7 @@ impl<'a> World<'a> {
 fn text(panic: &(dyn Any + Send)) -> &str {
     let owned = || panic.downcast_ref::<String>().map(String::as_str);
     let literal = || panic.downcast_ref::<&str>().copied();
-    owned().or_else(literal).unwrap_or("without a word")
+    owned().or_else(literal).unwrap_or("no message")
 }
 
 pub(super) fn violated<T>(what: impl Into<String>) -> Result<T, Stop> {

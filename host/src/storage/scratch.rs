@@ -26,7 +26,7 @@ pub enum ScratchError {
     #[error("the key or the value is too large")]
     TooLarge,
     /// The service has reached its scratch limit.
-    #[error("the service has no room left")]
+    #[error("the service has no scratch space left")]
     Full,
 }
 
@@ -181,14 +181,14 @@ mod tests {
         let scratch = Scratch::new(10_000);
         let first = scratch
             .put_if(NOW, "order", None, vec![1], TTL)
-            .expect("there was none");
+            .expect("the key was absent");
         assert_eq!(
             scratch.put_if(NOW, "order", None, vec![2], TTL),
             Err(ScratchError::Conflict(Some(first)))
         );
         let second = scratch
             .put_if(NOW, "order", Some(first), vec![3], TTL)
-            .expect("nobody else changed it");
+            .expect("the revision is unchanged");
         assert_eq!(scratch.get(NOW, "order"), Some((vec![3].into(), second)));
         assert_eq!(
             scratch.delete_if(NOW, "order", first),

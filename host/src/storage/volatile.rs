@@ -36,7 +36,7 @@ pub enum CommitError {
 
 /// The service has reached its storage limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the service stores as much as it may; raise limits.storage, or delete something")]
+#[error("the service has reached its storage limit; raise limits.storage, or delete data")]
 pub struct Full;
 
 /// How long a conflicted call waits for other conflicted calls. It then continues without its turn,
@@ -307,7 +307,9 @@ mod tests {
                 .set((*key).into(), (*value).into())
                 .expect("room");
         }
-        transaction.commit().expect("nobody else writes");
+        transaction
+            .commit()
+            .expect("there are no concurrent writers");
     }
 
     fn scan(
@@ -395,7 +397,7 @@ mod tests {
         let mut transaction = storage.begin();
         transaction
             .set("c".into(), vec![0; 80])
-            .expect("alone it has room");
+            .expect("the write alone fits");
         assert_eq!(transaction.commit(), Err(CommitError::Full(Full)));
         let mut transaction = storage.begin();
         assert_eq!(transaction.set("c".into(), vec![0; 180]), Err(Full));
@@ -403,7 +405,7 @@ mod tests {
         transaction.delete("a".into());
         transaction
             .set("c".into(), vec![0; 50])
-            .expect("the place of a");
+            .expect("deleting a freed the space");
         assert_eq!(transaction.commit(), Ok(()));
         assert_eq!(
             storage.lock().bytes,

@@ -233,7 +233,7 @@ mod tests {
         assert_eq!(recent.figures.calls, 7);
         let median = recent.figures.latency.percentile(50.0).expect("some");
         assert!(median < Duration::from_millis(2), "{median:?}");
-        let marks = figures.marks.lock().expect("nobody panicked").len();
+        let marks = figures.marks.lock().expect("lock is not poisoned").len();
         assert_eq!(marks, 7);
     }
 

@@ -192,7 +192,9 @@ mod tests {
             let latency = Duration::from_nanos(nanoseconds as u64);
             let histogram = Histogram::default();
             histogram.record(latency);
-            let read = histogram.percentile(50.0).expect("one is there");
+            let read = histogram
+                .percentile(50.0)
+                .expect("one latency was recorded");
             let error = (read.as_secs_f64() / latency.as_secs_f64() - 1.0).abs();
             assert!(error <= 0.03, "{latency:?} became {read:?}");
             nanoseconds *= 1.003_7;
@@ -225,7 +227,7 @@ mod tests {
         ] {
             let read = histogram
                 .percentile(percent)
-                .expect("there are some")
+                .expect("latencies were recorded")
                 .as_secs_f64()
                 * 1000.0;
             assert!(
@@ -306,7 +308,7 @@ mod tests {
     #[test]
     #[expect(
         clippy::disallowed_methods,
-        reason = "what is tested is that real threads do not lose counts"
+        reason = "tests that real threads do not lose counts"
     )]
     fn recording_from_many_threads_loses_nothing() {
         let histogram = Histogram::default();

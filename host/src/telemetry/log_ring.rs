@@ -112,7 +112,7 @@ impl LogRing {
             let oldest = self
                 .records
                 .pop_front()
-                .expect("bytes are those of the records, so there is one");
+                .expect("a non-zero byte count implies at least one record");
             self.bytes -= oldest.bytes();
         }
         self.last_sequence

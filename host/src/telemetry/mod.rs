@@ -218,7 +218,7 @@ impl ServiceLog {
         if dropped > 0 {
             self.log.warn(
                 Some(&self.service),
-                &format!("{dropped} lines were dropped: more than limits.log-lines-per-second"),
+                &format!("{dropped} lines were dropped: limits.log-lines-per-second exceeded"),
             );
         }
         let service = Some(&*self.service);

@@ -64,7 +64,7 @@ impl TokenBucket {
         let parts = gained
             .saturating_add(u128::from(self.parts))
             .min(u128::from(self.parts_max));
-        self.parts = u64::try_from(parts).expect("not more than parts_max, which fits");
+        self.parts = u64::try_from(parts).expect("capped at parts_max, which fits in a u64");
         self.filled_at = self.filled_at.max(now);
     }
 }

@@ -62,7 +62,7 @@ pub enum CertificateError {
         source: io::Error,
     },
     /// No CA exists, and one may only be created on explicit request.
-    #[error("there is no certificate authority in {}; run `bookshop-host certs init {file}`, or copy the files that were made for this host there", .folder.display())]
+    #[error("no certificate authority in {}; run `bookshop-host certs init {file}`, or copy the files issued for this host into that directory", .folder.display())]
     NoAuthority {
         /// The certificate directory.
         folder: PathBuf,
@@ -70,7 +70,7 @@ pub enum CertificateError {
         file: String,
     },
     /// A host or client has no certificate.
-    #[error("{who} has no certificate: {} is missing; run `bookshop-host certs issue FILE {}{option}` where the authority's key is, and copy it here", .path.display(), .who.name)]
+    #[error("{who} has no certificate: {} is missing; run `bookshop-host certs issue FILE {}{option}` on the machine that has the CA key, and copy the result here", .path.display(), .who.name)]
     Missing {
         /// The certificate's holder.
         who: Identity,
@@ -88,7 +88,7 @@ pub enum CertificateError {
         reason: String,
     },
     /// This host's certificate has expired.
-    #[error("the certificate of {who} ended on {date}; run `bookshop-host certs rotate FILE {}`", .who.name)]
+    #[error("the certificate of {who} expired on {date}; run `bookshop-host certs rotate FILE {}`", .who.name)]
     Ended {
         /// The certificate's holder.
         who: Identity,
@@ -96,13 +96,13 @@ pub enum CertificateError {
         date: String,
     },
     /// This host's certificate was revoked.
-    #[error("the certificate of {who} was revoked; run `bookshop-host certs rotate FILE {}` if it may come back", .who.name)]
+    #[error("the certificate of {who} was revoked; to readmit it, run `bookshop-host certs rotate FILE {}`", .who.name)]
     Revoked {
         /// The certificate's holder.
         who: Identity,
     },
     /// The command would overwrite an existing file.
-    #[error("{} already exists, and nothing is overwritten; {remedy}", .path.display())]
+    #[error("{} already exists and will not be overwritten; {remedy}", .path.display())]
     Exists {
         /// The existing file.
         path: PathBuf,
@@ -110,7 +110,7 @@ pub enum CertificateError {
         remedy: String,
     },
     /// The CA's private key is not on this machine, so the CA cannot sign.
-    #[error("the key of {authority} is not in {}; run this where the cluster's certificates are issued", .path.display())]
+    #[error("the key of {authority} is not in {}; run this on the machine that issues the cluster's certificates", .path.display())]
     NoKey {
         /// The CA's name.
         authority: String,
@@ -118,7 +118,7 @@ pub enum CertificateError {
         path: PathBuf,
     },
     /// The name is reserved for a file in the certificate directory.
-    #[error("nobody can have a certificate under the name {name}: {reason}; choose another name")]
+    #[error("cannot issue a certificate with the name {name}: {reason}; choose another name")]
     ReservedName {
         /// The rejected name.
         name: String,
@@ -127,25 +127,25 @@ pub enum CertificateError {
     },
     /// Too many CAs are trusted at the same time.
     #[error(
-        "{AUTHORITIES_MAX} authorities are trusted already; run `bookshop-host certs retire FILE` first"
+        "{AUTHORITIES_MAX} CAs are already trusted; run `bookshop-host certs retire FILE` first"
     )]
     TooManyAuthorities,
     /// A CA cannot be retired yet.
-    #[error("still signed by an older authority: {}; run `bookshop-host certs rotate FILE` first, with --client for clients", .holders.join(", "))]
+    #[error("still signed by an older CA: {}; run `bookshop-host certs rotate FILE` first, with --client for clients", .holders.join(", "))]
     AuthorityInUse {
         /// The holders of the certificates that it signed.
         holders: Vec<String>,
     },
     /// Only one CA exists.
     #[error(
-        "there is only one authority; nothing can be retired before `bookshop-host certs rotate FILE --authority`"
+        "there is only one CA, so nothing can be retired; run `bookshop-host certs rotate FILE --authority` first"
     )]
     NothingToRetire,
     /// A certificate has no valid identity.
     #[error("the certificate names neither a host nor a client of a cluster")]
     Unnamed,
     /// The cryptography library returned an error.
-    #[error("cannot make a certificate: {0}")]
+    #[error("cannot create a certificate: {0}")]
     Make(String),
 }
 

@@ -45,7 +45,7 @@ pub enum Fate {
 pub enum ChaosError {
     /// The configuration does not enable fault injection.
     #[error(
-        "faults can be injected only with `[chaos] enabled = true` in {} (two lines: the header, then the key); add them and start the hosts again", .file.display()
+        "fault injection requires `[chaos] enabled = true` in {} (two lines: the header, then the key); add them and restart the hosts", .file.display()
     )]
     Disabled {
         /// The cluster file.
@@ -221,7 +221,10 @@ impl Chaos {
     fn link(&self, to: usize) -> Result<&Link, ChaosError> {
         let link = &self.0.links[to];
         if link.is_own {
-            let message = format!("{} has no link to itself; name two hosts", link.to);
+            let message = format!(
+                "{} has no link to itself; name two different hosts",
+                link.to
+            );
             return Err(ChaosError::Invalid(message));
         }
         Ok(link)

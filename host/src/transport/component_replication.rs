@@ -14,11 +14,11 @@ use std::path::PathBuf;
 pub enum SpreadError {
     /// The component must first be uploaded to this host.
     #[error(
-        "its bytes are not on this host; apply the file with `bookshop-host apply`, which sends them"
+        "its bytes are not on this host; apply the file with `bookshop-host apply`, which uploads them"
     )]
     NotHere,
     /// The component could not be copied to a majority of hosts.
-    #[error("its bytes are on {have} of {all} hosts, and have to be on more than half before they may be named; {}", .problems.join("; "))]
+    #[error("its bytes are on {have} of {all} hosts, but must be on a majority before it can be used; {}", .problems.join("; "))]
     Minority {
         /// Number of hosts that have the component, including this one.
         have: usize,
@@ -147,7 +147,10 @@ impl Spread {
                     if self.depot.put(bytes).await? == *digest {
                         return Ok(());
                     }
-                    problems.push(format!("{} sent another", self.carrier.name(host)));
+                    problems.push(format!(
+                        "{} sent a different component",
+                        self.carrier.name(host)
+                    ));
                 }
                 Ok(None) => problems.push(format!("{} does not have it", self.carrier.name(host))),
                 Err(error) => problems.push(self.said(host, &error)),

@@ -35,7 +35,7 @@ pub struct CarryError(String);
 
 impl From<TaskError> for CarryError {
     fn from(ended: TaskError) -> Self {
-        Self(format!("was not asked to the end: {ended}"))
+        Self(format!("could not be queried to completion: {ended}"))
     }
 }
 
@@ -88,7 +88,7 @@ impl Carrier {
         let status = within(&self.os, CARRY_TIMEOUT, handed).await?.status();
         match status {
             StatusCode::OK => Ok(()),
-            StatusCode::INSUFFICIENT_STORAGE => Err(CarryError("has no room for it".into())),
+            StatusCode::INSUFFICIENT_STORAGE => Err(CarryError("has no disk space for it".into())),
             _ => Err(unexpected(status)),
         }
     }
@@ -107,7 +107,8 @@ impl Carrier {
             }
             let body = Limited::new(response.into_body(), COMPONENT_BYTES_MAX).collect();
             let body = body.await;
-            let body = body.map_err(|error| CarryError(format!("broke off: {error}")))?;
+            let body =
+                body.map_err(|error| CarryError(format!("aborted the transfer: {error}")))?;
             Ok(Some(body.to_bytes()))
         };
         within(&self.os, CARRY_TIMEOUT, fetched).await
@@ -124,7 +125,7 @@ impl Carrier {
             .method(method)
             .uri(format!("https://peer{COMPONENT_PATH}{digest}"))
             .body(message::full(bytes))
-            .map_err(|error| CarryError(format!("cannot be asked: {error}")))?;
+            .map_err(|error| CarryError(format!("cannot be queried: {error}")))?;
         let exchanged = self.wire.exchange(host, Lane::Bulk, request).await;
         exchanged.map_err(|error| match error {
             ExchangeError::NotSent { reason, .. }
@@ -143,11 +144,11 @@ async fn within<T>(
 ) -> Result<T, CarryError> {
     let done = timeout(os.clock.as_ref(), time, work).await;
     done.unwrap_or_else(|_elapsed| {
-        let reason = format!("did not answer within {} s", time.as_secs());
+        let reason = format!("did not respond within {} s", time.as_secs());
         Err(CarryError(reason))
     })
 }
 
 fn unexpected(status: StatusCode) -> CarryError {
-    CarryError(format!("answers {status}"))
+    CarryError(format!("responded with {status}"))
 }

@@ -17,8 +17,7 @@ const PLACES: usize = 1024;
 const PLACES_OF_STRANGER: usize = 256;
 
 /// The reason reported for an evicted connection.
-pub const CROWDED: &str =
-    "too many connections at once do not show who they are, and it took longest";
+pub const CROWDED: &str = "too many connections are unauthenticated, and it was the oldest";
 
 /// A host's handshake slots.
 #[derive(Default)]

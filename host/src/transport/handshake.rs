@@ -43,13 +43,13 @@ pub async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
         .map_err(|error| error.to_string())?;
     if identity.role != Role::Host {
         return Err(format!(
-            "its certificate is that of client {}, not of a host",
+            "its certificate belongs to client {}, not to a host",
             identity.name
         ));
     }
     let index = peers.find(&identity.name).ok_or_else(|| {
         format!(
-            "its certificate names host {}, which is no other host of the cluster file",
+            "its certificate names host {}, which is not a peer in the cluster file",
             identity.name
         )
     })?;

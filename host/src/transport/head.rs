@@ -91,7 +91,7 @@ pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
         })?;
         value.to_str().map_err(|_| HeadError {
             header: name,
-            problem: "not text",
+            problem: "not visible ASCII",
         })
     };
     let invalid = |header: &'static str| {
@@ -193,10 +193,13 @@ mod tests {
         let mut headers = HeaderMap::new();
         write(&envelope(), Duration::from_secs(9), &mut headers);
         // The receiver's clock is unrelated to the sender's.
-        let read = read(&headers, Duration::from_secs(500)).expect("it was written here");
+        let read = read(&headers, Duration::from_secs(500)).expect("the headers are valid");
         assert_eq!(read.deadline, Duration::from_millis(500_998));
         assert_eq!((read.trace_id, read.parent_id, read.hops_left), (7, 9, 3));
-        assert_ne!(read.span_id, 9, "it is carried out by another host");
+        assert_ne!(
+            read.span_id, 9,
+            "the remote execution should get a new span"
+        );
         assert_eq!(read.trace_state.as_deref(), Some("vendor=1"));
         assert_eq!(read.idempotency_key.as_deref(), Some("order-1"));
         assert_eq!(&*read.caller, "orchestrator");
@@ -213,7 +216,7 @@ mod tests {
         };
         let mut headers = HeaderMap::new();
         write(&envelope, Duration::ZERO, &mut headers);
-        let read = read(&headers, Duration::ZERO).expect("it was written here");
+        let read = read(&headers, Duration::ZERO).expect("the headers are valid");
         assert_eq!(*read.caller, *caller);
     }
 
@@ -221,7 +224,7 @@ mod tests {
     fn a_short_time_loses_a_tenth() {
         let mut headers = HeaderMap::new();
         write(&envelope(), Duration::from_millis(9_990), &mut headers);
-        let read = read(&headers, Duration::ZERO).expect("it was written here");
+        let read = read(&headers, Duration::ZERO).expect("the headers are valid");
         assert_eq!(read.deadline, Duration::from_millis(9));
     }
 
@@ -231,7 +234,7 @@ mod tests {
             let mut headers = HeaderMap::new();
             write(&envelope(), Duration::ZERO, &mut headers);
             change(&mut headers);
-            let error = read(&headers, Duration::ZERO).expect_err("it is refused");
+            let error = read(&headers, Duration::ZERO).expect_err("the headers should be rejected");
             assert_eq!(error.to_string(), expected);
         };
         check(

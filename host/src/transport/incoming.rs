@@ -156,7 +156,7 @@ impl Incoming {
             _ = &mut connection => return,
             () = silence => {
                 let seconds = FIRST_MESSAGE_TIMEOUT.as_secs();
-                let reason = format!("it said nothing within {seconds} s after its handshake");
+                let reason = format!("it sent nothing within {seconds} s after its handshake");
                 return self.refusals.report(&self.os, address, "peer", &reason);
             }
             _ = stop.wait_for(|stop| *stop) => connection.as_mut().graceful_shutdown(),
@@ -191,7 +191,7 @@ impl Incoming {
             self.component(request, unread).await
         } else {
             Err(malformed(format!(
-                "there is no {} {} between hosts",
+                "unknown peer request {} {}",
                 request.method(),
                 request.uri().path()
             )))
@@ -260,7 +260,7 @@ impl Incoming {
         };
         let Some(known) = known else {
             return Ok(message::unknown_types(&incompatible(format!(
-                "the caller's host knows {} with other types; run the same version on all hosts",
+                "the caller's host has different types for {}; run the same version on all hosts",
                 function.name
             ))));
         };
@@ -271,11 +271,11 @@ impl Incoming {
             .await
             .map_err(|Elapsed| CallError::DeadlineExceeded {
                 service: service(),
-                message: "the arguments did not arrive in time; the call was not begun".into(),
+                message: "the arguments did not arrive in time; the call was not started".into(),
             })?
             .map_err(|error| match error {
                 message::ReadError::TooLarge(_) => incompatible(format!(
-                    "the arguments take more than {arguments_max} bytes; raise limits.arguments"
+                    "the arguments exceed {arguments_max} bytes; raise limits.arguments"
                 )),
                 // The caller is gone and will not see this error.
                 message::ReadError::BrokenOff(_) => CallError::Cancelled,
@@ -285,7 +285,7 @@ impl Incoming {
             .types
             .arguments
             .decode(&bytes, bytes_max)
-            .map_err(|error| incompatible(format!("the arguments cannot be read: {error}")))?;
+            .map_err(|error| incompatible(format!("cannot decode the arguments: {error}")))?;
         drop(bytes);
         *extent = slot.extent(&known, &arguments)?;
         let invocation = Invocation {
@@ -299,14 +299,14 @@ impl Incoming {
         let Payload::Values(results) = Arc::clone(&self.dispatch).dispatch(invocation).await?
         else {
             return Err(incompatible(
-                "it answered a call with an HTTP response".into(),
+                "it returned an HTTP response to a function call".into(),
             ));
         };
         let encoded = known
             .types
             .results
             .encode(&results)
-            .map_err(|error| incompatible(format!("its result cannot be written: {error}")))?;
+            .map_err(|error| incompatible(format!("cannot encode its result: {error}")))?;
         let answer = unread.answer(encoded.into(), &slot.service.name)?;
         let answer = answer.map_err(|never| match never {}).boxed_unsync();
         let mut response = Response::new(answer);
@@ -353,18 +353,18 @@ impl Incoming {
         let Some(published) = slot.and_then(|slot| slot.service.published.as_ref()) else {
             return Err(CallError::NotFound {
                 service,
-                message: "its state is not here; all hosts need the same cluster file".into(),
+                message: "its state is not on this host; all hosts need the same cluster file"
+                    .into(),
             });
         };
         let clock = self.os.clock.as_ref();
         let read = message::read(request.into_body(), WAITING_BYTES_MAX);
         let bytes = timeout_at(clock, envelope.deadline, read)
             .await
-            .map_err(|Elapsed| malformed("the wait does not end".into()))?
-            .map_err(|error| malformed(format!("the wait cannot be read: {error}")))?;
-        let Waiting { after, timeout_ms } = serde_json::from_slice(&bytes).map_err(|error| {
-            malformed(format!("the wait is not what is expected here: {error}"))
-        })?;
+            .map_err(|Elapsed| malformed("timed out reading the wait request".into()))?
+            .map_err(|error| malformed(format!("cannot read the wait request: {error}")))?;
+        let Waiting { after, timeout_ms } = serde_json::from_slice(&bytes)
+            .map_err(|error| malformed(format!("invalid wait request: {error}")))?;
         let waits = &self.services.waits;
         let beyond = waits.beyond(
             &service,
@@ -411,7 +411,7 @@ impl Incoming {
                     let error = CallError::Incompatible {
                         service: slot.service.name.to_string(),
                         message: format!(
-                            "it answered with {bytes} bytes of headers, and {} can be passed on to another host; send fewer or shorter ones",
+                            "its response has {bytes} bytes of headers, but at most {} can be forwarded to another host; send fewer or shorter headers",
                             message::ANSWER_HEADER_BYTES_MAX
                         ),
                     };
@@ -424,7 +424,7 @@ impl Incoming {
                 Ok(response.map(|body| Pieces::new(body, clock).boxed_unsync()))
             }
             Payload::Values(_) | Payload::Request(_) => Err(malformed(
-                "the service did not answer with a response".into(),
+                "the service did not return an HTTP response".into(),
             )),
         }
     }
@@ -437,16 +437,15 @@ impl Incoming {
         let read = Limited::new(request.into_body(), probe::PROBE_BYTES_MAX).collect();
         let bytes = timeout(self.os.clock.as_ref(), FIRST_MESSAGE_TIMEOUT, read)
             .await
-            .map_err(|Elapsed| malformed("the probe does not end".into()))?
-            .map_err(|error| malformed(format!("the probe cannot be read: {error}")))?
+            .map_err(|Elapsed| malformed("timed out reading the probe".into()))?
+            .map_err(|error| malformed(format!("cannot read the probe: {error}")))?
             .to_bytes();
-        let said: Introduction = serde_json::from_slice(&bytes).map_err(|error| {
-            malformed(format!("the probe is not what is expected here: {error}"))
-        })?;
+        let said: Introduction = serde_json::from_slice(&bytes)
+            .map_err(|error| malformed(format!("invalid probe: {error}")))?;
         let known = self.peers.get(peer);
         if said.host != known.name.as_str() {
             return Err(malformed(format!(
-                "host {} says it is {}",
+                "host {} claims to be {}",
                 known.name, said.host
             )));
         }
@@ -464,7 +463,7 @@ impl Incoming {
             }
         }
         let own = serde_json::to_vec(&self.introducer.introduction())
-            .map_err(|error| malformed(format!("cannot answer: {error}")))?;
+            .map_err(|error| malformed(format!("cannot encode the response: {error}")))?;
         let mut response = Response::new(message::full(Bytes::from(own)));
         *response.status_mut() = StatusCode::OK;
         Ok(response)

@@ -104,7 +104,7 @@ const HOP_BY_HOP: [&str; 7] = [
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The body exceeds the limit. No more than the limit was buffered.
-    #[error("it takes more than {0} bytes")]
+    #[error("it exceeds {0} bytes")]
     TooLarge(u64),
     /// The body ended prematurely.
     #[error("{0}")]

@@ -271,7 +271,7 @@ impl Outgoing {
         };
         if response.headers().get(TYPE) != Some(&function.hash) {
             return Err(unreadable(format!(
-                "its {} answers with another type than the one known here; run the same version on all hosts",
+                "its {} returns a different type than this host expects; run the same version on all hosts",
                 function.name
             )));
         }
@@ -283,7 +283,7 @@ impl Outgoing {
                     limits.result_bytes
                 )),
                 message::ReadError::BrokenOff(reason) => {
-                    let reason = format!("broke off its answer: {reason}");
+                    let reason = format!("aborted its response: {reason}");
                     Failed {
                         error: self.unavailable(index, slot, &reason, true),
                         did_nothing: false,
@@ -294,7 +294,7 @@ impl Outgoing {
         let bytes_max = usize::try_from(limits.result_bytes).unwrap_or(usize::MAX);
         results
             .decode(&bytes, bytes_max)
-            .map_err(|error| unreadable(format!("its result cannot be read: {error}")))
+            .map_err(|error| unreadable(format!("cannot decode its result: {error}")))
     }
 
     /// Parses a peer's error response.
@@ -320,7 +320,7 @@ impl Outgoing {
                 error: self.unavailable(
                     index,
                     slot,
-                    &format!("answered {status} and no reason"),
+                    &format!("responded with {status} and no reason"),
                     true,
                 ),
                 did_nothing: false,
@@ -414,7 +414,7 @@ impl Outgoing {
         CallError::DeadlineExceeded {
             service: slot.service.name.to_string(),
             message: format!(
-                "host {} did not answer within {} ms; the call may have been executed",
+                "host {} did not respond within {} ms; the call may have been executed",
                 self.peers.get(index).name,
                 time.as_micros().div_ceil(1_000)
             ),
@@ -440,7 +440,7 @@ impl Outgoing {
         };
         CallError::Unavailable {
             service: name.to_string(),
-            message: format!("it runs on no host that can be reached: {why}{remedy}"),
+            message: format!("it is not running on any reachable host: {why}{remedy}"),
             maybe_executed: false,
         }
     }

@@ -257,12 +257,14 @@ impl Peers {
             match (&view.health, view.service(service)) {
                 (Health::Down { reason, since }, _) => {
                     let seconds = now.saturating_sub(*since).as_secs();
-                    format!("{} {reason} (left out for {seconds} s)", peer.name)
+                    format!("{} {reason} (excluded for {seconds} s)", peer.name)
                 }
                 (Health::Up | Health::Unknown, Some(state)) => {
                     format!("on {} it is {state}", peer.name)
                 }
-                (Health::Up | Health::Unknown, None) => format!("{} was not asked yet", peer.name),
+                (Health::Up | Health::Unknown, None) => {
+                    format!("{} has not been probed yet", peer.name)
+                }
             }
         };
         places.iter().map(why).collect::<Vec<_>>().join("; ")
@@ -280,7 +282,7 @@ impl Peers {
         let was_down = match view.health {
             Health::Up => false,
             Health::Unknown => {
-                self.log.info(None, &format!("{} answers", peer.name));
+                self.log.info(None, &format!("{} is reachable", peer.name));
                 false
             }
             Health::Down { .. } => true,
@@ -290,7 +292,8 @@ impl Peers {
         let is_on_probation = was_down && record.proofs < record.failures.min(PROOFS_MAX);
         if was_down && !is_on_probation {
             if record.is_reported {
-                self.log.info(None, &format!("{} answers again", peer.name));
+                self.log
+                    .info(None, &format!("{} is reachable again", peer.name));
             }
             record.is_reported = false;
         }
@@ -374,7 +377,7 @@ impl Peers {
         if is_news && !record.is_reported {
             record.is_reported = true;
             self.log
-                .warn(None, &format!("{} is left out: it {reason}", peer.name));
+                .warn(None, &format!("{} is excluded: it {reason}", peer.name));
         }
         peer.view.store(Arc::new(View {
             health: Health::Down {
@@ -397,10 +400,8 @@ impl Peers {
             return;
         };
         let name = &peer.name;
-        self.log.info(
-            None,
-            &format!("{name} is at {now} now, no longer at {before}"),
-        );
+        self.log
+            .info(None, &format!("{name} moved to {now} from {before}"));
         peer.breaks.send_modify(|breaks| *breaks += 1);
         peer.wake.notify_one();
     }
@@ -419,7 +420,7 @@ fn micros(time: Duration) -> u64 {
 fn weight(trace_id: u128, index: usize) -> u64 {
     #[expect(
         clippy::cast_possible_truncation,
-        reason = "both halves of the trace are folded in"
+        reason = "both halves of the trace ID are folded in"
     )]
     let folded = (trace_id as u64) ^ ((trace_id >> 64) as u64);
     mix(folded, u32::try_from(index).unwrap_or(u32::MAX))

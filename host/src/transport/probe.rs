@@ -207,7 +207,7 @@ async fn probe(
         Ok(Err(reason)) => peers.failed(index, &reason),
         Err(_elapsed) => peers.failed(
             index,
-            &format!("did not answer within {} ms", within.as_millis()),
+            &format!("did not respond within {} ms", within.as_millis()),
         ),
     }
 }
@@ -219,13 +219,13 @@ async fn ask(
     introducer: &Introducer,
 ) -> Result<Introduction, String> {
     let own = serde_json::to_vec(&introducer.introduction())
-        .map_err(|error| format!("cannot be asked: {error}"))?;
+        .map_err(|error| format!("cannot be probed: {error}"))?;
     let body: Body = Full::new(Bytes::from(own))
         .map_err(|never| match never {})
         .boxed_unsync();
     let request = Request::post(format!("https://peer{PATH}"))
         .body(body)
-        .map_err(|error| format!("cannot be asked: {error}"))?;
+        .map_err(|error| format!("cannot be probed: {error}"))?;
     let response = match wire.exchange(index, Lane::Control, request).await {
         Ok(response) => response,
         Err(
@@ -234,13 +234,13 @@ async fn ask(
             | ExchangeError::Lost { reason }
             | ExchangeError::Reset { reason },
         ) => return Err(reason),
-        Err(ExchangeError::Busy) => return Err("has too many probes under way".into()),
+        Err(ExchangeError::Busy) => return Err("has too many probes in flight".into()),
     };
     let status = response.status();
     let bytes = Limited::new(response.into_body(), PROBE_BYTES_MAX)
         .collect()
         .await
-        .map_err(|error| format!("broke off its answer to a probe: {error}"))?
+        .map_err(|error| format!("aborted its probe response: {error}"))?
         .to_bytes();
     if !status.is_success() {
         return Err(format!(
@@ -249,10 +249,10 @@ async fn ask(
         ));
     }
     let answer: Introduction = serde_json::from_slice(&bytes)
-        .map_err(|error| format!("answers probes with something else: {error}"))?;
+        .map_err(|error| format!("sent an invalid probe response: {error}"))?;
     let name = peers.get(index).name.as_str();
     if answer.host != name {
-        return Err(format!("answers as host {}", answer.host));
+        return Err(format!("responded as host {}", answer.host));
     }
     Ok(answer)
 }
@@ -282,7 +282,9 @@ mod tests {
             leads: (0..4096).map(|it| (name(it), led.clone())).collect(),
             chosen: (0..4096).map(|it| (name(it), u64::MAX)).collect(),
         };
-        let bytes = serde_json::to_vec(&introduction).expect("it is JSON").len();
+        let bytes = serde_json::to_vec(&introduction)
+            .expect("an introduction serializes to JSON")
+            .len();
         assert!(bytes <= PROBE_BYTES_MAX, "{bytes}");
     }
 }

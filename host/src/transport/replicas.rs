@@ -203,7 +203,7 @@ impl ReplicaNetwork for Replicas {
             inner.log.warn(
                 None,
                 &format!(
-                    "messages to replicas on {host} are dropped: too many wait on the {lane} lane"
+                    "dropping messages to replicas on {host}: the queue of the {lane} lane is full"
                 ),
             );
         }
@@ -233,8 +233,10 @@ impl Inner {
             Some(Change::Lost) => {
                 // Notify the groups before logging, so that they can react sooner.
                 (self.receive)(Incoming::Lost(name.clone()));
-                self.log
-                    .warn(None, &format!("replicas on {name} are lost: {reason}"));
+                self.log.warn(
+                    None,
+                    &format!("lost the connection to replicas on {name}: {reason}"),
+                );
             }
         }
     }

@@ -59,7 +59,7 @@ impl Unread {
             return Err(CallError::Unavailable {
                 service: service.to_owned(),
                 message: format!(
-                    "the call was executed, and its answer thrown away, since more than {} MiB of earlier ones were not read on this connection",
+                    "the call was executed, but its response was discarded because more than {} MiB of earlier responses are unread on this connection",
                     UNREAD_BYTES_MAX >> 20
                 ),
                 maybe_executed: true,
@@ -129,10 +129,14 @@ mod tests {
         let (unread, bytes) = (Unread::default(), Bytes::from(vec![7; 150_000]));
         let answer = unread
             .answer(bytes.clone(), "orders")
-            .expect("nothing waits");
+            .expect("nothing is unread");
         assert_eq!(unread.0.load(Ordering::Relaxed), bytes.len());
         assert_eq!(answer.size_hint().exact(), Some(150_000));
-        let collected = answer.collect().await.expect("it cannot fail").to_bytes();
+        let collected = answer
+            .collect()
+            .await
+            .expect("the body is infallible")
+            .to_bytes();
         assert_eq!((collected, unread.0.load(Ordering::Relaxed)), (bytes, 0));
     }
 
@@ -140,11 +144,11 @@ mod tests {
     fn who_does_not_read_gets_no_more_until_what_waits_is_dropped() {
         let unread = Unread::default();
         let bytes = Bytes::from(vec![7; UNREAD_BYTES_MAX]);
-        let first = unread.answer(bytes, "orders").expect("nothing waits");
+        let first = unread.answer(bytes, "orders").expect("nothing is unread");
         assert_eq!(unread.check("orders"), Ok(()));
         let second = unread.answer(Bytes::from_static(b"a"), "orders");
-        let second = second.expect("no more than the bound waits");
-        let refused = unread.check("orders").expect_err("too much waits");
+        let second = second.expect("the limit is not exceeded yet");
+        let refused = unread.check("orders").expect_err("the limit is exceeded");
         assert_eq!(refused.code(), "overloaded");
         let thrown = unread.answer(Bytes::new(), "orders").err();
         assert_eq!(thrown.map(|error| error.code()), Some("unavailable"));

@@ -68,7 +68,7 @@ pub enum ExchangeError {
         reason: String,
     },
     /// The limit of requests in flight to the peer is reached.
-    #[error("has {UNDER_WAY_MAX} calls of this host under way")]
+    #[error("has {UNDER_WAY_MAX} calls from this host in flight")]
     Busy,
 }
 
@@ -171,7 +171,7 @@ impl Wire {
             }
         }
         Err(ExchangeError::NotSent {
-            reason: "closes its connections at once".into(),
+            reason: "closes connections immediately".into(),
             request,
         })
     }
@@ -272,7 +272,7 @@ async fn vanished(peer: &Peer) -> ExchangeError {
         pending::<()>().await;
     }
     let lost = ExchangeError::Lost {
-        reason: "stopped answering".into(),
+        reason: "stopped responding".into(),
     };
     because(peer, lost)
 }
@@ -305,7 +305,7 @@ async fn connect(
         .await
         .map_err(|error| {
             format!(
-                "is not to be trusted at {address}: {}",
+                "failed the TLS handshake at {address}: {}",
                 certificates::explain(&error)
             )
         })?;
@@ -374,12 +374,12 @@ fn classify_h2(error: &h2::Error) -> ExchangeError {
             && error.reason() == Some(h2::Reason::NO_ERROR));
     if is_refused {
         return ExchangeError::Refused {
-            reason: "closed the connection before it looked at the call".into(),
+            reason: "closed the connection before processing the call".into(),
         };
     }
     if error.is_reset() {
         return ExchangeError::Reset {
-            reason: format!("broke off the call: {error}"),
+            reason: format!("aborted the call: {error}"),
         };
     }
     ExchangeError::Lost {

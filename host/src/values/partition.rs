@@ -91,10 +91,10 @@ pub struct Argument {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NoArgument {
     /// No argument or record field has that name.
-    #[error("has no argument of that name, nor a record with such a field")]
+    #[error("has no argument or record field of that name")]
     Missing,
     /// The argument's type has no defined string form.
-    #[error("has it as something else than a text or a whole number")]
+    #[error("declares it with a type other than string or integer")]
     OtherType,
 }
 
@@ -267,7 +267,7 @@ mod tests {
             .map(|(name, shape)| ((*name).to_owned(), shape.clone()))
             .collect();
         let found = Argument::find(&parameters, "id");
-        let text = found.map(|found| found.text(arguments).expect("it has a text"));
+        let text = found.map(|found| found.text(arguments).expect("the key has a string form"));
         assert_eq!(text.as_deref(), expected.as_deref());
     }
 

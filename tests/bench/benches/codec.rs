@@ -46,7 +46,7 @@ fn main() -> Outcome {
 fn measure(criterion: &mut Criterion, name: &str, ty: &MessageType, values: &[Val]) -> Outcome {
     let bytes = ty.encode(values)?;
     if ty.decode(&bytes, BYTES_MAX)? != values {
-        return Err(format!("{name} does not come back as it went").into());
+        return Err(format!("{name} does not round-trip").into());
     }
     let mut group = criterion.benchmark_group(name);
     group.throughput(Throughput::Bytes(bytes.len() as u64));

@@ -39,7 +39,7 @@ fn measure(criterion: &mut Criterion, runtime: &Runtime, name: &str, callee: &Ca
                 let mut took = Duration::ZERO;
                 for _ in 0..calls {
                     let call = callee.run().await;
-                    took += call.expect("the call was answered when it was prepared").0;
+                    took += call.expect("the call succeeded during preparation").0;
                 }
                 took
             })

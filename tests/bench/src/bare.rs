@@ -153,7 +153,7 @@ impl Bare {
         } = instance;
         let function = instance
             .get_func(&mut *store, self.export)
-            .ok_or("the function is gone")?;
+            .ok_or("the instance lacks the function")?;
         let mut results = vec![Val::Bool(false); self.results];
         function.call_async(store, arguments, &mut results).await?;
         Ok(results)

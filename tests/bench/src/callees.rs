@@ -83,7 +83,7 @@ impl Callee {
         };
         let took = started.elapsed();
         if let Some(Val::Result(Err(error))) = answer.first() {
-            return Err(format!("the answer is an error: {error:?}").into());
+            return Err(format!("the call returned an error: {error:?}").into());
         }
         match (self.order, &self.target) {
             (Order::None | Order::Cleared, _) => {}
@@ -219,6 +219,6 @@ pub async fn expect(callee: &Callee, part: &str) -> Outcome {
     if answer.contains(part) {
         Ok(())
     } else {
-        Err(format!("the answer should contain {part:?}: {answer}").into())
+        Err(format!("the result should contain {part:?}: {answer}").into())
     }
 }

@@ -30,15 +30,15 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     );
     for (what, callee) in [
         (
-            "hand an order over, engine alone, fresh instance",
+            "pass an order, bare wasmtime, fresh instance",
             &callees.bare_fresh,
         ),
-        ("hand an order over, host, fresh instance", &callees.init),
+        ("pass an order, host, fresh instance", &callees.init),
         (
-            "hand an order over, engine alone, instance reused",
+            "pass an order, bare wasmtime, instance reused",
             &callees.bare_reused,
         ),
-        ("hand an order over, host, pooled", &callees.init_pooled),
+        ("pass an order, host, pooled", &callees.init_pooled),
         (
             "a whole checkout: fourteen calls of five services, fresh instances",
             &callees.checkout,

@@ -68,7 +68,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         }
     }
     if let Err(reason) = peers {
-        report.note(&format!("The native peers were left out: {reason}"));
+        report.note(&format!("The native baselines were skipped: {reason}"));
     }
     Ok(())
 }

@@ -57,10 +57,10 @@ impl Owned {
         let end = Instant::now() + patience;
         while TcpStream::connect(address).is_err() {
             if let Some(status) = self.ended() {
-                return Err(format!("the program for {address} ended with {status}").into());
+                return Err(format!("the process for {address} exited with {status}").into());
             }
             if Instant::now() >= end {
-                return Err(format!("nobody listens on {address}").into());
+                return Err(format!("nothing is listening on {address}").into());
             }
             std::thread::sleep(cluster::POLL);
         }
@@ -88,7 +88,7 @@ impl Owned {
         if status.success() {
             Ok(printed)
         } else {
-            Err(format!("the program ended with {status}: {printed}").into())
+            Err(format!("the process exited with {status}: {printed}").into())
         }
     }
 
@@ -123,7 +123,7 @@ impl Drop for Owned {
 /// The process does not exist.
 pub fn kill(pid: u32) -> Outcome {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
-    kill_process(pid.ok_or("this is no process")?, Signal::KILL)?;
+    kill_process(pid.ok_or("invalid process ID")?, Signal::KILL)?;
     Ok(())
 }
 

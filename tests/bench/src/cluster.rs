@@ -125,7 +125,7 @@ impl Cluster {
                 .filter(|status| status["name"] == host.name.as_str())
                 .find_map(|status| status["pid"].as_u64());
             own.and_then(|pid| u32::try_from(pid).ok())
-                .ok_or_else(|| format!("{} does not say its process", host.name).into())
+                .ok_or_else(|| format!("{} does not report its process ID", host.name).into())
         };
         self.hosts.iter().map(pid).collect()
     }
@@ -174,7 +174,7 @@ impl Cluster {
                 Err(error) => error,
             };
             if let Some(status) = self.child.ended() {
-                return Err(format!("the host ended with {status}:\n{}", self.log_end()).into());
+                return Err(format!("the host exited with {status}:\n{}", self.log_end()).into());
             }
             if Instant::now() >= end {
                 return Err(format!(
@@ -209,7 +209,7 @@ impl Cluster {
             .into());
         }
         match hosts.into_iter().find(|pid| process::is_alive(*pid)) {
-            Some(pid) => Err(format!("process {pid} outlived the program that started it").into()),
+            Some(pid) => Err(format!("process {pid} outlived its parent").into()),
             None => Ok(()),
         }
     }

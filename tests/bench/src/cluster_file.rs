@@ -282,7 +282,7 @@ impl Draft {
         let mut addresses = Vec::new();
         for host in hosts.iter_mut().filter_map(Value::as_table_mut) {
             let [http, peer, api, admin] = std::array::from_fn(|_| {
-                free.next().expect("there is one for each key of each host")
+                free.next().expect("there is one address per key and host")
             });
             for (key, address) in ADDRESSES.into_iter().zip([http, peer, api, admin]) {
                 host.insert(key.into(), address.to_string().into());

@@ -59,7 +59,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         operate(&scale.program, host.admin, &["stop", EXECUTOR])?;
         load("checkouts while orders wait")?;
         operate(&scale.program, host.admin, &["start", EXECUTOR])?;
-        load("checkouts while orders are carried out")?;
+        load("checkouts while orders are executed")?;
         let (begun, before) = (Instant::now(), shop.waiting()?);
         cluster.until(PATIENCE * 10, || match shop.waiting()? {
             0 => Ok(()),
@@ -70,7 +70,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     }
     report.begin(
         "orders",
-        "Orders on three hosts, whose simulated work takes no time: what carrying them out costs the checkout, and how many are done when nobody buys",
+        "Orders on three hosts with no simulated processing time: the effect of execution on checkouts, and the execution rate without checkouts",
     );
     for (what, loads) in loads {
         if let Some(row) = wrk::median_row(what, CLIENTS, loads) {
@@ -78,7 +78,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         }
     }
     let rates = rates.sorted();
-    let row = Row::new("orders carried out");
+    let row = Row::new("orders executed");
     report.row(&row.number("orders/s", rates.median(), 0));
     Ok(())
 }

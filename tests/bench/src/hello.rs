@@ -69,10 +69,10 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         }
         let Ok(program) = &peer else { continue };
         for (what, flags) in [
-            ("wasmtime serve, its defaults", [&[][..], &[]]),
-            ("wasmtime serve, memory kept", [&KEEP_RESIDENT, &[]]),
+            ("wasmtime serve, defaults", [&[][..], &[]]),
+            ("wasmtime serve, memory resident", [&KEEP_RESIDENT, &[]]),
             (
-                "wasmtime serve, memory kept, instance reused",
+                "wasmtime serve, memory resident, instance reused",
                 [&KEEP_RESIDENT, &REUSE],
             ),
         ] {
@@ -87,13 +87,13 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         }
     }
     if let Err(reason) = peer {
-        report.note(&format!("`wasmtime serve` was left out: {reason}"));
+        report.note(&format!("`wasmtime serve` was skipped: {reason}"));
     }
     Ok(())
 }
 
 fn peer_program() -> Result<String, String> {
-    const HOW: &str = "name the program of wasmtime 48 in the environment variable WASMTIME (cargo install wasmtime-cli --version ^48 --locked)";
+    const HOW: &str = "set the environment variable WASMTIME to a wasmtime 48 binary (cargo install wasmtime-cli --version ^48 --locked)";
     let program = std::env::var("WASMTIME").map_err(|_| HOW.to_owned())?;
     let ran = Command::new(&program)
         .arg("--version")

@@ -18,16 +18,16 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         let callees = Callees::prepare(&host).await?;
         report.begin(
             "hop",
-            "Added by one in-process hop (S2), one call at a time",
+            "Overhead of one in-process hop (S2), one call at a time",
         );
         for (what, base, with) in [
             (
-                "hand an order over: engine alone → host, fresh instance",
+                "pass an order: bare wasmtime → host, fresh instance",
                 &callees.bare_fresh,
                 &callees.init,
             ),
             (
-                "hand an order over: engine alone → host, pooled",
+                "pass an order: bare wasmtime → host, pooled",
                 &callees.bare_reused,
                 &callees.init_pooled,
             ),

@@ -146,7 +146,9 @@ impl Call {
         };
         match Arc::clone(&self.dispatch).dispatch(invocation).await? {
             Payload::Values(values) => Ok(values),
-            Payload::Request(_) | Payload::Response(_) => Err("the answer is no value".into()),
+            Payload::Request(_) | Payload::Response(_) => {
+                Err("expected values, found an HTTP message".into())
+            }
         }
     }
 

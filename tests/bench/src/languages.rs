@@ -26,7 +26,7 @@ const SWAPS: u32 = 5;
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     report.begin(
         "languages",
-        "A text to a pooled instance and back, through `api` (L1)",
+        "String round trip to a pooled instance, through `api` (L1)",
     );
     report.row(&language("rust", &paths::guest("fixture-trials")?, scale)?);
     for name in ["c", "go", "javascript", "python"] {
@@ -34,7 +34,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         match wasm.is_file() {
             true => report.row(&language(name, &wasm, scale)?),
             false => report.note(&format!(
-                "{name} was left out: run `bookshop-host build config/marshalling.toml`"
+                "{name} was skipped: run `bookshop-host build config/marshalling.toml`"
             )),
         }
     }
@@ -61,7 +61,7 @@ fn language(name: &str, wasm: &Path, scale: &Scale) -> Outcome<Row> {
             let begin = Instant::now();
             match function.call(&text, &options).await? == text {
                 true => Ok(microseconds(begin.elapsed())),
-                false => Err("another text came back".into()),
+                false => Err("the call returned a different string".into()),
             }
         };
         for (_, next) in (0..scale.amount(SWAPS)).zip([&other, wasm].iter().cycle()) {

@@ -31,7 +31,7 @@ impl Ends {
     #[must_use]
     pub fn all() -> &'static [(Self, &'static str)] {
         const ALL: [(Ends, &str); 3] = [
-            (Ends::Scheduled, "ends where the scheduler puts them"),
+            (Ends::Scheduled, "ends placed by the scheduler"),
             (Ends::OneCore, "both ends on one core"),
             (Ends::TwoCores, "ends on two cores"),
         ];
@@ -88,7 +88,7 @@ fn pin(place: usize) -> Outcome {
     if core_affinity::set_for_current(core) {
         Ok(())
     } else {
-        Err(format!("the operating system refuses core {}", core.id).into())
+        Err(format!("cannot pin the thread to core {}", core.id).into())
     }
 }
 

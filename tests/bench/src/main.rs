@@ -141,7 +141,7 @@ fn run(arguments: &Arguments, report: &mut Report) -> Outcome {
     sockets::serve_if_asked()?;
     report.note(&noise::machine());
     if arguments.quick || arguments.glance {
-        report.note("Too short to be quoted.");
+        report.note("These runs are too short to quote.");
     }
     noise::measure("before", report)?;
     let mut failed = Vec::new();

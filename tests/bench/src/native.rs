@@ -42,7 +42,7 @@ pub fn check() -> Outcome {
 fn start_events() -> Outcome<Native> {
     let addresses: [SocketAddr; 5] = free_addresses(5)?
         .try_into()
-        .map_err(|_| "there are not five addresses")?;
+        .map_err(|_| "expected five addresses")?;
     let [verification, fraud, suggestions, orchestrator, http] = addresses;
     let mut processes = Vec::new();
     // The orchestrator's index in the vector clock is 0.

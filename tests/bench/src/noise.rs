@@ -35,7 +35,7 @@ pub fn measure(when: &str, report: &mut Report) -> Outcome {
     let pieces = pieces.sorted();
     report.begin(
         "noise",
-        "Noise of the machine: a fixed piece of work on every core at once",
+        "Machine noise: a fixed workload on all cores concurrently",
     );
     let row = Row::new(when)
         .count("cores", cores)

@@ -39,10 +39,10 @@ pub fn progress() -> Value {
 pub fn renewed(arguments: &[Val]) -> Outcome<(Vec<Val>, String)> {
     let (mut arguments, id) = (arguments.to_vec(), unused_id());
     let Some(Val::Record(fields)) = arguments.first_mut() else {
-        return Err("the first argument is no order".into());
+        return Err("the first argument is not an order".into());
     };
     let own = fields.iter_mut().find(|(name, _)| name == "id");
-    own.ok_or("the order has no identity")?.1 = Val::String(id.clone());
+    own.ok_or("the order has no ID")?.1 = Val::String(id.clone());
     Ok((arguments, id))
 }
 

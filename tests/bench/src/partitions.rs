@@ -36,14 +36,14 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     cluster.stop()?;
     report.begin(
         "partitions",
-        "A command that writes one key, pooled, 64 clients at all three hosts; CPU for each, on the host where that kind of thread is busiest (P1)",
+        "A command that writes one key, pooled, 64 clients across all three hosts; CPU per command, on the host where that thread type is busiest (P1)",
     );
     for mut rounds in rounds {
         rounds.sort_by(|one, other| one.0.total_cmp(&other.0));
         report.row(&rounds[rounds.len() / 2].1);
     }
     let doubled = double(scale)?;
-    report.begin("doubling", "`apply` of twice the partitions while 16 clients write; latencies without calls that waited for their own host to restart (P2)");
+    report.begin("doubling", "`apply` that doubles the partitions while 16 clients write; latencies exclude calls that waited for their own host to restart (P2)");
     report.row(&doubled);
     paths::forget(&HOSTS)
 }

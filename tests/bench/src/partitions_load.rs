@@ -75,7 +75,7 @@ impl Load<'_> {
             if felt.latencies_ms.count() == 0 {
                 return Err(format!("all calls of {} failed", self.service).into());
             }
-            Ok((felt, acting.join().map_err(|_| "it panicked")?))
+            Ok((felt, acting.join().map_err(|_| "the action panicked")?))
         })
     }
 }

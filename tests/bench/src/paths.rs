@@ -10,7 +10,7 @@ pub fn repository() -> PathBuf {
     crate_folder
         .ancestors()
         .nth(2)
-        .expect("tests/bench is two folders deep")
+        .expect("tests/bench is two directories deep")
         .to_path_buf()
 }
 
@@ -24,7 +24,7 @@ pub fn target() -> Outcome<PathBuf> {
         .ancestors()
         .find(|folder| folder.ends_with("release"));
     let target = release.and_then(std::path::Path::parent).map(PathBuf::from);
-    Ok(target.ok_or("measurements need the release profile: cargo run --release -p bench")?)
+    Ok(target.ok_or("benchmarks need the release profile: cargo run --release -p bench")?)
 }
 
 /// Returns the default host binary, which `--program` overrides.

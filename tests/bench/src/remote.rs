@@ -46,7 +46,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         report,
     )?;
     if let Err(reason) = tonic {
-        report.note(&format!("tonic was left out: {reason}"));
+        report.note(&format!("tonic was skipped: {reason}"));
     }
     cluster.stop()
 }
@@ -72,12 +72,12 @@ fn one_at_a_time(
             0,
         ),
         (
-            "hand an order over: same host → other host, fresh",
+            "pass an order: same host → other host, fresh",
             &two_hosts.order,
             1,
         ),
         (
-            "hand an order over: same host → other host, pooled",
+            "pass an order: same host → other host, pooled",
             &two_hosts.order_pooled,
             1,
         ),
@@ -104,7 +104,7 @@ fn one_at_a_time(
     let floors = floors.map(Floor::rows);
     report.begin(
         "remote",
-        "Added by one hop to another host over mutual TLS (S4), one call at a time",
+        "Overhead of one hop to another host over mutual TLS (S4), one call at a time",
     );
     for (pair, size) in pairs {
         let ((row, added), r) = (pair.row(), floors[size].0);
@@ -115,7 +115,7 @@ fn one_at_a_time(
     }
     report.begin(
         "remote-floor",
-        "Below a hop and beside it: R, a round trip of as many bytes over loopback, and tonic",
+        "Baselines for a hop: R, a loopback round trip of the same size, and tonic",
     );
     for (_, rows) in floors {
         for row in rows {

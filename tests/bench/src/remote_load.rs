@@ -68,7 +68,7 @@ pub fn measure(
     }
     report.begin(
         "remote-load",
-        &format!("Calls through the api of a host, {IN_FLIGHT} under way on {CONNECTIONS} connections (S4)"),
+        &format!("Calls through the api of a host, {IN_FLIGHT} in flight on {CONNECTIONS} connections (S4)"),
     );
     for ((what, _, _), loads) in VARIANTS.iter().zip(loads) {
         report.row(&median_row(what, loads));

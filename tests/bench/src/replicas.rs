@@ -101,12 +101,12 @@ impl Peers {
     /// Finds the installed baselines and reports the missing ones.
     fn find(report: &Report) -> Self {
         let etcd = Etcd::find();
-        let etcd = etcd.map_err(|reason| report.note(&format!("Without etcd: {reason}.")));
+        let etcd = etcd.map_err(|reason| report.note(&format!("etcd was skipped: {reason}.")));
         let mut streams = Vec::new();
         for is_synced in [true, false] {
             match JetStream::find(is_synced) {
                 Ok(stream) => streams.push(stream),
-                Err(reason) => report.note(&format!("Without a JetStream: {reason}.")),
+                Err(reason) => report.note(&format!("A JetStream variant was skipped: {reason}.")),
             }
         }
         Self {
@@ -134,7 +134,7 @@ impl Peers {
             match peers::load(peer, what, clients, scale.in_process_run) {
                 Ok(load) => loads.entry((place, number)).or_default().push(load),
                 // A failing baseline must not abort the host's measurement.
-                Err(error) => eprintln!("warning: a peer's {what} with {clients} clients: {error}"),
+                Err(error) => eprintln!("warning: baseline {what} with {clients} clients: {error}"),
             }
             Ok(())
         };
@@ -224,7 +224,10 @@ impl Floor {
 
     /// Adds the table and returns F + 2R.
     fn rows(self, report: &mut Report) -> f64 {
-        report.begin("replicas-floor", "Below a replicated command: F and R");
+        report.begin(
+            "replicas-floor",
+            "Lower bounds for a replicated command: F and R",
+        );
         let mut medians = Vec::new();
         for (what, samples) in [
             ("one write of 4 KiB and its sync, alone", self.alone),

@@ -49,7 +49,7 @@ pub fn failover(scale: &Scale, report: &mut Report) -> Outcome {
     let hosts = Hosts::start(&scale.program, &file)?;
     for (what, failure) in [
         ("leader killed", Failure::Killed),
-        ("leader cut off, no connection ended", Failure::CutOff),
+        ("leader partitioned, connections stay open", Failure::CutOff),
     ] {
         let mut gaps = Samples::default();
         let mut lost = 0;
@@ -68,7 +68,7 @@ pub fn failover(scale: &Scale, report: &mut Report) -> Outcome {
             let gaps = etcd_killed(&etcd, scale.kills.min(ETCD_KILLS_MAX))?;
             results.push((format!("leader killed, {}", etcd.name), gaps, 0));
         }
-        Err(reason) => report.note(&format!("Without etcd: {reason}.")),
+        Err(reason) => report.note(&format!("etcd was skipped: {reason}.")),
     }
     report.begin(
         "replicas-failover",
@@ -133,7 +133,11 @@ fn etcd_killed(etcd: &Etcd, kills: usize) -> Outcome<Samples> {
         let printed = writing
             .join()
             .map_err(|_| "the client's thread panicked")??;
-        gaps.add(printed["gap_ms"].as_f64().ok_or("the client says no gap")?);
+        gaps.add(
+            printed["gap_ms"]
+                .as_f64()
+                .ok_or("the client reported no gap")?,
+        );
         members.restart(killed)?;
         std::thread::sleep(SETTLE);
     }
@@ -186,7 +190,7 @@ pub fn elections(scale: &Scale, report: &mut Report) -> Outcome {
         "One link of the leader flaps, every core is busy and 16 clients write; goal: no election",
     );
     report.row(
-        &Row::new("elections that nobody needed")
+        &Row::new("unnecessary elections")
             .number("minutes", scale.flapping.as_secs_f64() / 60.0, 1)
             .count("flaps", flaps)
             .count("elections", usize::try_from(after.term - before.term)?)

@@ -46,7 +46,7 @@ pub fn load(peer: &dyn Peer, what: &str, clients: usize, time: Duration) -> Outc
     let number = |key: &str| {
         printed[key]
             .as_f64()
-            .ok_or_else(|| format!("the load client says nothing of {key}: {printed}"))
+            .ok_or_else(|| format!("the load client did not report {key}: {printed}"))
     };
     let done = number("done")?.max(1.0);
     Ok(Load::reported(
@@ -89,7 +89,7 @@ pub fn run(
 fn program(variable: &str, name: &str) -> Outcome<(PathBuf, String)> {
     let program = PathBuf::from(std::env::var_os(variable).unwrap_or_else(|| name.into()));
     let output = Command::new(&program).arg("--version").output();
-    let output = output.map_err(|error| format!("{} does not run: {error}", program.display()))?;
+    let output = output.map_err(|error| format!("cannot run {}: {error}", program.display()))?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     let version = printed.lines().next().unwrap_or_default();
     let version = version.rsplit(' ').next().unwrap_or_default();
@@ -339,7 +339,7 @@ impl JetStream {
         let client = paths::peer("nats-load")?;
         let (program, version) = program("NATS_SERVER", "nats-server")?;
         if is_synced && version.starts_with("2.9") {
-            return Err(format!("nats-server {version} does not know sync_interval").into());
+            return Err(format!("nats-server {version} does not support sync_interval").into());
         }
         let how = if is_synced { "synced" } else { "not synced" };
         Ok(Self {

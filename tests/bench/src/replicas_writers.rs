@@ -97,7 +97,7 @@ impl Writers {
         while self.acknowledged().last().is_none_or(|last| *last < begin) {
             if begin.elapsed() > PATIENCE {
                 return Err(
-                    format!("no write is acknowledged within {} s", PATIENCE.as_secs()).into(),
+                    format!("no write was acknowledged within {} s", PATIENCE.as_secs()).into(),
                 );
             }
             std::thread::sleep(PAUSE);

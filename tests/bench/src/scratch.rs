@@ -64,6 +64,6 @@ pub fn forget(scratch: &Scratch, os: &Os, order_id: &str) -> Outcome {
     let (now, key) = (os.clock.monotonic(), format!("order/{order_id}"));
     let (_, revision) = scratch
         .get(now, &key)
-        .ok_or("the service does not keep the order that it was given")?;
+        .ok_or("the service did not store the order that it was given")?;
     Ok(scratch.delete_if(now, &key, revision)?)
 }

@@ -55,7 +55,9 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         let mut peer = Owned::spawn(&mut command)?;
         peer.until_listening(address, PATIENCE)?;
         let run = self::run(peer.pid(), address, scale)?;
-        runs.entry("native, a thread each").or_default().push(run);
+        runs.entry("native, thread per connection")
+            .or_default()
+            .push(run);
     }
     report.begin("sockets", "Lines over TCP, 16 connections");
     for (what, mut runs) in runs {
@@ -79,7 +81,7 @@ fn until_listening(address: SocketAddr) -> Outcome {
     let begin = Instant::now();
     while let Err(error) = TcpStream::connect(address) {
         if begin.elapsed() > PATIENCE {
-            return Err(format!("nobody listens at {address}: {error}").into());
+            return Err(format!("nothing is listening on {address}: {error}").into());
         }
         thread::sleep(Duration::from_millis(1));
     }
@@ -133,7 +135,7 @@ fn client(address: SocketAddr, until: Instant) -> std::io::Result<u32> {
         answer.clear();
         reader.read_until(b'\n', &mut answer)?;
         if answer.strip_prefix(RECEIVED) != Some(LINE) {
-            return Err(std::io::Error::other("the server answers something else"));
+            return Err(std::io::Error::other("unexpected response from the server"));
         }
         lines += 1;
     }

@@ -59,7 +59,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     }
     report.begin(
         "spread",
-        "POST /checkout at the first of three hosts: all on every host, and spread over them",
+        "POST /checkout to the first of three hosts: all services on every host, and spread over the hosts",
     );
     for ((clients, what), loads) in loads {
         if let Some(row) = wrk::median_row(what, clients, loads) {

@@ -23,12 +23,12 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let drafts: [Case; 2] = [
         (
             "start",
-            "Cold start of `run` on three hosts, compiled code present (S5)",
+            "Cold start of `run` on three hosts, compiled code cached (S5)",
             Draft::spread,
         ),
         (
             "start-replicated",
-            "The same, three replicas of every service that keeps state",
+            "The same, with three replicas of every stateful service",
             || Ok(Draft::spread()?.replicated()),
         ),
     ];
@@ -79,7 +79,7 @@ fn starts(
         &all.sorted(),
     ));
     report.row(&row(
-        "SIGTERM to all processes gone",
+        "SIGTERM until all processes have exited",
         scale.starts,
         &stops.sorted(),
     ));

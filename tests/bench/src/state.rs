@@ -102,7 +102,7 @@ fn commands(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut R
         &format!("Replicated services on one host, values of {VALUE_BYTES} bytes; goals: one client p50 ≤ F + 2R + 150 µs, 256 clients ≥ 24,000 commands/s with p99 ≤ 40 ms and ≥ 31,000 queries/s"),
     );
     for (variant, loads) in variants.iter().zip(loads) {
-        let (load, spread) = median(loads).ok_or("there were no rounds")?;
+        let (load, spread) = median(loads).ok_or("no rounds were run")?;
         let is_single = variant.clients == 1 && matches!(variant.work, Work::Set | Work::SetOnce);
         let over = if is_single {
             load.p50_us() - goal
@@ -172,14 +172,14 @@ impl Floor {
 
     /// Adds the table and returns F + 2R.
     fn rows(self, report: &mut Report) -> f64 {
-        report.begin("state-floor", "Below a command: F, R and W");
+        report.begin("state-floor", "Lower bounds for a command: F, R and W");
         let mut medians = Vec::new();
         for (what, samples) in [
             ("F, one write of 4 KiB and its sync", self.alone),
-            ("F, beside another writer", self.beside),
+            ("F, with a concurrent writer", self.beside),
             ("R, a round trip over loopback", self.round_trip),
             (
-                "W, one call of a component by the engine alone, fresh",
+                "W, one component call on bare wasmtime, fresh",
                 self.component,
             ),
         ] {
@@ -225,10 +225,10 @@ fn checkpoints(runtime: &Runtime, scale: &Scale, report: &mut Report) -> Outcome
     }
     report.begin(
         "state-checkpoint",
-        "What commands feel of checkpoints: set, pooled",
+        "Impact of checkpoints on commands: set, pooled",
     );
     for ((what, _), loads) in kinds.iter().zip(loads) {
-        let (load, spread) = median(loads).ok_or("there were no rounds")?;
+        let (load, spread) = median(loads).ok_or("no rounds were run")?;
         report.row(&cells(
             Row::new(*what).count("clients", variant.clients),
             &load,
@@ -266,7 +266,7 @@ fn start(runtime: &Runtime, file: &ClusterFile, scale: &Scale, report: &mut Repo
     }
     report.begin(
         "state-start",
-        "From the start of a host that was killed to its first answer to a query",
+        "Time from restarting a killed host to its first query response",
     );
     let [short, long] = times;
     for (what, samples) in [

@@ -255,6 +255,6 @@ fn options(idempotency_key: Option<String>) -> CallOptions {
 fn good(answer: &[Val]) -> Outcome<Option<&Val>> {
     match answer {
         [Val::Result(Ok(value))] => Ok(value.as_deref()),
-        other => Err(format!("the answer is an error: {other:?}").into()),
+        other => Err(format!("the call returned an error: {other:?}").into()),
     }
 }

@@ -49,7 +49,7 @@ impl Sorted {
             clippy::cast_precision_loss,
             clippy::cast_possible_truncation,
             clippy::cast_sign_loss,
-            reason = "there are fewer than 2^52 samples, and the rank is between 0 and their number"
+            reason = "there are fewer than 2^52 samples, and the rank is between 0 and the sample count"
         )]
         let rank = (percent / 100.0 * self.0.len() as f64).ceil() as usize;
         self.0.get(rank.max(1) - 1).copied().unwrap_or(f64::NAN)

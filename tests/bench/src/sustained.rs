@@ -33,7 +33,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let mut cluster = Cluster::start_one(&scale.program, &file)?;
     let http = file.hosts.first().ok_or("the file has no hosts")?.http;
     cluster.until(PATIENCE, || client.checkout(http))?;
-    report.begin("sustained", "POST /checkout on one host, run after run");
+    report.begin("sustained", "POST /checkout on one host, consecutive runs");
     let (url, pid) = (format!("http://{http}/checkout"), cluster.pid());
     let unbroken = Scale {
         warm_up: Duration::ZERO,

@@ -74,7 +74,11 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let file = Draft::shop()?.one_host().controlled(SERVICE)?.write()?;
     let mut cluster = Cluster::start(&scale.program, &file)?;
     cluster.until_running(PATIENCE)?;
-    let host = cluster.hosts.first().ok_or("there is a host")?.clone();
+    let host = cluster
+        .hosts
+        .first()
+        .ok_or("the cluster has no host")?
+        .clone();
     let components = [paths::guest("fraud-detection-v2")?, paths::guest(SERVICE)?];
     let run = |arguments: &[&str]| operate(&scale.program, host.admin, arguments);
     // Retry until the control state has its first value and both components are compiled.
@@ -84,7 +88,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     }
     report.begin(
         "swap",
-        "checkouts at their times on one host: a component is swapped, the host restarted in place (C1)",
+        "Checkouts at a fixed rate on one host, during component swaps and restarts in place (C1)",
     );
     let swap = |turn: usize| {
         let component: &PathBuf = &components[turn % 2];
@@ -94,7 +98,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let nothing = |_| Ok(());
     for rate in RATES {
         let acts: [(&str, Duration, Act<'_>); 3] = [
-            ("nothing happens", PAUSE, &nothing),
+            ("no action", PAUSE, &nothing),
             ("swaps of fraud-detection", PAUSE, &swap),
             ("restarts in place", RESTART_PAUSE, &restart),
         ];
@@ -110,7 +114,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             customers(host.http, &acts, &cluster, report)?;
         }
     }
-    for (what, times) in ["swaps, one after the other", "and more"]
+    for (what, times) in ["back-to-back swaps", "further swaps"]
         .into_iter()
         .zip(MANY)
     {
@@ -128,7 +132,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     cluster.stop()?;
     report.begin(
         "swap-switch",
-        "from when a host has its turn until calls find the new version: all services are linked with it once more (C1); goal: ≤ 10 ms",
+        "Time from a host's turn until calls reach the new version, including relinking all services (C1); goal: ≤ 10 ms",
     );
     report.row(
         &Row::new("switches of fraud-detection")
@@ -175,9 +179,9 @@ fn customers(http: SocketAddr, acts: &Acts<'_>, cluster: &Cluster, report: &mut 
         .host_pids()?
         .into_iter()
         .next()
-        .ok_or("the host runs")?;
+        .ok_or("the host is not running")?;
     let anonymous_mib = Memory::of(host)?.anonymous_mib;
-    let checkouts = coming.join().map_err(|_| "the customers panicked")??;
+    let checkouts = coming.join().map_err(|_| "the load thread panicked")??;
     let is_felt = |checkout: &&Checkout| {
         let due = checkout.due;
         felt.iter()

@@ -55,7 +55,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
         cluster.stop()?;
     }
     let costs = costs.sorted();
-    report.begin("traces", "Share of the checkout rate that traces cost (T1)");
+    report.begin("traces", "Checkout throughput lost to tracing (T1)");
     report.row(
         &Row::new("default sampling")
             .number("median %", costs.median(), 1)

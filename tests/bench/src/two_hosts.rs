@@ -74,9 +74,9 @@ impl Remote {
     /// # Errors
     /// The service returns an error.
     pub async fn forget(&self, order_id: &str, answer: &[Val]) -> Outcome {
-        let clear = self.clear.as_ref().ok_or("the service keeps no orders")?;
+        let clear = self.clear.as_ref().ok_or("the service stores no orders")?;
         let Some(Val::Result(Ok(Some(clock)))) = answer.first() else {
-            return Err(format!("the answer has no clock: {answer:?}").into());
+            return Err(format!("the result has no clock: {answer:?}").into());
         };
         let arguments = [Val::String(order_id.to_owned()), Val::clone(clock)];
         let answer = clear.call(&arguments, &options()).await?;

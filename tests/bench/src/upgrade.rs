@@ -51,7 +51,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     hosts.stop()?;
     report.begin(
         "upgrade",
-        "Longest time without an acknowledged write of 16 clients while another version of a service with three replicas takes over, and in as long a time before (C2); goal: gap ≤ 20 ms, nothing lost",
+        "Longest time without an acknowledged write of 16 clients during an upgrade of a service with three replicas, and in an equal period before it (C2); goal: gap ≤ 20 ms, nothing lost",
     );
     let (during, otherwise) = (during.sorted(), otherwise.sorted());
     report.row(

@@ -21,9 +21,9 @@ const TOLERANCE_PERCENT: usize = 5;
 fn a_call_allocates_what_it_did() {
     let runtime = bookshop_host::os::task::runtime().expect("a runtime");
     runtime.block_on(async {
-        let program = paths::program().expect("the program is built");
+        let program = paths::program().expect("the binary is built");
         let host = InProcess::start(&program).await.expect("the host starts");
-        let callees = Callees::prepare(&host).await.expect("calls are answered");
+        let callees = Callees::prepare(&host).await.expect("the calls succeed");
         let mut problems = Vec::new();
         // Raise a number only with a comment that explains why.
         for (what, callee, kept) in [
@@ -35,7 +35,7 @@ fn a_call_allocates_what_it_did() {
             let counted = allocations(callee).await;
             println!("{what}: {counted}");
             if counted.abs_diff(kept) * 100 > kept * TOLERANCE_PERCENT {
-                problems.push(format!("{what}: {counted} allocations, {kept} are kept"));
+                problems.push(format!("{what}: {counted} allocations, expected {kept}"));
             }
         }
         host.stop().await;
@@ -52,7 +52,7 @@ async fn allocations(callee: &Callee) -> usize {
     for _ in 0..ROUNDS {
         let region = Region::new(ALLOCATOR);
         for _ in 0..CALLS {
-            callee.run().await.expect("the call is answered");
+            callee.run().await.expect("the call succeeds");
         }
         fewest = fewest.min(region.change().allocations / CALLS);
     }

@@ -10,9 +10,9 @@ const PATIENCE: Duration = Duration::from_secs(900);
 #[test]
 fn measurements_work() {
     install_wrk();
-    let data = paths::data().expect("tests have the release profile");
+    let data = paths::data().expect("tests use the release profile");
     let data = data.with_file_name("bench-glance-data");
-    std::fs::create_dir_all(&data).expect("the folder can be made");
+    std::fs::create_dir_all(&data).expect("the directory can be created");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_bench"))
         .args(["all", "--glance"])
         .env(paths::DATA, &data)
@@ -20,19 +20,19 @@ fn measurements_work() {
         // The tables would bury the cause of a failure.
         .stdout(Stdio::null())
         .spawn()
-        .expect("it is built");
+        .expect("the bench binary is built");
     let started = Instant::now();
     let status = loop {
-        if let Some(status) = bench.try_wait().expect("it can be waited for") {
+        if let Some(status) = bench.try_wait().expect("the process can be polled") {
             break status;
         }
         if started.elapsed() > PATIENCE {
-            bench.kill().expect("it is there");
-            panic!("the measurements take longer than {} s", PATIENCE.as_secs());
+            bench.kill().expect("the process is running");
+            panic!("the benchmarks took longer than {} s", PATIENCE.as_secs());
         }
         std::thread::sleep(Duration::from_millis(20));
     };
-    assert!(status.success(), "what failed is above");
+    assert!(status.success(), "a benchmark failed; see the output above");
 }
 
 /// Installs `wrk`, which generates the load of some benchmarks.
@@ -47,6 +47,6 @@ fn install_wrk() {
     let is_installed = apt(&["update"]) && apt(&["install", "--yes", "wrk"]);
     assert!(
         is_installed,
-        "wrk is missing; install it, on Debian by: apt-get install wrk"
+        "wrk is missing; install it (on Debian: apt-get install wrk)"
     );
 }

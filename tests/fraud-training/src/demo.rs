@@ -100,7 +100,8 @@ impl Demo {
     /// Returns the models' input at this hour, after `recent_orders` earlier orders.
     pub fn signals(&self, hour_utc: u8, recent_orders: u32) -> Signals<'_> {
         let prices = self.books.iter().map(|title| {
-            let book = catalogue::find(title).expect("demonstrations name books of the catalogue");
+            let book =
+                catalogue::find(title).expect("demo orders use only books from the catalogue");
             u64::from(book.price_cents)
         });
         let titles = self.books.len() as u32;

@@ -163,5 +163,6 @@ fn counted(number: u64, one: &str, many: &str) -> String {
 }
 
 fn add(text: &mut String, more: std::fmt::Arguments<'_>) {
-    text.write_fmt(more).expect("a string takes any text");
+    text.write_fmt(more)
+        .expect("writing to a string cannot fail");
 }

@@ -76,7 +76,10 @@ fn solve<const N: usize>(mut matrix: [[f64; N]; N], right: [f64; N]) -> [f64; N]
                 .sum();
             let value = matrix[row][column] - dot;
             matrix[row][column] = if row == column {
-                assert!(value > 0.0, "the penalty keeps the matrix positive");
+                assert!(
+                    value > 0.0,
+                    "the penalty keeps the matrix positive definite"
+                );
                 value.sqrt()
             } else {
                 value / matrix[column][column]

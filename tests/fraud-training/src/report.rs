@@ -175,5 +175,6 @@ fn add_kinds(text: &mut String, held_out: &[Example], models: [LogOdds<'_>; 2]) 
 }
 
 fn add(text: &mut String, more: std::fmt::Arguments<'_>) {
-    text.write_fmt(more).expect("a string takes any text");
+    text.write_fmt(more)
+        .expect("writing to a string cannot fail");
 }

@@ -81,5 +81,7 @@ fn add_tree(source: &mut String, tree: &Tree) {
 }
 
 fn add(source: &mut String, text: std::fmt::Arguments<'_>) {
-    source.write_fmt(text).expect("a string takes any text");
+    source
+        .write_fmt(text)
+        .expect("writing to a string cannot fail");
 }

@@ -11,7 +11,7 @@ fn training_again_writes_the_same_bytes() {
         let shipped = std::fs::read_to_string(artefact.location()).unwrap();
         assert!(
             shipped == artefact.text,
-            "{} is not what the training writes: run `cargo run --release -p fraud-training`",
+            "{} differs from the training output: run `cargo run --release -p fraud-training`",
             artefact.path
         );
     }

@@ -30,17 +30,29 @@ pub fn check_bytes(ty: &MessageType, bytes: &[u8]) -> bool {
         Ok(values) => values,
         Err(error) => {
             let error = error.to_string();
-            assert!(error.contains(", byte "), "no place: {error}");
+            assert!(
+                error.contains(", byte "),
+                "error has no byte offset: {error}"
+            );
             return false;
         }
     };
-    assert!(values_bytes(&values) <= BYTES_MAX, "beyond the limit");
+    assert!(
+        values_bytes(&values) <= BYTES_MAX,
+        "values exceed the limit"
+    );
     let memory = values.iter().map(memory_bytes).sum::<usize>();
     assert!(memory <= MEMORY_BYTES_MAX, "{memory} bytes of memory");
-    let written = ty.encode(&values).expect("what was read can be written");
-    let again = ty.decode(&written, BYTES_MAX).expect("and read again");
+    let written = ty.encode(&values).expect("decoded values should encode");
+    let again = ty
+        .decode(&written, BYTES_MAX)
+        .expect("re-encoded values should decode");
     assert!(again == values, "{again:?} was {values:?}");
-    assert_eq!(ty.encode(&again).expect("the same values"), written);
+    assert_eq!(
+        ty.encode(&again)
+            .expect("round-tripped values should encode"),
+        written
+    );
     true
 }
 

@@ -31,9 +31,9 @@ fn types() -> &'static [Type] {
         config
             .wasm_component_model_map(true)
             .wasm_component_model_fixed_length_lists(true);
-        let engine = Engine::new(&config).expect("an engine");
-        let bytes = wat::parse_str(COMPONENT).expect("a component's text");
-        let component = Component::new(&engine, bytes).expect("a component");
+        let engine = Engine::new(&config).expect("failed to create the engine");
+        let bytes = wat::parse_str(COMPONENT).expect("WAT should parse");
+        let component = Component::new(&engine, bytes).expect("component should compile");
         let ty = component.component_type();
         let function = ty.get_import(&engine, "f").expect("imported").ty;
         let ComponentItem::ComponentFunc(function) = function else {
@@ -57,7 +57,8 @@ pub fn json(input: &[u8]) {
     };
     match from_json(&json, ty) {
         Ok(value) => {
-            let again = from_json(&to_json(&value, ty), ty).expect("what was written is JSON");
+            let again =
+                from_json(&to_json(&value, ty), ty).expect("serialized value should convert back");
             assert!(again == value, "{again:?} was {value:?}");
         }
         Err(error) => assert!(!error.to_string().is_empty()),

@@ -34,7 +34,7 @@ pub fn replica(input: &[u8]) -> bool {
     assert!(read.context.len() <= CONTEXT_BYTES_MAX && read.entries.len() <= ENTRIES_MAX);
     let data: usize = read.entries.iter().map(|entry| entry.data.len()).sum();
     assert!(data <= input.len(), "{data} bytes of {}", input.len());
-    let written = message::encode(&read).expect("what was read can be written");
+    let written = message::encode(&read).expect("decoded message should encode");
     assert_eq!(message::decode(written), Ok(read));
     true
 }

@@ -25,7 +25,7 @@ async fn started(os: Os, keys: &str) -> (TestHost, std::path::PathBuf) {
     let file = file.replace("workers = 1", &format!("workers = 1\n{keys}"));
     let host = TestHost::try_start_on(os, &name, &file).await;
     (
-        host.expect("the host starts"),
+        host.expect("host should start"),
         data().join(name).join(TOKEN_FILE),
     )
 }
@@ -33,13 +33,13 @@ async fn started(os: Os, keys: &str) -> (TestHost, std::path::PathBuf) {
 async fn status(host: &TestHost, token: Option<&str>) -> u16 {
     let (os, admin) = (&host.os, host.host.admin);
     let answer = request_with(token, os, admin, "/v1/status", None, PATIENCE).await;
-    answer.expect("the host answers").0.as_u16()
+    answer.expect("host should respond").0.as_u16()
 }
 
 #[tokio::test]
 async fn other_users_need_the_token() {
     let (host, file) = started(with_users(|_| Ok(Some(SOMEBODY))), "").await;
-    let token = read_token(&file, &host.os).expect("the host made one");
+    let token = read_token(&file, &host.os).expect("host should have created the token");
     assert_eq!(status(&host, None).await, 403);
     assert_eq!(status(&host, Some(&token)).await, 200);
     assert_eq!(
@@ -49,7 +49,7 @@ async fn other_users_need_the_token() {
     let refused = host
         .admin("/v1/services/neighbour/stop", Some(&serde_json::json!({})))
         .await;
-    let refused = refused.expect_err("not an operator");
+    let refused = refused.expect_err("a non-operator should be rejected");
     assert_eq!(refused.code, "not-allowed");
     let file = file.display().to_string();
     assert_parts(&refused.message, &["root", "--admin-token", &file]);
@@ -60,21 +60,23 @@ async fn other_users_need_the_token() {
 async fn who_only_reads_changes_nothing_and_changes_are_written_down() {
     let (host, file) = started(with_users(|_| Ok(Some(SOMEBODY))), "").await;
     let token = |name: &str| read_token(&file.with_file_name(name), &host.os);
-    let reading = token("read-token").expect("the host made one");
-    let operating = token(TOKEN_FILE).expect("the host made one");
+    let reading = token("read-token").expect("host should have created the token");
+    let operating = token(TOKEN_FILE).expect("host should have created the token");
     assert_eq!(status(&host, Some(&reading)).await, 200);
     let stop = async |token: &str| {
         let (os, admin, body) = (&host.os, host.host.admin, serde_json::json!({}));
         let path = "/v1/services/neighbour/stop";
         let answer = request_with(Some(token), os, admin, path, Some(&body), PATIENCE).await;
-        answer.expect("the host answers")
+        answer.expect("host should respond")
     };
     let (code, refused) = stop(&reading).await;
     assert_eq!(
         (code.as_u16(), &refused["error"]["code"]),
         (403, &"not-allowed".into())
     );
-    let message = refused["error"]["message"].as_str().expect("a message");
+    let message = refused["error"]["message"]
+        .as_str()
+        .expect("error should have a message");
     assert_parts(message, &["may only read", &file.display().to_string()]);
     assert_eq!(stop(&operating).await.0, 200);
     let lines = host.host.log.lock().last(100, |_| true);
@@ -104,7 +106,9 @@ async fn where_nobody_tells_users_apart_the_token_decides() {
 async fn stand_still(address: SocketAddr, count: usize, bytes: &str) -> Vec<TcpStream> {
     let mut streams = Vec::new();
     for _ in 0..count {
-        let mut stream = TcpStream::connect(address).await.expect("the host listens");
+        let mut stream = TcpStream::connect(address)
+            .await
+            .expect("failed to connect");
         // The host closes connections beyond its limit.
         let _ = stream.write_all(bytes.as_bytes()).await;
         streams.push(stream);
@@ -118,19 +122,24 @@ async fn crowds_of_strangers_take_no_operators_place() {
     let known = Arc::clone(&strangers);
     let own = bookshop_host::os::process::user();
     let user = move |theirs| {
-        let is_stranger = known.lock().expect("nobody panicked").contains(&theirs);
+        let is_stranger = known.lock().expect("lock poisoned").contains(&theirs);
         Ok(Some(if is_stranger { SOMEBODY } else { own }))
     };
     let (host, _) = started(with_users(user), "").await;
     let mut crowd = Vec::new();
     for _ in 0..200 {
-        let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+        let socket = tokio::net::TcpSocket::new_v4().expect("failed to create a socket");
         socket
-            .bind("127.0.0.1:0".parse().expect("an address"))
+            .bind("127.0.0.1:0".parse().expect("address should parse"))
             .expect("a port");
-        let address = socket.local_addr().expect("it is bound");
-        strangers.lock().expect("nobody panicked").insert(address);
-        crowd.push(socket.connect(host.host.admin).await.expect("it listens"));
+        let address = socket.local_addr().expect("socket should be bound");
+        strangers.lock().expect("lock poisoned").insert(address);
+        crowd.push(
+            socket
+                .connect(host.host.admin)
+                .await
+                .expect("failed to connect"),
+        );
     }
     for _ in 0..20 {
         assert_eq!(status(&host, None).await, 200);
@@ -145,11 +154,11 @@ async fn uploads_that_stand_still_keep_nobody_out() {
     let head = "POST /v1/control/components HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-type: application/wasm\r\ncontent-length: 1000000\r\n\r\n";
     let mut rude = stand_still(host.host.admin, 8, head).await;
     rude.extend(stand_still(host.host.admin, 8, &format!("{head}\0asm")).await);
-    let component = std::fs::read(guest("fixture-neighbour")).expect("it was built");
+    let component = std::fs::read(guest("fixture-neighbour")).expect("guest should be built");
     let (os, admin) = (&host.os, host.host.admin);
     let (code, kept) = hand_over(None, os, admin, component.into(), PATIENCE)
         .await
-        .expect("it is taken");
+        .expect("upload should be accepted");
     assert_eq!(code, 200, "{kept}");
     drop(rude);
     host.stop().await;
@@ -168,7 +177,8 @@ pub async fn get(address: SocketAddr, path: &str, headers: &str) -> io::Result<S
 #[tokio::test]
 async fn probes_and_token_holders_may_ask_by_name() {
     let (host, file) = started(Os::real(), "").await;
-    let token = read_token(&file.with_file_name("read-token"), &host.os).expect("it was made");
+    let token = read_token(&file.with_file_name("read-token"), &host.os)
+        .expect("host should have created the token");
     let name = "Host: alpha.example.org:9101\r\n";
     let bearer = format!("{name}Authorization: Bearer {token}\r\n");
     let page = format!("{bearer}Origin: http://alpha.example.org:9101\r\n");
@@ -181,7 +191,7 @@ async fn probes_and_token_holders_may_ask_by_name() {
         ("/metrics", page.as_str(), "400"),
     ] {
         let answer = get(host.host.admin, path, headers).await;
-        let answer = answer.expect("the host answers");
+        let answer = answer.expect("host should respond");
         assert_eq!(&answer[9..12], expected, "{path} {headers}");
     }
     host.host.stop().await;

@@ -21,14 +21,14 @@ const SOMEBODY: u32 = 4242;
 async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
     // Reserved for documentation, so no machine has this address.
     let remote = "192.0.2.1";
-    let os = with_address(remote.parse().expect("an address"), SOMEBODY);
+    let os = with_address(remote.parse().expect("address should parse"), SOMEBODY);
     let (name, folder) = (unique("host"), data().join("certs"));
     let keys = format!("operators = [\"ann-{name}\"]\nreaders = [\"bob-{name}\"]");
     let port = free_ports(1)[0];
     let plain = cluster_file(&name, &neighbour());
     // Create the CA that all tests share. It is not created automatically for remote addresses.
-    let config = Config::parse(Path::new("test.toml"), &plain).expect("it is right");
-    prepare(&config, &os).expect("the folder can be written");
+    let config = Config::parse(Path::new("test.toml"), &plain).expect("config should be valid");
+    prepare(&config, &os).expect("directory should be writable");
     let file = plain
         .replace("workers = 1", &format!("workers = 1\n{keys}"))
         .replace(
@@ -37,13 +37,16 @@ async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
         );
     let host = TestHost::try_start_on(os.clone(), &name, &file)
         .await
-        .expect("it starts");
+        .expect("host should start");
     let cluster: ClusterName = "test".parse().expect("a name");
     let own: HostName = name.parse().expect("a name");
-    let registrar = Registrar::open(&folder, &cluster, &os).expect("tests made an authority");
-    let address = format!("{remote}:{port}").parse().expect("an address");
+    let registrar = Registrar::open(&folder, &cluster, &os).expect("test CA should exist");
+    let address = format!("{remote}:{port}")
+        .parse()
+        .expect("address should parse");
     let place = |who: &Identity| {
-        let config = admin_config(&folder, who, &cluster, &os).expect("a certificate");
+        let config =
+            admin_config(&folder, who, &cluster, &os).expect("failed to load the certificate");
         Place::secured(
             address,
             config,
@@ -53,24 +56,27 @@ async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
     let [ann, bob, carl] = ["ann", "bob", "carl"].map(|client| {
         let who = format!("{client}-{name}").parse().expect("a name");
         let who = Identity::client(&cluster, &who);
-        registrar.issue(&who, 1).expect("it can be issued");
+        registrar
+            .issue(&who, 1)
+            .expect("failed to issue the certificate");
         place(&who)
     });
     let look = async |place: &Place| {
         let answer = request(&os, place.clone(), "/v1/status", None, PATIENCE).await;
-        answer.expect("it answers").0.as_u16()
+        answer.expect("host should respond").0.as_u16()
     };
     let change = async |place: &Place| {
         let (path, body) = ("/v1/services/neighbour/start", json!({}));
         let answer = request(&os, place.clone(), path, Some(&body), PATIENCE).await;
-        answer.expect("it answers").0.as_u16()
+        answer.expect("host should respond").0.as_u16()
     };
     assert_eq!([look(&ann).await, change(&ann).await], [200, 200]);
     assert_eq!([look(&bob).await, change(&bob).await], [200, 403]);
     assert_eq!([look(&carl).await, change(&carl).await], [403, 403]);
-    let token = read_token(&data().join(&name).join("read-token"), &os).expect("it made one");
+    let token = read_token(&data().join(&name).join("read-token"), &os)
+        .expect("host should have created the token");
     let shown = request_with(Some(&token), &os, carl, "/v1/status", None, PATIENCE).await;
-    assert_eq!(shown.expect("it answers").0, 200);
+    assert_eq!(shown.expect("host should respond").0, 200);
     // Hosts trust each other.
     let host_itself = place(&Identity::host(&cluster, &own));
     assert_eq!(change(&host_itself).await, 200);

@@ -28,7 +28,7 @@ const ADVICE: &[Advice] = &[
         done: |scene| {
             for kept in ["log", "state"] {
                 let kept = scene.hosts.folder("alpha").join(kept);
-                std::fs::remove_dir_all(kept).expect("it is there");
+                std::fs::remove_dir_all(kept).expect("directory should exist");
             }
         },
     },
@@ -41,7 +41,7 @@ const ADVICE: &[Advice] = &[
     Advice {
         mistake: |scene| {
             let plain = scene.hosts.file.with_file_name("plain");
-            std::fs::write(plain, "").expect("there is room");
+            std::fs::write(plain, "").expect("failed to write the file");
             scene.edit("data = \"", "data = \"plain/data\" # ");
         },
         tried: "check FILE",
@@ -57,7 +57,7 @@ const ADVICE: &[Advice] = &[
     Advice {
         mistake: |scene| {
             let taken = TcpListener::bind(scene.hosts.address("alpha").http);
-            scene.taken = Some(taken.expect("it is free"));
+            scene.taken = Some(taken.expect("port should be free"));
         },
         tried: "start",
         says: "change http in the configuration",
@@ -79,9 +79,11 @@ struct Scene {
 
 impl Scene {
     fn edit(&mut self, from: &str, to: &str) {
-        let text = std::fs::read_to_string(&self.hosts.file).expect("it was written");
+        let text =
+            std::fs::read_to_string(&self.hosts.file).expect("failed to read the cluster file");
         assert!(text.contains(from), "{from} in {text}");
-        std::fs::write(&self.hosts.file, text.replace(from, to)).expect("it can be written");
+        std::fs::write(&self.hosts.file, text.replace(from, to))
+            .expect("failed to write the cluster file");
     }
 
     /// Returns whether the command succeeded, and its output.
@@ -102,7 +104,8 @@ impl Scene {
     }
 
     async fn start(&mut self) -> (bool, String) {
-        let text = std::fs::read_to_string(&self.hosts.file).expect("it was written");
+        let text =
+            std::fs::read_to_string(&self.hosts.file).expect("failed to read the cluster file");
         let name = if text.contains("\"alpha\"") {
             "alpha"
         } else {
@@ -110,7 +113,7 @@ impl Scene {
         };
         let before = self.hosts.log(name).len();
         self.hosts.launch(name);
-        let serves = until("the host serves or ends", async || {
+        let serves = until("the host serves or exits", async || {
             let log = self.hosts.log(name);
             let said = &log[before..];
             match (said.contains(" serves http"), said.contains("error: ")) {
@@ -151,7 +154,10 @@ async fn whoever_does_what_a_message_says_gets_further() {
         assert!(!works && said.contains(says), "{tried}: {says}: {said}");
         (advice.done)(&mut scene);
         let (works, said) = scene.try_it(tried).await;
-        assert!(works, "{tried}, after doing what it says ({says}): {said}");
+        assert!(
+            works,
+            "{tried}, after following the advice ({says}): {said}"
+        );
     }
     scene.hosts.stop_all().await;
 }

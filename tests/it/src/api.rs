@@ -14,13 +14,16 @@ use tokio::io::AsyncWriteExt;
 
 async fn connect(host: &TestHost) -> TcpStream {
     let stream = host.os.network.connect(host.host.api).await;
-    stream.expect("the host listens")
+    stream.expect("failed to connect")
 }
 
 /// Sends raw bytes and reads the response.
 async fn send(host: &TestHost, request: &[u8]) -> Reply {
     let mut stream = connect(host).await;
-    stream.write_all(request).await.expect("the host reads");
+    stream
+        .write_all(request)
+        .await
+        .expect("failed to send the request");
     Reply::read(&mut stream).await
 }
 
@@ -315,7 +318,10 @@ async fn a_trace_is_continued_and_named_in_every_answer() {
     let reply = call_as(&host, "neighbour/ping", &header, b"[1]").await;
     let (trace, span) = named(&reply);
     assert_eq!((reply.status, trace.as_str()), (200, TRACE));
-    assert_ne!(span, "00f067aa0ba902b7", "the call is one of its own");
+    assert_ne!(
+        span, "00f067aa0ba902b7",
+        "the call should have its own span"
+    );
     let reply = call_as(&host, "hostile/trap", &header, b"[]").await;
     assert_eq!((reply.status, named(&reply).0.as_str()), (502, TRACE));
     // An invalid trace header is not an error: the call starts a new trace.
@@ -364,7 +370,7 @@ async fn the_endpoint_says_what_can_be_called_wherever_it_runs() {
     );
     let file = crate::test_host::cluster_file(&name, &sections);
     let host = TestHost::try_start_file(&name, &file).await;
-    let host = host.expect("the host starts");
+    let host = host.expect("host should start");
 
     let about = value(&get(&host, "/").await);
     assert_eq!(
@@ -372,7 +378,9 @@ async fn the_endpoint_says_what_can_be_called_wherever_it_runs() {
         (&json!("bookshop-host"), &json!("test"), &json!(name))
     );
     let all = value(&get(&host, "/functions").await);
-    let all = all["functions"].as_array().expect("functions are a list");
+    let all = all["functions"]
+        .as_array()
+        .expect("functions should be an array");
     let ping = json!({
         "service": "away",
         "interface": "fixture:hostile/neighbour@0.1",
@@ -382,7 +390,7 @@ async fn the_endpoint_says_what_can_be_called_wherever_it_runs() {
     assert!(all.contains(&ping), "{all:?}");
     let nap = all.iter().find(|function| function["function"] == "nap");
     assert_eq!(
-        nap.expect("it is listed")["signature"],
+        nap.expect("nap should be listed")["signature"],
         "nap: func(ms: u64);"
     );
 
@@ -435,15 +443,17 @@ async fn where_other_machines_can_call_a_certificate_is_needed() {
         "shop-page".parse().expect("a name"),
     );
     let os = Os::real();
-    let registrar = Registrar::create(&folder, &cluster, &os).expect("the folder can be made");
+    let registrar = Registrar::create(&folder, &cluster, &os).expect("failed to create the CA");
     registrar
         .init(std::slice::from_ref(&name), 1)
-        .expect("certificates can be made");
+        .expect("failed to issue certificates");
     let who = Identity::client(&cluster, &program);
-    registrar.issue(&who, 1).expect("certificates can be made");
+    registrar
+        .issue(&who, 1)
+        .expect("failed to issue the certificate");
     let (host, os) = crate::test_host::start(name.as_str(), &file)
         .await
-        .expect("the host starts");
+        .expect("host should start");
 
     let address = SocketAddr::from(([127, 0, 0, 1], host.api.port()));
     let in_the_clear = match Client::connect(address, &os).await {
@@ -453,13 +463,14 @@ async fn where_other_machines_can_call_a_certificate_is_needed() {
             .err(),
         Err(error) => Some(error),
     };
-    assert!(in_the_clear.is_some(), "nobody is served in the clear");
+    assert!(in_the_clear.is_some(), "plaintext calls should fail");
 
     let config = certificates::client_config(&folder, &cluster, &program, &os)
-        .expect("it has a certificate");
-    let credentials = Credentials::load(&folder, &cluster, &name, &os).expect("the host has one");
+        .expect("client should have a certificate");
+    let credentials =
+        Credentials::load(&folder, &cluster, &name, &os).expect("host should have a certificate");
     let client = Client::connect_tls(address, config, credentials.server_name(&name), &os).await;
-    let client = client.expect("the certificate is accepted");
+    let client = client.expect("certificate should be accepted");
     let answer = client
         .call_json("neighbour", "ping", &json!([7]), &CallOptions::default())
         .await;
@@ -481,13 +492,16 @@ async fn what_is_no_http_is_a_bad_request_and_harms_nobody() {
     // A valid HTTP/2 preface followed by an invalid frame: the host sends GOAWAY and closes.
     let mut stream = connect(&host).await;
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nnonsense, and more of it";
-    stream.write_all(preface).await.expect("the host reads");
+    stream
+        .write_all(preface)
+        .await
+        .expect("failed to send the preface");
     let mut answer = Vec::new();
     // A reset also counts as closing.
     let closed = tokio::io::AsyncReadExt::read_to_end(&mut stream, &mut answer);
     let _ = tokio::time::timeout(crate::cluster::PATIENCE, closed)
         .await
-        .expect("the host closes");
+        .expect("host should close the connection");
     assert_neighbour_serves(&host).await;
     host.stop().await;
 }

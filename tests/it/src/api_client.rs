@@ -29,11 +29,14 @@ async fn many_calls_share_a_connection_and_come_back_in_any_order() {
             let answer = client
                 .call_json("neighbour", "ping-after", &arguments, &options())
                 .await;
-            assert_eq!(answer.expect("it answers"), json!({ "ok": number }));
+            assert_eq!(
+                answer.expect("call should succeed"),
+                json!({ "ok": number })
+            );
         });
     }
     while let Some(done) = calls.join_next().await {
-        done.expect("every call got its own answer");
+        done.expect("every call should get its own response");
     }
     host.stop().await;
 }
@@ -74,28 +77,31 @@ async fn values_go_and_come_back_as_they_were() {
         .client
         .function("fixture:hostile/hostile", "echo-order")
         .await;
-    let echo = echo.expect("there is such a function");
+    let echo = echo.expect("function should exist");
     let answer = echo.call(std::slice::from_ref(&order), &options()).await;
-    assert_eq!(answer.expect("it answers"), [order]);
+    assert_eq!(answer.expect("call should succeed"), [order]);
     // A function without a result, and one without parameters.
     let nap = host
         .client
         .function("hostile", "nap")
         .await
-        .expect("a function");
+        .expect("function should exist");
     assert_eq!(
         nap.call(&[Val::U64(1)], &options())
             .await
-            .expect("it answers"),
+            .expect("call should succeed"),
         []
     );
     let count = host
         .client
         .function("hostile", "count")
         .await
-        .expect("a function");
+        .expect("function should exist");
     assert_eq!(
-        count.call(&[], &options()).await.expect("it answers"),
+        count
+            .call(&[], &options())
+            .await
+            .expect("call should succeed"),
         [Val::U32(0)]
     );
     let wrong = nap.call(&[text("1")], &options()).await;
@@ -116,7 +122,7 @@ async fn refused(
         .await
     {
         Err(ClientError::Refused(error)) => error,
-        other => panic!("{function} is not refused: {other:?}"),
+        other => panic!("{function} was not refused: {other:?}"),
     }
 }
 
@@ -145,7 +151,7 @@ async fn failures_of_a_call_arrive_as_what_they_are() {
         refused(&host, "nap", json!([1]), &options()).await
     };
     tokio::select! {
-        answer = nap => panic!("the nap is over: {answer:?}"),
+        answer = nap => panic!("the nap finished early: {answer:?}"),
         error = meanwhile => assert!(matches!(error, CallError::Overloaded { retry_after, .. } if !retry_after.is_zero()), "{error:?}"),
     }
     // The nap was dropped, which cancels it.
@@ -153,7 +159,7 @@ async fn failures_of_a_call_arrive_as_what_they_are() {
     let stop = host
         .admin("/v1/services/hostile/stop", Some(&json!({})))
         .await;
-    stop.expect("it stops");
+    stop.expect("service should stop");
     let error = refused(&host, "nap", json!([1]), &options()).await;
     assert!(
         matches!(&error, CallError::Unavailable { maybe_executed: false, message, .. } if message.contains("bookshop-host start hostile")),
@@ -169,12 +175,12 @@ async fn types_that_were_received_are_the_types_of_the_function() {
         .client
         .function("hostile", "nap")
         .await
-        .expect("a function");
+        .expect("function should exist");
     let other = host
         .client
         .function("hostile", "grow")
         .await
-        .expect("a function");
+        .expect("function should exist");
     assert_ne!(nap.arguments().hash(), other.arguments().hash());
     // A type rebuilt from the received parts has the same hash.
     let received = MessageType::new(nap.arguments().parts().to_vec());
@@ -199,22 +205,25 @@ async fn a_host_that_is_killed_in_the_middle_of_a_call_may_have_executed_it() {
                 .await
         }
     });
-    until("the nap has begun", async || {
+    until("the nap has started", async || {
         let status = cluster
             .admin("alpha", "/v1/status?scope=host", None)
             .await?;
         (status["services"][0]["running"] == 1).then_some(())
     })
     .await;
-    let status = cluster.status_of("alpha").await.expect("it answers");
+    let status = cluster
+        .status_of("alpha")
+        .await
+        .expect("host should respond");
     let pid = status["pid"]
         .as_u64()
         .and_then(|pid| u32::try_from(pid).ok());
-    kill(pid.expect("a running host has a pid"), "KILL").await;
+    kill(pid.expect("a running host should have a pid"), "KILL").await;
     let lost = tokio::time::timeout(PATIENCE, nap)
         .await
-        .expect("it is noticed")
-        .expect("no panic");
+        .expect("client should detect the lost connection")
+        .expect("task panicked");
     assert!(
         matches!(
             lost,
@@ -254,7 +263,9 @@ async fn a_drained_host_answers_what_is_under_way_and_lets_go_of_idle_clients() 
     host.until_under_way("hostile", 1, 0).await;
     host.stop().await;
     assert_eq!(
-        nap.await.expect("no panic").expect("it is answered"),
+        nap.await
+            .expect("task panicked")
+            .expect("call should succeed"),
         Value::Null
     );
     let after = idle
@@ -278,9 +289,11 @@ async fn a_host_that_says_nothing_is_a_timeout_and_no_host_is_no_connection() {
     let listener = os
         .network
         .listen(([127, 0, 0, 1], 0).into())
-        .expect("a free port");
-    let address = listener.local_addr().expect("a bound socket");
-    let client = Client::connect(address, &os).await.expect("it listens");
+        .expect("failed to listen");
+    let address = listener.local_addr().expect("socket should be bound");
+    let client = Client::connect(address, &os)
+        .await
+        .expect("failed to connect");
     let soon = CallOptions {
         timeout: Some(Duration::from_millis(10)),
         ..options()

@@ -29,9 +29,9 @@ impl Dispatch for Failing {
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
         self.asked
             .lock()
-            .expect("no test panics here")
+            .expect("lock poisoned")
             .push(invocation.envelope);
-        let error = self.error.lock().expect("no test panics here").clone();
+        let error = self.error.lock().expect("lock poisoned").clone();
         Box::pin(async move { Err::<Payload, _>(error) })
     }
 }
@@ -48,7 +48,7 @@ impl FailingApi {
     /// Returns the envelopes of all calls so far.
     fn asked(&self) -> Vec<Envelope> {
         let asked = self.dispatch.asked.lock();
-        asked.expect("no test panics here").clone()
+        asked.expect("lock poisoned").clone()
     }
 }
 
@@ -58,7 +58,7 @@ async fn failing(host: &TestHost, caller: Caller) -> FailingApi {
         asked: Mutex::new(Vec::new()),
     });
     let file = crate::test_host::cluster_file("alpha", &neighbour());
-    let config = Config::parse(Path::new("test.toml"), &file).expect("the configuration is right");
+    let config = Config::parse(Path::new("test.toml"), &file).expect("config should be valid");
     let name = config.hosts[0].name.clone();
     let api = Api::new(
         Arc::new(config),
@@ -71,18 +71,18 @@ async fn failing(host: &TestHost, caller: Caller) -> FailingApi {
         .os
         .network
         .listen(([127, 0, 0, 1], 0).into())
-        .expect("a free port");
-    let address = listener.local_addr().expect("a bound socket");
+        .expect("failed to listen");
+    let address = listener.local_addr().expect("socket should be bound");
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let server = tokio::spawn(async move {
-        let (stream, _) = listener.accept().await.expect("the client comes");
+        let (stream, _) = listener.accept().await.expect("client should connect");
         bookshop_host::serve::api::server::connection(Arc::new(api), stream, caller, stopped).await;
     });
     FailingApi {
         dispatch,
         client: Client::connect(address, &host.os)
             .await
-            .expect("it listens"),
+            .expect("failed to connect"),
         _server: server,
         _stop: stop,
     }
@@ -147,9 +147,9 @@ async fn every_kind_of_failure_crosses_without_loss() {
         .client
         .function("neighbour", "ping")
         .await
-        .expect("a function");
+        .expect("function should exist");
     for error in errors {
-        *api.dispatch.error.lock().expect("no test panics here") = error.clone();
+        *api.dispatch.error.lock().expect("lock poisoned") = error.clone();
         let json = api
             .client
             .call_json("neighbour", "ping", &json!([1]), &options())

@@ -16,7 +16,7 @@ const HEAD: &str = "POST /call/neighbour/ping HTTP/1.1\r\nHost: localhost\r\n";
 
 async fn connect(host: &TestHost) -> TcpStream {
     let stream = TcpStream::connect(host.host.api).await;
-    stream.expect("the host listens")
+    stream.expect("failed to connect")
 }
 
 #[tokio::test]
@@ -68,20 +68,20 @@ async fn a_body_may_come_in_any_pieces_and_an_answer_be_read_as_slowly() {
     let frames = async {
         let stream = connect(&host).await;
         let shaken = h2::client::handshake(stream).await;
-        let (sender, connection) = shaken.expect("the host speaks HTTP/2");
+        let (sender, connection) = shaken.expect("HTTP/2 handshake should succeed");
         let driver = tokio::spawn(async move { drop(connection.await) });
         let request = Request::post("http://localhost/call/neighbour/ping").body(());
-        let mut sender = sender.ready().await.expect("it takes requests");
-        let sent = sender.send_request(request.expect("a request"), false);
-        let (answer, mut body) = sent.expect("it takes this one");
+        let mut sender = sender.ready().await.expect("connection should be ready");
+        let sent = sender.send_request(request.expect("request should be valid"), false);
+        let (answer, mut body) = sent.expect("failed to send the request");
         for _ in 0..2_000 {
             let sent = body.send_data(Bytes::from_static(b" "), false);
-            sent.expect("a body may be long");
+            sent.expect("failed to send the body");
             tokio::task::yield_now().await;
         }
         let sent = body.send_data(Bytes::from_static(b"[7]"), true);
-        sent.expect("a body may be long");
-        let status = answer.await.expect("the host answers").status();
+        sent.expect("failed to send the body");
+        let status = answer.await.expect("host should respond").status();
         driver.abort();
         status
     };
@@ -110,7 +110,11 @@ async fn a_body_may_come_in_any_pieces_and_an_answer_be_read_as_slowly() {
     let mut answer = Vec::new();
     let mut buffer = [0; 1_000];
     loop {
-        match slow.read(&mut buffer).await.expect("the host waits") {
+        match slow
+            .read(&mut buffer)
+            .await
+            .expect("host should keep the connection open")
+        {
             0 => break,
             length => answer.extend_from_slice(&buffer[..length]),
         }
@@ -135,7 +139,10 @@ async fn large_heads_are_refused_and_a_client_that_leaves_is_forgotten() {
         for _ in 0..50 {
             let mut stream = connect(&host).await;
             let head = "POST /call/hostile/nap HTTP/1.1\r\nHost: localhost\r\nContent-Length: 7\r\n\r\n[60000]";
-            stream.write_all(head.as_bytes()).await.expect("it reads");
+            stream
+                .write_all(head.as_bytes())
+                .await
+                .expect("failed to send the request");
             drop(stream);
         }
     };

@@ -22,7 +22,7 @@ async fn backup(hosts: &Hosts, services: &[&str]) -> (Vec<u8>, String) {
         .args(["backup", "-", "--admin", &admin])
         .args(services)
         .output();
-    let output = output.await.expect("the program starts");
+    let output = output.await.expect("failed to run the binary");
     let said = String::from_utf8(output.stderr).expect("text");
     assert!(output.status.success(), "{said}");
     (output.stdout, said)
@@ -37,9 +37,12 @@ async fn restore(hosts: &Hosts, backup: &[u8]) -> (Option<i32>, String) {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("the program starts");
+        .expect("failed to run the binary");
     let mut input = restoring.stdin.take().expect("a pipe");
-    input.write_all(backup).await.expect("it is read");
+    input
+        .write_all(backup)
+        .await
+        .expect("failed to write to stdin");
     drop(input);
     let output = restoring.wait_with_output().await.expect("it ends");
     let said = [output.stderr, output.stdout].concat();
@@ -62,11 +65,11 @@ async fn a_backup_goes_through_a_pipe_into_another_cluster_and_brings_no_cluster
 
     // A different cluster name, more hosts and different addresses.
     let mut new = prepare(&["beta", "gamma"]);
-    let text = std::fs::read_to_string(&new.file).expect("it was written");
+    let text = std::fs::read_to_string(&new.file).expect("failed to read the cluster file");
     let text = text.replace("name = \"test\"", "name = \"other\"");
-    std::fs::write(&new.file, &text).expect("it can be written");
+    std::fs::write(&new.file, &text).expect("failed to write the cluster file");
     let certificates = new.folder("certs");
-    std::fs::remove_dir_all(certificates).expect("they were made");
+    std::fs::remove_dir_all(certificates).expect("certificates should exist");
     let (code, said) = restore(&new, &all[..all.len() - 1]).await;
     assert!(code == Some(1) && said.contains("is damaged"), "{said}");
     let (code, said) = restore(&new, &all).await;
@@ -80,8 +83,9 @@ async fn a_backup_goes_through_a_pipe_into_another_cluster_and_brings_no_cluster
     }
     assert_eq!(depth(&new, "gamma").await, 1);
     let edited = new.file.with_file_name("edited.toml");
-    std::fs::write(&edited, text.replace("workers = 1", "workers = 2")).expect("it can be written");
-    let first = until("the new file is the first value", async || {
+    std::fs::write(&edited, text.replace("workers = 1", "workers = 2"))
+        .expect("failed to write the cluster file");
+    let first = until("the new cluster file is the first revision", async || {
         let admin = new.address("gamma").admin.to_string();
         let (code, shown, _) = run(&["control", "--json", "--admin", &admin]).await;
         let shown: Value = (code == 0).then(|| serde_json::from_str(&shown).expect("JSON"))?;
@@ -108,10 +112,12 @@ async fn a_backup_that_nobody_reads_to_its_end_has_failed() {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("the program starts");
+        .expect("failed to run the binary");
     drop(writing.stdout.take());
     let output = tokio::time::timeout(PATIENCE, writing.wait_with_output()).await;
-    let output = output.expect("it ends").expect("it can be waited for");
+    let output = output
+        .expect("it ends")
+        .expect("failed to wait for the process");
     let said = String::from_utf8(output.stderr).expect("text");
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(said.contains("standard output"), "{said}");

@@ -28,9 +28,9 @@ async fn nobody_without_the_papers_of_a_host_gets_in_and_the_log_says_why() {
     certs(&cluster, "issue", &["reports", "--client"]).await;
     // The same CA signs a certificate for a host of another cluster.
     let copied = cluster.file.with_file_name("certs-copied");
-    std::fs::create_dir_all(&copied).expect("the folder can be made");
+    std::fs::create_dir_all(&copied).expect("failed to create the directory");
     for file in ["authority.pem", "authority-key.pem"] {
-        std::fs::copy(own.join(file), copied.join(file)).expect("the file is there");
+        std::fs::copy(own.join(file), copied.join(file)).expect("failed to copy the file");
     }
     sign(&copied, "elsewhere", "alpha", Role::Host);
     sign(&copied, "test", "omega", Role::Host);
@@ -93,7 +93,7 @@ async fn a_host_whose_certificate_is_revoked_while_it_runs_is_refused_until_it_h
     )
     .await;
     let refused = call(&cluster, "alpha", "hostile.echo", &json!([[1]]), WITHIN).await;
-    let error = refused.expect_err("beta is not trusted");
+    let error = refused.expect_err("beta should not be trusted");
     assert_unavailable(&error, false, &["hostile", "beta", "revoked"]);
 
     certs(&cluster, "rotate", &["beta"]).await;
@@ -112,7 +112,7 @@ async fn certificates_are_replaced_under_checkouts_and_none_of_them_fails() {
     let is_done = Cell::new(false);
     let rotate = async {
         certs(&cluster, "rotate", &[]).await;
-        until("beta shows another certificate", async || {
+        until("beta presents a new certificate", async || {
             (shown(beta, Papers::read(&folder, "alpha")).await != old).then_some(())
         })
         .await;
@@ -136,7 +136,7 @@ async fn certificates_are_replaced_under_checkouts_and_none_of_them_fails() {
 
 async fn assert_checkout(cluster: &Cluster) {
     let answer = cluster.checkout("alpha", &good_order()).await;
-    let (status, answer) = answer.expect("alpha answers");
+    let (status, answer) = answer.expect("alpha should respond");
     assert_eq!(status, 200, "{answer}");
 }
 
@@ -145,21 +145,22 @@ async fn clusters_that_are_given_each_others_ports_do_not_talk() {
     let ours = start(&["alpha", "beta"], &echo_on_beta()).await;
     for name in ["test", "theirs"] {
         let (file, mut addresses) = write_config(&["alpha", "beta"], &echo_on_beta());
-        let text = std::fs::read_to_string(&file).expect("the file is there");
+        let text = std::fs::read_to_string(&file).expect("failed to read the cluster file");
         let text = text.replace("name = \"test\"", &format!("name = \"{name}\""));
         // Give their beta the address of ours.
         let (wrong, right) = (
             addresses[1].peer.to_string(),
             ours.host("beta").peer.to_string(),
         );
-        std::fs::write(&file, text.replace(&wrong, &right)).expect("the file can be written");
+        std::fs::write(&file, text.replace(&wrong, &right))
+            .expect("failed to write the cluster file");
         addresses.truncate(1);
         let theirs = Cluster::spawn(&file, addresses, &["--host", "alpha"]);
         let why = until_link(&theirs, "alpha", "beta", "down").await;
         assert_says(&why["reason"], &["is not to be trusted", &right]);
         let refused = call(&theirs, "alpha", "hostile.echo", &json!([[1]]), WITHIN).await;
         assert_unavailable(
-            &refused.expect_err("it is another cluster's"),
+            &refused.expect_err("a host of another cluster should be rejected"),
             false,
             &["hostile", "beta"],
         );

@@ -14,7 +14,7 @@ const CHECKOUT_TIME: Duration = Duration::from_secs(5);
 
 async fn checkout(cluster: &Cluster, host: &str) -> (u16, Value, Duration) {
     let (answer, took) = timed(cluster.checkout(host, &good_order())).await;
-    let (status, answer) = answer.expect("the host answers");
+    let (status, answer) = answer.expect("host should respond");
     (status, answer, took)
 }
 
@@ -47,10 +47,10 @@ async fn a_checkout_goes_on_through_another_host_and_says_what_is_missing_when_t
         "{answer}"
     );
     assert_says(&answer["error"]["message"], &["fraud-detection"]);
-    assert!(took < CHECKOUT_TIME, "answered after {took:?}");
+    assert!(took < CHECKOUT_TIME, "responded after {took:?}");
 
     order("start-host", "gamma").await;
-    until("alpha checks out again", async || {
+    until("checkouts on alpha succeed again", async || {
         (checkout(&cluster, "alpha").await.0 == 200).then_some(())
     })
     .await;
@@ -60,19 +60,24 @@ async fn a_checkout_goes_on_through_another_host_and_says_what_is_missing_when_t
 /// Sends a request and returns the raw response head and body.
 async fn get(cluster: &Cluster, host: &str, request: &str) -> (String, Vec<u8>) {
     let address = cluster.host(host).http;
-    let mut stream = TcpStream::connect(address).await.expect("the host listens");
+    let mut stream = TcpStream::connect(address)
+        .await
+        .expect("failed to connect");
     let request = format!("{request} HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n");
     stream
         .write_all(request.as_bytes())
         .await
-        .expect("it is taken");
+        .expect("failed to send the request");
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(AT_ONCE, stream.read_to_end(&mut bytes)).await;
-    read.expect("the host answers in time")
-        .expect("the answer can be read");
+    read.expect("host should respond in time")
+        .expect("failed to read the response");
     let end = bytes.windows(4).position(|bytes| bytes == b"\r\n\r\n");
-    let body = bytes.split_off(end.expect("an answer has a head") + 4);
-    (String::from_utf8(bytes).expect("a head is text"), body)
+    let body = bytes.split_off(end.expect("response should have a head") + 4);
+    (
+        String::from_utf8(bytes).expect("head should be UTF-8"),
+        body,
+    )
 }
 
 #[tokio::test]
@@ -94,7 +99,7 @@ async fn a_host_hands_requests_to_the_host_that_runs_their_handler() {
     }
     let (status, answer, _) = checkout(&cluster, "alpha").await;
     assert_eq!(status, 200, "{answer}");
-    let id = answer["orderId"].as_str().expect("an order has an id");
+    let id = answer["orderId"].as_str().expect("order should have an ID");
     // The order is stored on the host that decided it, and all of its processing stayed on that
     // host.
     let (head, _) = get(&cluster, "alpha", &format!("GET /orders/{id}")).await;
@@ -109,6 +114,6 @@ async fn a_host_hands_requests_to_the_host_that_runs_their_handler() {
         "{answer}"
     );
     assert_says(&answer["error"]["message"], &["frontend", "beta"]);
-    assert!(took < CHECKOUT_TIME, "answered after {took:?}");
+    assert!(took < CHECKOUT_TIME, "responded after {took:?}");
     cluster.terminate().await;
 }

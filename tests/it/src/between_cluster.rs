@@ -76,7 +76,7 @@ pub async fn link(cluster: &Cluster, from: &str, to: &str) -> Option<Value> {
 
 /// Waits until `from` reports `to` as `up` or `down`, and returns the link status.
 pub async fn until_link(cluster: &Cluster, from: &str, to: &str, state: &str) -> Value {
-    until(&format!("{from} finds {to} {state}"), async || {
+    until(&format!("{from} reports {to} as {state}"), async || {
         let link = link(cluster, from, to).await?;
         (link["state"] == state).then_some(link)
     })
@@ -93,14 +93,16 @@ pub async fn service_on(cluster: &Cluster, host: &str, service: &str) -> Option<
 /// Returns how many calls to a service a host has executed since it started. Waits for a killed
 /// host to come back.
 pub async fn calls_on(cluster: &Cluster, host: &str, service: &str) -> u64 {
-    let what = format!("{host} answers and knows {service}");
+    let what = format!("{host} responds and lists {service}");
     let own = until(&what, async || service_on(cluster, host, service).await).await;
-    own["figures"]["calls"].as_u64().expect("calls are counted")
+    own["figures"]["calls"]
+        .as_u64()
+        .expect("status should include the call count")
 }
 
 /// Waits until a host has exactly `calls` calls to a service in flight.
 pub async fn until_under_way(cluster: &Cluster, host: &str, service: &str, calls: u64) {
-    let what = format!("{calls} calls of {service} are under way on {host}");
+    let what = format!("{calls} calls to {service} are in flight on {host}");
     until(&what, async || {
         let own = service_on(cluster, host, service).await?;
         (own["running"] == calls && own["waiting"] == 0).then_some(())
@@ -125,18 +127,19 @@ pub async fn until_taken<'a>(cluster: &Cluster, hosts: &[&'a str], service: &str
 /// Returns a host's process ID.
 pub async fn pid(cluster: &Cluster, host: &str) -> u32 {
     let own = cluster.admin(host, "/v1/status?scope=host", None).await;
-    let pid = own.expect("the host answers")["host"]["pid"].as_u64();
-    let pid = pid.expect("a running host has a process");
-    u32::try_from(pid).expect("processes have small numbers")
+    let pid = own.expect("host should respond")["host"]["pid"].as_u64();
+    let pid = pid.expect("a running host should have a pid");
+    u32::try_from(pid).expect("pid should fit in u32")
 }
 
 /// Returns the resident memory of a process, in bytes.
 pub fn resident_bytes(pid: u32) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("the process runs");
+    let status =
+        std::fs::read_to_string(format!("/proc/{pid}/status")).expect("process should be running");
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let kibibytes = line.and_then(|line| line.trim().strip_suffix(" kB"));
     let kibibytes = kibibytes.and_then(|number| number.trim().parse::<u64>().ok());
-    kibibytes.expect("a process has memory") << 10
+    kibibytes.expect("process status should include VmRSS") << 10
 }
 
 /// Calls `SERVICE.FUNCTION` through a host, with a timeout.
@@ -169,7 +172,7 @@ pub async fn call_with(
         .await;
     called.map_err(|error| match error {
         ClientError::Refused(error) => error,
-        other => panic!("{through} did not answer a call: {other}"),
+        other => panic!("{through} did not respond to a call: {other}"),
     })
 }
 
@@ -207,7 +210,7 @@ pub async fn command(arguments: &[&str]) -> String {
         status,
         stdout,
         stderr,
-    } = output.await.expect("the program starts");
+    } = output.await.expect("failed to run the binary");
     let said = String::from_utf8_lossy(&stderr);
     assert!(status.success(), "{arguments:?}: {status}: {said}");
     String::from_utf8(stdout).expect("text")

@@ -25,10 +25,17 @@ async fn assert_reaches(cluster: &Cluster) {
 
 /// Returns the CPU time that a process has used, in ticks of 10 ms.
 fn ticks(pid: u32) -> u64 {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process runs");
-    let (_, fields) = stat.rsplit_once(')').expect("its name is in brackets");
+    let stat =
+        std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("process should be running");
+    let (_, fields) = stat
+        .rsplit_once(')')
+        .expect("process name should be in parentheses");
     let fields: Vec<&str> = fields.split_whitespace().collect();
-    let field = |index: usize| fields[index].parse::<u64>().expect("a number");
+    let field = |index: usize| {
+        fields[index]
+            .parse::<u64>()
+            .expect("field should be a number")
+    };
     field(11) + field(12)
 }
 
@@ -47,7 +54,9 @@ async fn greetings_that_never_end_neither_keep_a_host_busy_nor_others_out() {
     let before = ticks(beta);
     for said in [HALF_A_GREETING, b"", &PREFACE[..3], HALF_A_GREETING] {
         for _ in 0..100 {
-            let mut stream = TcpStream::connect(address).await.expect("it listens");
+            let mut stream = TcpStream::connect(address)
+                .await
+                .expect("failed to connect");
             throw(&mut stream, said).await;
             crowd.push(stream);
         }
@@ -57,7 +66,7 @@ async fn greetings_that_never_end_neither_keep_a_host_busy_nor_others_out() {
     let busy = ticks(beta) - before;
     assert!(
         busy < quiet + 50,
-        "{busy} ticks, and {quiet} without a crowd"
+        "{busy} ticks, compared with {quiet} without the flood"
     );
     until_link(&cluster, "alpha", "beta", "up").await;
 

@@ -56,11 +56,11 @@ async fn every_hop_has_less_time_than_the_one_before_and_the_last_that_is_late_i
     let cluster = start(&HOSTS, &chain()).await;
     let within = Duration::from_secs(10);
     let answer = relay(&cluster, 0, within).await;
-    assert_shrinking(&answer.expect("the chain answers"), within);
+    assert_shrinking(&answer.expect("chain should respond"), within);
 
     let within = Duration::from_millis(700);
     until(
-        "the last of the chain is the one that is late",
+        "the timeout names the last service in the chain",
         async || {
             let (called, took) = timed(relay(&cluster, 20_000, within)).await;
             assert!(took < within + AT_ONCE, "{called:?} after {took:?}");
@@ -116,7 +116,7 @@ async fn a_cycle_over_two_hosts_ends_when_its_hops_are_used_up() {
     let cluster = start(&["alpha", "beta"], &sections).await;
     let step = async |rounds: u32| {
         let called = call(&cluster, "beta", "cycle-a.step", &json!([rounds]), AT_ONCE).await;
-        called.expect("the failure is a value")
+        called.expect("the failure should be returned as a value")
     };
     assert_eq!(step(10).await, json!({ "ok": 10 }));
     let answer = step(1_000).await;
@@ -135,7 +135,7 @@ async fn hosts_whose_clocks_are_hours_apart_work_and_status_says_so() {
         addresses.clone(),
         &["--host", "alpha", "--clock-ahead", "2h"],
     );
-    until("alpha answers", async || {
+    until("alpha responds", async || {
         skewed.admin("alpha", "/v1/status?scope=host", None).await
     })
     .await;
@@ -149,7 +149,7 @@ async fn hosts_whose_clocks_are_hours_apart_work_and_status_says_so() {
 
     let within = Duration::from_secs(10);
     let answer = relay(&skewed, 0, within).await;
-    assert_shrinking(&answer.expect("the chain answers"), within);
+    assert_shrinking(&answer.expect("chain should respond"), within);
     let within = Duration::from_millis(700);
     let (called, took) = timed(relay(&skewed, 20_000, within)).await;
     let said = called.map_or_else(|error| format!("{error:?}"), |answer| answer.to_string());

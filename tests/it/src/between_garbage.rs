@@ -60,7 +60,7 @@ impl Attacked {
     /// Opens a connection that has completed the TLS handshake and sent nothing else.
     async fn connection(&self) -> tokio_rustls::client::TlsStream<TcpStream> {
         let shaken = shake_hands(self.cluster.host("beta").peer, Some(self.papers())).await;
-        shaken.expect("the papers are good")
+        shaken.expect("certificate should be accepted")
     }
 
     /// Returns the type hashes of `echo`.
@@ -69,14 +69,14 @@ impl Attacked {
         let function = client
             .function("hostile", "echo")
             .await
-            .expect("it is there");
+            .expect("function should exist");
         types_hash(&function)
     }
 
     async fn assert_serves(&self) {
         for host in ["alpha", "beta"] {
             let answer = self.cluster.checkout(host, &good_order()).await;
-            let (status, answer) = answer.expect("the host answers");
+            let (status, answer) = answer.expect("host should respond");
             assert_eq!(status, 200, "{answer}");
         }
     }
@@ -87,13 +87,10 @@ impl Attacked {
         assert_eq!(
             pid(&self.cluster, "beta").await,
             self.pid,
-            "it was started again"
+            "the host restarted"
         );
         let grown = resident_bytes(self.pid).saturating_sub(self.resident_before);
-        assert!(
-            grown < GROWTH_BYTES_MAX,
-            "it has {grown} bytes more than before"
-        );
+        assert!(grown < GROWTH_BYTES_MAX, "memory grew by {grown} bytes");
         self.cluster.terminate().await;
     }
 }
@@ -107,7 +104,9 @@ async fn noise_at_the_peer_port_is_closed_and_reported() {
         PREFACE.to_vec(),
         b"GET / HTTP/1.1\r\nHost: a\r\n\r\n".to_vec(),
     ] {
-        let mut stream = TcpStream::connect(address).await.expect("it listens");
+        let mut stream = TcpStream::connect(address)
+            .await
+            .expect("failed to connect");
         throw(&mut stream, &bytes).await;
         let ((), took) = timed(until_closed(&mut stream)).await;
         assert!(took < AT_ONCE, "closed after {took:?}");
@@ -139,8 +138,12 @@ async fn connections_on_which_nothing_more_comes_are_not_kept() {
     let address = attacked.cluster.host("beta").peer;
     // A client that sends nothing, one that stalls in the handshake, and peers that stall before,
     // during and after the preface, and inside a frame.
-    let stranger = TcpStream::connect(address).await.expect("it listens");
-    let mut halfway = TcpStream::connect(address).await.expect("it listens");
+    let stranger = TcpStream::connect(address)
+        .await
+        .expect("failed to connect");
+    let mut halfway = TcpStream::connect(address)
+        .await
+        .expect("failed to connect");
     throw(&mut halfway, b"\x16\x03\x01\x02\x00\x01").await;
     let mut silent = Vec::new();
     for said in [
@@ -179,7 +182,10 @@ async fn connections_on_which_nothing_more_comes_are_not_kept() {
         &[PREFACE, b"\x00\x00\xff\x01\x05\x00\x00\x00\x01short"].concat(),
     )
     .await;
-    stream.shutdown().await.expect("it can be closed");
+    stream
+        .shutdown()
+        .await
+        .expect("failed to shut down the stream");
     let ((), took) = timed(until_closed(&mut stream)).await;
     assert!(took < AT_ONCE, "closed after {took:?}");
     attacked.end().await;
@@ -188,7 +194,7 @@ async fn connections_on_which_nothing_more_comes_are_not_kept() {
 /// Builds an HTTP/2 frame from its type, flags, stream ID and payload.
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len())
-        .expect("a short frame")
+        .expect("frame length should fit in u32")
         .to_be_bytes();
     let head = [&length[1..], &[kind, flags], &stream.to_be_bytes()].concat();
     [&head, payload].concat()
@@ -252,7 +258,7 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
     let answer = visitor
         .ask(call_request(ECHO, &hash), Some(good.clone()))
         .await;
-    let (status, _, echoed) = answer.expect("a good call is answered");
+    let (status, _, echoed) = answer.expect("a valid call should succeed");
     assert_eq!((status, echoed.as_bytes()), (StatusCode::OK, &good[..]));
 
     // Declare a gigabyte and never send it.
@@ -261,7 +267,10 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         .insert("content-length", HeaderValue::from_static("1000000000"));
     let without = |name: &str| {
         let mut request = call_request(ECHO, &hash);
-        request.headers_mut().remove(name).expect("it was there");
+        request
+            .headers_mut()
+            .remove(name)
+            .expect("header should exist");
         (request, Some(good.clone()))
     };
     let with = |name: &'static str, value: &'static str| {
@@ -279,14 +288,14 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
     };
     let telling = |bytes: &'static [u8]| {
         let request = Request::post(format!("https://peer/types/{ECHO}"));
-        let request = request.body(()).expect("a request");
+        let request = request.body(()).expect("request should be valid");
         (request, Some(Bytes::from_static(bytes)))
     };
     let calling = |path: &str| (call_request(path, &hash), Some(good.clone()));
     let asking = |path: &str| {
         let request = Request::get(format!("https://peer{path}"))
             .body(())
-            .expect("a request");
+            .expect("request should be valid");
         (request, Some(Bytes::new()))
     };
     let too_large = ["incompatible", "limits.arguments"];
@@ -383,13 +392,13 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         .insert("bookshop-timeout-us", HeaderValue::from_static("500000"));
     let probe = Request::post("https://peer/probe")
         .body(())
-        .expect("a request");
+        .expect("request should be valid");
     for (request, part) in [
         (slow, "deadline-exceeded"),
         (probe, "the probe does not end"),
     ] {
         let (answer, took) = timed(visitor.ask(request, None)).await;
-        let (_, _, said) = answer.expect("the host answers all the same");
+        let (_, _, said) = answer.expect("host should still respond");
         assert_says(&said, &[part]);
         assert!(took < 2 * AT_ONCE, "{said} after {took:?}");
     }
@@ -402,11 +411,11 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
     ] {
         let request = Request::post("https://peer/probe")
             .body(())
-            .expect("a request");
+            .expect("request should be valid");
         let answer = visitor
             .ask(request, Some(Bytes::copy_from_slice(body)))
             .await;
-        let (status, _, said) = answer.expect("the connection lives");
+        let (status, _, said) = answer.expect("connection should stay open");
         assert_eq!(status, StatusCode::BAD_REQUEST, "{said}");
     }
     attacked.end().await;

@@ -21,7 +21,9 @@ async fn started() -> Cluster {
 
 async fn send(cluster: &Cluster, path: &str, body: &[u8]) -> TcpStream {
     let address = cluster.host("alpha").http;
-    let mut stream = TcpStream::connect(address).await.expect("the host listens");
+    let mut stream = TcpStream::connect(address)
+        .await
+        .expect("failed to connect");
     let head = format!(
         "POST {path} HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
         body.len()
@@ -29,7 +31,7 @@ async fn send(cluster: &Cluster, path: &str, body: &[u8]) -> TcpStream {
     stream
         .write_all(&[head.as_bytes(), body].concat())
         .await
-        .expect("it is taken");
+        .expect("failed to send the request");
     stream
 }
 
@@ -39,12 +41,12 @@ async fn receive(mut stream: TcpStream) -> (String, Vec<u8>, bool) {
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(LONG, stream.read_to_end(&mut bytes)).await;
     // Ignore a reset: only the bytes received before it matter.
-    let _ = read.expect("the host answers in time");
+    let _ = read.expect("host should respond in time");
     let end = bytes.windows(4).position(|bytes| bytes == b"\r\n\r\n");
     // A response that is cut off early enough has no head.
     let body = bytes.split_off(end.map_or(bytes.len(), |end| end + 4));
     let head = String::from_utf8(bytes)
-        .expect("a head is text")
+        .expect("head should be UTF-8")
         .to_ascii_lowercase();
     let is_whole = end.is_some()
         && (!head.contains("transfer-encoding: chunked") || body.ends_with(b"0\r\n\r\n"));
@@ -58,7 +60,7 @@ fn joined(mut chunked: &[u8]) -> Vec<u8> {
         let end = chunked
             .windows(2)
             .position(|pair| pair == b"\r\n")
-            .expect("a chunk has a length");
+            .expect("chunk should have a length");
         let length = std::str::from_utf8(&chunked[..end]).expect("digits");
         let length = usize::from_str_radix(length, 16).expect("digits");
         if length == 0 {
@@ -103,10 +105,12 @@ async fn an_answer_that_breaks_off_on_another_host_is_not_taken_for_a_whole_one(
     assert!(head.starts_with("http/1.1 500 "), "{head}");
     // The host that ran the handler logs the reason under the trace ID that the client receives.
     let text = String::from_utf8_lossy(&body);
-    let answer: serde_json::Value = serde_json::from_str(&text).expect("errors are JSON");
-    let id = answer["error"]["id"].as_str().expect("it names the trace");
+    let answer: serde_json::Value = serde_json::from_str(&text).expect("error should be JSON");
+    let id = answer["error"]["id"]
+        .as_str()
+        .expect("error should include the trace ID");
     let log = cluster.admin("beta", "/v1/logs?service=hello", None).await;
-    let log = log.expect("it answers").to_string();
+    let log = log.expect("beta should respond").to_string();
     assert_says(&log, &[id, "returned without an answer"]);
 
     let stream = send(&cluster, "/spin", b"").await;
@@ -118,8 +122,8 @@ async fn an_answer_that_breaks_off_on_another_host_is_not_taken_for_a_whole_one(
         &String::from_utf8_lossy(&body),
         &["hello", "beta", "may have been executed"],
     );
-    assert!(took < LONG / 2, "told after {took:?}");
-    until("beta is there again and answers", async || {
+    assert!(took < LONG / 2, "error arrived after {took:?}");
+    until("beta is back up and responds", async || {
         let (head, _, _) = receive(send(&cluster, "/", b"").await).await;
         head.starts_with("http/1.1 200 ").then_some(())
     })

@@ -45,7 +45,7 @@ async fn assert_reaches(cluster: &Cluster, from: &str, to: &str) {
 /// marked down.
 async fn assert_cut_off(cluster: &Cluster, from: &str, to: &str) {
     let (called, took) = timed(ping(cluster, from, to, CHECKOUT_TIME)).await;
-    let error = called.expect_err("the message vanishes");
+    let error = called.expect_err("the message should be dropped");
     assert_says(&error, &[&format!("on-{to}"), to]);
     assert!(
         took < LEFT_OUT_WITHIN,
@@ -53,7 +53,7 @@ async fn assert_cut_off(cluster: &Cluster, from: &str, to: &str) {
     );
     until_link(cluster, from, to, "down").await;
     let (called, took) = timed(ping(cluster, from, to, Duration::from_secs(30))).await;
-    let error = called.expect_err("nobody else runs it");
+    let error = called.expect_err("no other host runs the service");
     assert_unavailable(&error, false, &[&format!("on-{to}"), to]);
     assert!(took < AT_ONCE, "{from} to {to}: {error} after {took:?}");
 }
@@ -86,7 +86,7 @@ async fn a_link_that_loses_everything_one_way_cuts_off_no_third_host() {
     let links = json!([{ "from": "alpha", "to": "beta" }]);
     let fault = json!({ "links": links, "drop_percent": 100 });
     let done = cluster.admin("gamma", "/v1/chaos", Some(&fault)).await;
-    assert_says(&done.expect("gamma answers"), &["alpha", "beta"]);
+    assert_says(&done.expect("gamma should respond"), &["alpha", "beta"]);
     // Beta's requests arrive, but alpha's responses do not.
     tokio::join!(
         assert_cut_off(&cluster, "alpha", "beta"),
@@ -104,7 +104,7 @@ async fn a_link_that_loses_everything_one_way_cuts_off_no_third_host() {
     let healed = cluster
         .admin("beta", "/v1/chaos/heal", Some(&json!({})))
         .await;
-    assert_says(&healed.expect("beta answers"), &["healed"]);
+    assert_says(&healed.expect("beta should respond"), &["healed"]);
     until_connected(&cluster).await;
     assert_reaches(&cluster, "alpha", "beta").await;
     assert_reaches(&cluster, "beta", "alpha").await;
@@ -149,7 +149,7 @@ async fn a_slow_link_delays_its_own_calls_and_a_late_answer_names_the_host() {
     .await;
     let deadline = Duration::from_secs(1);
     let (called, took) = timed(ping(&cluster, "alpha", "beta", deadline)).await;
-    let error = called.expect_err("the link is slower than the deadline");
+    let error = called.expect_err("the link delay should exceed the deadline");
     assert!(
         matches!(error, CallError::DeadlineExceeded { .. }),
         "{error:?}"
@@ -178,7 +178,7 @@ async fn checkouts_over_a_flapping_link_end_in_time_and_succeed_once_it_is_left_
                 cluster
                     .admin("gamma", "/v1/chaos", Some(&fault))
                     .await
-                    .expect("gamma answers");
+                    .expect("gamma should respond");
                 tokio::time::sleep(Duration::from_millis(250)).await;
             }
         }
@@ -188,7 +188,7 @@ async fn checkouts_over_a_flapping_link_end_in_time_and_succeed_once_it_is_left_
         let mut statuses = Vec::new();
         while is_flapping.get() {
             let (answer, took) = timed(cluster.checkout("alpha", &good_order())).await;
-            let (status, answer) = answer.expect("alpha answers");
+            let (status, answer) = answer.expect("alpha should respond");
             assert!(matches!(status, 200 | 503 | 504), "{status} {answer}");
             assert!(took < CHECKOUT_TIME + AT_ONCE, "{answer} after {took:?}");
             statuses.push(status);
@@ -201,7 +201,7 @@ async fn checkouts_over_a_flapping_link_end_in_time_and_succeed_once_it_is_left_
     until_connected(&cluster).await;
     for _ in 0..20 {
         let answer = cluster.checkout("alpha", &good_order()).await;
-        let (status, answer) = answer.expect("alpha answers");
+        let (status, answer) = answer.expect("alpha should respond");
         assert_eq!(status, 200, "{answer}");
     }
     cluster.terminate().await;

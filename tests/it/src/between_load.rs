@@ -35,7 +35,7 @@ async fn each_of_a_thousand_calls_at_once_is_answered_or_told_when_to_come_back(
         .collect();
     let (mut answered, mut refused) = (0, 0);
     for called in calls {
-        match called.await.expect("no call is lost") {
+        match called.await.expect("task panicked") {
             Ok(_) => answered += 1,
             Err(ClientError::Refused(CallError::Overloaded {
                 retry_after,
@@ -50,7 +50,7 @@ async fn each_of_a_thousand_calls_at_once_is_answered_or_told_when_to_come_back(
     assert_eq!(answered + refused, CALLS);
     assert!(
         answered >= 20 && refused > 0,
-        "{answered} answered, {refused} refused"
+        "{answered} succeeded, {refused} refused"
     );
     until_under_way(&cluster, "beta", "hostile", 0).await;
     let (after, took) = timed(call(&cluster, "alpha", "hostile.nap", &json!([1]), AT_ONCE)).await;
@@ -137,7 +137,7 @@ async fn a_host_that_is_busy_for_longer_than_a_probe_may_take_is_not_left_out() 
         })
         .collect();
     for called in calls {
-        let called = called.await.expect("no call is lost");
+        let called = called.await.expect("task panicked");
         assert!(called.is_ok(), "{called:?}");
     }
     cluster.terminate().await;
@@ -180,22 +180,29 @@ async fn ask_without_reading(
     for _ in 0..RESULTS {
         let sender = visitor.sender.clone().ready().await;
         let (head, body) = request();
-        let mut sender = sender.expect("the host takes more");
-        let (answer, mut stream) = sender.send_request(head, false).expect("it can be sent");
-        stream.send_data(body, true).expect("it can be sent");
+        let mut sender = sender.expect("connection should be ready");
+        let (answer, mut stream) = sender
+            .send_request(head, false)
+            .expect("failed to send the request");
+        stream
+            .send_data(body, true)
+            .expect("failed to send the body");
         answers.push(answer);
     }
     let mut statuses = Vec::new();
     let mut unread = Vec::new();
     for answer in answers {
-        let (head, body) = answer.await.expect("every call is answered").into_parts();
+        let (head, body) = answer
+            .await
+            .expect("every call should get a response")
+            .into_parts();
         statuses.push(head.status);
         unread.push(body);
     }
     let grown = resident_bytes(process).saturating_sub(before);
     assert!(
         grown < KEPT_BYTES_MAX,
-        "{grown} bytes more for {RESULTS} results of {RESULT_BYTES}"
+        "memory grew by {grown} bytes for {RESULTS} results of {RESULT_BYTES} bytes"
     );
     assert_others_are_served(cluster).await;
     let counted = |status| statuses.iter().filter(|known| **known == status).count();
@@ -207,7 +214,7 @@ async fn ask_without_reading(
     assert_eq!(answered + refused, RESULTS, "{statuses:?}");
     assert!(
         answered > 0 && refused > 0,
-        "{answered} answered, {refused} refused"
+        "{answered} succeeded, {refused} refused"
     );
 }
 
@@ -218,7 +225,7 @@ async fn a_peer_that_does_not_read_holds_up_nobody_and_takes_a_bounded_memory() 
     let function = client
         .function("hostile", "huge-text")
         .await
-        .expect("it is there");
+        .expect("function should exist");
     let hash = types_hash(&function);
     let papers = Papers::read(&certificates(&cluster.file), "alpha");
     let reader = Visitor::connect(cluster.host("beta").peer, papers).await;
@@ -242,7 +249,7 @@ async fn a_client_that_does_not_read_holds_up_nobody_and_takes_a_bounded_memory(
     let reader = Visitor::in_the_clear(cluster.host("alpha").api).await;
     ask_without_reading(&cluster, "alpha", &reader, || {
         let request = Request::post("http://localhost/call/hostile/huge-text");
-        let request = request.body(()).expect("a request");
+        let request = request.body(()).expect("request should be valid");
         (request, format!("[{RESULT_BYTES}]").into())
     })
     .await;

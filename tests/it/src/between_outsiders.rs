@@ -22,12 +22,12 @@ async fn assert_serves(cluster: &Cluster) {
 /// host closes.
 async fn send(cluster: &Cluster, bytes: &[u8]) -> String {
     let stream = TcpStream::connect(cluster.host("alpha").api).await;
-    let mut stream = stream.expect("the host listens");
+    let mut stream = stream.expect("failed to connect");
     throw(&mut stream, bytes).await;
     let mut answer = Vec::new();
     let read = tokio::time::timeout(AT_ONCE, stream.read_to_end(&mut answer)).await;
     // Ignore a reset: only the bytes received before it matter.
-    let _ = read.expect("the host answers in time");
+    let _ = read.expect("host should respond in time");
     String::from_utf8_lossy(&answer).into_owned()
 }
 
@@ -47,7 +47,7 @@ async fn requests_that_make_no_sense_are_refused_with_a_reason_before_memory_is_
     let echo = client
         .function("hostile", "echo")
         .await
-        .expect("it is there");
+        .expect("function should exist");
     let hash = echo.arguments().hash().to_string();
     for _ in 0..20 {
         assert_serves(&cluster).await;
@@ -137,7 +137,7 @@ async fn requests_that_make_no_sense_are_refused_with_a_reason_before_memory_is_
         b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03".to_vec(),
     ] {
         let stream = TcpStream::connect(cluster.host("alpha").api).await;
-        let mut stream = stream.expect("the host listens");
+        let mut stream = stream.expect("failed to connect");
         throw(&mut stream, &bytes).await;
         let ((), took) = timed(until_closed(&mut stream)).await;
         assert!(took < AT_ONCE, "closed after {took:?}");
@@ -146,11 +146,11 @@ async fn requests_that_make_no_sense_are_refused_with_a_reason_before_memory_is_
     assert_eq!(
         crate::between_cluster::pid(&cluster, "alpha").await,
         pid,
-        "it was started again"
+        "the host restarted"
     );
     // The allocator releases freed memory about a second later, and the baseline may have been
     // measured after such a release.
-    until("it has given back what it was sent", async || {
+    until("the host has released the memory", async || {
         assert_serves(&cluster).await;
         let grown = resident_bytes(pid).saturating_sub(before);
         (grown < GROWTH_BYTES_MAX).then_some(())

@@ -43,9 +43,9 @@ async fn a_call_to_a_host_that_is_killed_ends_at_once_and_says_what_is_known() {
     };
     let called = timed(call(&cluster, "alpha", "hostile.nap", &nap, LONG));
     let ((answer, took), victim) = tokio::join!(called, killed);
-    let error = answer.expect_err("its host was killed");
+    let error = answer.expect_err("the call's host was killed");
     assert_unavailable(&error, true, &["hostile", victim, "may have been executed"]);
-    assert!(took < LONG / 2, "told after {took:?}");
+    assert!(took < LONG / 2, "error arrived after {took:?}");
 
     until_link(&cluster, "alpha", victim, "up").await;
     until_used(&cluster, victim).await;
@@ -83,9 +83,9 @@ async fn a_host_that_stands_still_loses_its_calls_to_another_until_it_goes_on() 
     let nap = json!([LONG.as_millis()]);
     let called = timed(call(&cluster, "alpha", "hostile.nap", &nap, LONG));
     let ((answer, took), (victim, paused)) = tokio::join!(called, paused);
-    let error = answer.expect_err("its host stands still");
+    let error = answer.expect_err("the call's host is paused");
     assert_unavailable(&error, true, &["hostile", victim]);
-    assert!(took < LEFT_OUT_WITHIN, "told after {took:?}");
+    assert!(took < LEFT_OUT_WITHIN, "error arrived after {took:?}");
 
     let why = until_link(&cluster, "alpha", victim, "down").await;
     assert_says(&why["reason"], &["did not answer within"]);
@@ -110,7 +110,7 @@ async fn a_checkout_that_needs_a_host_that_stands_still_says_which_service_is_mi
     let cluster = start(&["alpha", "beta"], &shop_with("fraud-detection", &["beta"])).await;
     let checkout = async || {
         let (answer, took) = timed(cluster.checkout("alpha", &good_order())).await;
-        let (status, answer) = answer.expect("alpha answers");
+        let (status, answer) = answer.expect("alpha should respond");
         (status, answer, took)
     };
     let paused = Paused::new(pid(&cluster, "beta").await).await;
@@ -118,7 +118,7 @@ async fn a_checkout_that_needs_a_host_that_stands_still_says_which_service_is_mi
     let (status, answer, took) = checkout().await;
     assert!(matches!(status, 503 | 504), "{status} {answer}");
     assert_says(&answer, &["fraud-detection"]);
-    assert!(took < LEFT_OUT_WITHIN, "answered after {took:?}");
+    assert!(took < LEFT_OUT_WITHIN, "responded after {took:?}");
 
     until_link(&cluster, "alpha", "beta", "down").await;
     let (status, answer, took) = checkout().await;
@@ -127,7 +127,7 @@ async fn a_checkout_that_needs_a_host_that_stands_still_says_which_service_is_mi
         (503, &json!("SERVICE_UNAVAILABLE"))
     );
     assert_says(&answer, &["fraud-detection"]);
-    assert!(took < AT_ONCE, "answered after {took:?}");
+    assert!(took < AT_ONCE, "responded after {took:?}");
 
     drop(paused);
     until_link(&cluster, "alpha", "beta", "up").await;
@@ -149,7 +149,7 @@ async fn a_host_that_is_stopped_finishes_the_calls_of_others_and_gets_no_more() 
     let called = call(&cluster, "alpha", "hostile.nap", &nap, LONG);
     let others = async {
         let mut leaving = None;
-        until("the host is leaving", async || {
+        until("the host is marked down", async || {
             for host in CALLED {
                 let link = link(&cluster, "alpha", host).await?;
                 if link["state"] == "down" {
@@ -176,13 +176,13 @@ async fn a_host_that_comes_back_on_another_port_is_found_there() {
     let admin = cluster.host("alpha").admin.to_string();
     command(&["stop-host", "gamma", "--admin", &admin]).await;
     until_link(&cluster, "alpha", "gamma", "down").await;
-    let text = std::fs::read_to_string(&cluster.file).expect("the file is there");
+    let text = std::fs::read_to_string(&cluster.file).expect("failed to read the cluster file");
     let key = |address: &str| format!("peer = \"{address}\"");
     let old = cluster.host("gamma").peer.to_string();
     let new = format!("127.0.0.1:{}", free_ports(1)[0]);
     assert!(text.contains(&key(&old)));
     let moved = text.replace(&key(&old), &key(&new));
-    std::fs::write(&cluster.file, moved).expect("the file can be written");
+    std::fs::write(&cluster.file, moved).expect("failed to write the cluster file");
 
     command(&["start-host", "gamma", "--admin", &admin]).await;
     for other in ["alpha", "beta"] {

@@ -20,7 +20,7 @@ async fn started() -> Cluster {
 
 async fn connect(cluster: &Cluster) -> TcpStream {
     let stream = TcpStream::connect(cluster.host("alpha").http).await;
-    stream.expect("the host listens")
+    stream.expect("failed to connect")
 }
 
 /// Sends a request head with extra headers.
@@ -28,7 +28,7 @@ async fn begin(cluster: &Cluster, request: &str, headers: &str) -> TcpStream {
     let mut stream = connect(cluster).await;
     let head = format!("{request} HTTP/1.1\r\nHost: shop.example\r\n{headers}\r\n");
     let written = stream.write_all(head.as_bytes()).await;
-    written.expect("the host reads");
+    written.expect("failed to send the request");
     stream
 }
 
@@ -37,7 +37,7 @@ async fn rest(mut stream: TcpStream) -> String {
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut bytes)).await;
     // Ignore a reset: only the bytes received before it matter.
-    let _ = read.expect("the host answers in time");
+    let _ = read.expect("host should respond in time");
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
@@ -78,7 +78,7 @@ impl Bystanders {
 
     async fn assert_answered(mut self) {
         while let Some(answer) = self.0.join_next().await {
-            assert_answered(&answer.expect("no panic"), "at last");
+            assert_answered(&answer.expect("task panicked"), "at last");
         }
     }
 }
@@ -109,7 +109,9 @@ async fn downloads_and_uploads_that_stand_still_stop_nobody_else() {
     let mut buffer = vec![0; 1 << 20];
     while left > 0 {
         let read = tokio::time::timeout(PATIENCE, download.read(&mut buffer)).await;
-        let read = read.expect("it goes on").expect("it is whole");
+        let read = read
+            .expect("download should resume")
+            .expect("failed to read the body");
         assert!(read > 0, "{left} bytes are missing");
         left = left.saturating_sub(read);
     }
@@ -127,12 +129,12 @@ async fn an_upload_in_tiny_pieces_that_nobody_reads_arrives_and_harms_nobody() {
     let mut upload = begin(&cluster, "POST /nap?3000", headers).await;
     for _ in 0..40_000 {
         let written = upload.write_all(b"5\r\nline\n\r\n").await;
-        written.expect("the host reads");
+        written.expect("failed to send the body");
     }
     upload
         .write_all(b"0\r\n\r\n")
         .await
-        .expect("the host reads");
+        .expect("failed to send the body");
     assert_answered(&rest(upload).await, "at last");
     bystanders.assert_answered().await;
     cluster.terminate().await;
@@ -173,12 +175,14 @@ async fn headers_pass_as_large_as_they_may_be_and_larger_ones_are_refused_alone(
     assert!(answer.starts_with("HTTP/1.1 500 "), "{answer}");
     // External clients get a trace ID, which the operator uses to find the reason in the log.
     let body = answer.rsplit("\r\n").next().unwrap_or_default();
-    let body: serde_json::Value = serde_json::from_str(body).expect("errors are JSON");
-    let id = body["error"]["id"].as_str().expect("it names the trace");
+    let body: serde_json::Value = serde_json::from_str(body).expect("error should be JSON");
+    let id = body["error"]["id"]
+        .as_str()
+        .expect("error should include the trace ID");
     let mut log = String::new();
     for host in ["alpha", "beta"] {
         let said = cluster.admin(host, "/v1/logs?service=hello", None).await;
-        log += &said.expect("it answers").to_string();
+        log += &said.expect("host should respond").to_string();
     }
     assert_says(&log, &[id, "bytes of headers"]);
     bystanders.assert_answered().await;

@@ -30,7 +30,9 @@ const PATIENCE: Duration = Duration::from_secs(45);
 
 /// Returns the cluster's certificate directory, next to its cluster file.
 pub fn certificates(cluster_file: &Path) -> PathBuf {
-    let folder = cluster_file.parent().expect("a file is in a folder");
+    let folder = cluster_file
+        .parent()
+        .expect("file should have a parent directory");
     folder.join("data/certs")
 }
 
@@ -42,21 +44,26 @@ pub fn other_authority(cluster_file: &Path, cluster: &str, hosts: &[&str]) -> Pa
         .iter()
         .map(|host| host.parse().expect("a name"))
         .collect();
-    let registrar = Registrar::create(&folder, &cluster, &Os::real()).expect("a new folder");
-    registrar.init(&hosts, 1).expect("the folder was empty");
+    let registrar =
+        Registrar::create(&folder, &cluster, &Os::real()).expect("failed to create the CA");
+    registrar
+        .init(&hosts, 1)
+        .expect("failed to issue certificates");
     folder
 }
 
 /// Issues a certificate for any identity with the CA in `folder`, and writes it there.
 pub fn sign(folder: &Path, cluster: &str, name: &str, role: Role) {
     let parsed = cluster.parse().expect("a name");
-    let registrar = Registrar::open(folder, &parsed, &Os::real()).expect("the folder is there");
+    let registrar = Registrar::open(folder, &parsed, &Os::real()).expect("failed to open the CA");
     let who = Identity {
         cluster: cluster.to_owned(),
         name: name.to_owned(),
         role,
     };
-    registrar.issue(&who, 1).expect("the name is free");
+    registrar
+        .issue(&who, 1)
+        .expect("failed to issue the certificate");
 }
 
 /// A certificate and its private key.
@@ -69,10 +76,14 @@ impl Papers {
     /// Reads the certificate and key called `name` from `folder`. Use `clients/NAME` for a client.
     pub fn read(folder: &Path, name: &str) -> Self {
         let file = |ending: &str| folder.join(format!("{name}{ending}"));
-        let chain = CertificateDer::pem_file_iter(file(".pem")).expect("the file is there");
+        let chain =
+            CertificateDer::pem_file_iter(file(".pem")).expect("failed to read the certificate");
         Self {
-            chain: chain.map(|der| der.expect("a certificate")).collect(),
-            key: PrivateKeyDer::from_pem_file(file("-key.pem")).expect("the file is there"),
+            chain: chain
+                .map(|der| der.expect("certificate should parse"))
+                .collect(),
+            key: PrivateKeyDer::from_pem_file(file("-key.pem"))
+                .expect("failed to read the private key"),
         }
     }
 }
@@ -126,13 +137,13 @@ pub async fn shake_hands(
 ) -> io::Result<TlsStream<TcpStream>> {
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_protocol_versions(&[&TLS13])
-        .expect("the provider has it")
+        .expect("provider should support TLS 1.3")
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Credulous));
     let mut config = match papers {
         Some(Papers { chain, key }) => builder
             .with_client_auth_cert(chain, key)
-            .expect("the key fits the certificate"),
+            .expect("key should match the certificate"),
         None => builder.with_no_client_auth(),
     };
     config.alpn_protocols = vec![b"h2".to_vec()];
@@ -147,11 +158,11 @@ pub async fn shake_hands(
 pub async fn shown(address: SocketAddr, papers: Papers) -> CertificateDer<'static> {
     let stream = shake_hands(address, Some(papers))
         .await
-        .expect("a host listens");
+        .expect("failed to connect");
     let (_, session) = stream.get_ref();
     let chain = session
         .peer_certificates()
-        .expect("a host shows a certificate");
+        .expect("host should present a certificate");
     chain[0].clone().into_owned()
 }
 
@@ -163,7 +174,7 @@ pub async fn until_closed<S: AsyncReadExt + Unpin>(stream: &mut S) {
         while stream.read(&mut buffer).await.is_ok_and(|count| count > 0) {}
     };
     let closed = tokio::time::timeout(PATIENCE, closed).await;
-    closed.unwrap_or_else(|_| panic!("the host kept the connection for {PATIENCE:?}"));
+    closed.unwrap_or_else(|_| panic!("the host kept the connection open for {PATIENCE:?}"));
 }
 
 /// Sends as much of `bytes` as the other end accepts.
@@ -197,19 +208,24 @@ impl Visitor {
         Self::over(
             shake_hands(address, Some(papers))
                 .await
-                .expect("a host listens"),
+                .expect("failed to connect"),
         )
         .await
     }
 
     /// Connects without TLS, as local API clients do.
     pub async fn in_the_clear(address: SocketAddr) -> Self {
-        Self::over(TcpStream::connect(address).await.expect("a host listens")).await
+        Self::over(
+            TcpStream::connect(address)
+                .await
+                .expect("failed to connect"),
+        )
+        .await
     }
 
     async fn over<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(stream: S) -> Self {
         let shaken = h2::client::handshake(stream).await;
-        let (sender, connection) = shaken.expect("a host speaks HTTP/2");
+        let (sender, connection) = shaken.expect("HTTP/2 handshake should succeed");
         let driver = tokio::spawn(async move { drop(connection.await) });
         Self { sender, driver }
     }
@@ -227,7 +243,7 @@ impl Visitor {
             let _ = stream.send_data(body, true);
         }
         let response = tokio::time::timeout(PATIENCE, response).await;
-        let response = response.expect("the host answers in time")?;
+        let response = response.expect("host should respond in time")?;
         let (head, mut body) = response.into_parts();
         let mut bytes = Vec::new();
         while let Some(chunk) = body.data().await {
@@ -259,7 +275,7 @@ pub fn types_hash(function: &RemoteFunction) -> String {
 pub fn call_request(path: &str, type_hash: &str) -> Request<()> {
     let mut request = Request::post(format!("https://peer/call/{path}"))
         .body(())
-        .expect("a request");
+        .expect("request should be valid");
     let headers = request.headers_mut();
     for (name, value) in [
         ("content-type", "application/vnd.bookshop.values"),

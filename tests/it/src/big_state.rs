@@ -37,10 +37,10 @@ async fn fill(
     let mut tasks = tokio::task::JoinSet::new();
     for first in 0..clients as u64 {
         let client = Client::connect(hosts.address("alpha").api, &hosts.os).await;
-        let (client, options) = (client.expect("it listens"), CallOptions::default());
+        let (client, options) = (client.expect("failed to connect"), CallOptions::default());
         tasks.spawn_local(async move {
             for arguments in (first..count).step_by(clients).map(arguments) {
-                until("it is stored", async || {
+                until("the write succeeds", async || {
                     let called = client.call_json(function[0], function[1], &arguments, &options);
                     called.await.ok()?.get("ok").map(drop)
                 })
@@ -145,7 +145,7 @@ async fn a_large_state_is_fetched_restarted_backed_up_and_restored() {
     assert_whole(&hosts, keys, "written", began).await;
 
     hosts.kill("gamma").await;
-    std::fs::remove_dir_all(hosts.folder("gamma")).expect("it can be removed");
+    std::fs::remove_dir_all(hosts.folder("gamma")).expect("failed to remove the data directory");
     let began = Instant::now();
     hosts.launch("gamma");
     assert_whole(&hosts, keys, "fetched", began).await;
@@ -176,6 +176,6 @@ async fn a_large_state_is_fetched_restarted_backed_up_and_restored() {
         hosts.launch(host);
     }
     assert_whole(&hosts, keys, "restored", began).await;
-    std::fs::remove_file(backup).expect("it can be removed");
+    std::fs::remove_file(backup).expect("failed to remove the backup");
     hosts.stop_all().await;
 }

@@ -35,7 +35,7 @@ const CONTROL: [(&str, &[&str]); 9] = [
 async fn the_clusters_own_state_answers_hosts_only() {
     let wasm = written(
         "curious.wasm",
-        &wat::parse_str(CURIOUS).expect("valid text"),
+        &wat::parse_str(CURIOUS).expect("WAT should parse"),
     );
     let sections = service("curious", &wasm, "")
         + &service("waiter", &guest("fixture-waiter"), "")
@@ -43,7 +43,7 @@ async fn the_clusters_own_state_answers_hosts_only() {
     let name = unique("host");
     let file = cluster_file(&name, &sections).replace("workers = 1", "workers = 1\ncontrol = true");
     let host = TestHost::try_start_file(&name, &file).await;
-    let host = host.expect("the host starts");
+    let host = host.expect("host should start");
 
     for (function, arguments) in CONTROL {
         let (function, arguments) = match function {
@@ -60,7 +60,7 @@ async fn the_clusters_own_state_answers_hosts_only() {
         .client
         .call_json("waiter", "wait", &json!(["control", 0, 0]), &options)
         .await
-        .expect("it is answered");
+        .expect("call should succeed");
     assert_parts(
         &waited.to_string(),
         &["not-granted", "waiter may not call it"],
@@ -76,7 +76,7 @@ async fn the_clusters_own_state_answers_hosts_only() {
 
     // Operators get a response because the host makes the call on their behalf.
     let shown = host.admin("/v1/control", None).await;
-    assert!(shown.expect("it is answered")["history"].is_array());
+    assert!(shown.expect("host should respond")["history"].is_array());
     host.stop().await;
 }
 
@@ -104,7 +104,11 @@ async fn a_service_with_callers_answers_them_and_nobody_else() {
         "api may not call it",
         "add \"api\" to callers of [service.neighbour]",
     ];
-    assert_failure(&failure.expect_err("not named"), "not-granted", &parts);
+    assert_failure(
+        &failure.expect_err("api is not a listed caller"),
+        "not-granted",
+        &parts,
+    );
     let stranger = host.service("stranger").await;
     assert_eq!(stranger["state"], "failed", "{stranger}");
     let parts = [

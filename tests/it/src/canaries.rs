@@ -47,7 +47,7 @@ impl Customers {
         self.is_over.store(true, Ordering::SeqCst);
         let (mut approved, mut failed) = (0, 0);
         while let Some(ended) = self.tasks.join_next().await {
-            let (some, others) = ended.expect("no customer panicked");
+            let (some, others) = ended.expect("customer task panicked");
             approved += some;
             failed += others;
         }
@@ -102,14 +102,14 @@ async fn a_canary_gets_larger_shares_and_then_all_calls_and_fails_none() {
     }
     assert_eq!(canary(&cluster, "alpha").await, None);
     let calls = |canary: &Value| {
-        let number = |name: &str| canary[name].as_u64().expect("a number");
+        let number = |name: &str| canary[name].as_u64().expect("field should be a number");
         (number("calls"), number("calls") + number("stable_calls"))
     };
     let (few, of_few) = calls(&small);
     assert!(few * 3 < of_few, "{small}");
     let (approved, failed) = customers.end().await;
     report(&format!(
-        "a canary at 10 % {small}, at 50 % {large}; {approved} checkouts"
+        "canary at 10 % {small}, at 50 % {large}; {approved} checkouts"
     ));
     assert_eq!(failed, 0, "of {approved}");
     let (_, said) = command(&cluster, "beta", &["versions", SERVICE]).await;
@@ -137,7 +137,7 @@ async fn a_canary_that_is_worse_is_withdrawn_from_all_hosts() {
     }
     let (approved, failed) = customers.end().await;
     report(&format!(
-        "a bad canary at 20 %: {failed} of {} checkouts failed before it was withdrawn",
+        "bad canary at 20 %: {failed} of {} checkouts failed before it was withdrawn",
         approved + failed
     ));
     // Three failures on one host are enough. Other hosts may have seen as many at the same time.
@@ -164,7 +164,7 @@ async fn a_rollout_goes_on_when_the_host_dies_that_was_told() {
     let pid = beta["pid"].as_u64().expect("it runs") as u32;
     kill(pid, "KILL").await;
     let good = digest(&paths::guest("fraud-detection-v2"));
-    until("all hosts run it", async || {
+    until("all hosts run the new version", async || {
         for host in HOSTS {
             let status = cluster.admin(host, "/v1/status?scope=host", None).await?;
             let services = status["services"].as_array()?;
@@ -207,7 +207,7 @@ async fn a_canary_may_stay_at_its_share_and_be_taken_back_by_hand() {
     visitors.until_answers(5).await;
     visitors.end().await;
     kill(alpha["pid"].as_u64().expect("it runs") as u32, "KILL").await;
-    until("alpha has it again", async || {
+    until("alpha has the canary again", async || {
         let status = cluster
             .admin("alpha", "/v1/status?scope=host", None)
             .await?;

@@ -17,7 +17,7 @@ async fn run(arguments: &[&str]) -> Output {
         .current_dir(paths::repository())
         .output()
         .await;
-    output.expect("the program starts")
+    output.expect("failed to run the binary")
 }
 
 fn stdout(output: &Output) -> String {
@@ -173,7 +173,7 @@ async fn a_service_is_stopped_and_started_on_every_host() {
         let (status, answer) = cluster
             .checkout(host, &crate::processes::good_order())
             .await
-            .expect("it answers");
+            .expect("host should respond");
         assert_eq!(
             (status, &answer["error"]["code"]),
             (503, &json!("SERVICE_UNAVAILABLE"))
@@ -193,7 +193,7 @@ async fn a_service_is_stopped_and_started_on_every_host() {
         let (status, _) = cluster
             .checkout(host, &crate::processes::good_order())
             .await
-            .expect("it answers");
+            .expect("host should respond");
         assert_eq!(status, 200);
     }
     let unknown = run(&["stop", "nobody", "--admin", &admin]).await;

@@ -76,7 +76,7 @@ pub fn write_config_with(
         .join(paths::unique("cluster"));
     // An earlier run may have had the same process ID.
     let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(folder.join("data")).expect("the folder can be made");
+    std::fs::create_dir_all(folder.join("data")).expect("failed to create the directory");
     share_compiled(&folder.join("data"));
     let mut text = format!(
         "[cluster]\nname = \"test\"\ndata = \"{}\"\n{keys}",
@@ -90,7 +90,7 @@ pub fn write_config_with(
             text,
             "\n[[host]]\nname = \"{name}\"\nhttp = \"{http}\"\nadmin = \"{admin}\"\npeer = \"{peer}\"\napi = \"{api}\"\n",
         )
-        .expect("a string takes any text");
+        .expect("writing to a String cannot fail");
         addresses.push(Addresses {
             name,
             http,
@@ -100,7 +100,7 @@ pub fn write_config_with(
         });
     }
     let file = folder.join("cluster.toml");
-    std::fs::write(&file, text + sections).expect("the file can be written");
+    std::fs::write(&file, text + sections).expect("failed to write the cluster file");
     (file, addresses)
 }
 
@@ -108,9 +108,9 @@ pub fn write_config_with(
 /// recompiled for each cluster.
 pub fn share_compiled(data: &Path) {
     let shared = paths::data().join(COMPILED_FOLDER);
-    std::fs::create_dir_all(&shared).expect("the folder can be made");
+    std::fs::create_dir_all(&shared).expect("failed to create the directory");
     let link = data.join(COMPILED_FOLDER);
-    std::os::unix::fs::symlink(shared, link).expect("the folder is new");
+    std::os::unix::fs::symlink(shared, link).expect("failed to create the symlink");
 }
 
 /// Returns whether this is a full run (`cargo xtask test --all`) rather than a sample.
@@ -145,7 +145,7 @@ pub fn shop() -> String {
             "\n[service.{name}]\nwasm = \"{}\"\n{more}",
             wasm.display()
         )
-        .expect("a string takes any text");
+        .expect("writing to a String cannot fail");
     }
     sections
         + &database(KEEPER)
@@ -252,14 +252,14 @@ impl Cluster {
             .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
-            .expect("the program starts");
-        let stderr = process.stderr.take().expect("standard error is a pipe");
+            .expect("failed to run the binary");
+        let stderr = process.stderr.take().expect("stderr should be piped");
         let lines: Arc<Mutex<Vec<String>>> = Arc::default();
         let kept = Arc::clone(&lines);
         let reading = tokio::spawn(async move {
             let mut lines = BufReader::new(stderr).lines();
             while let Ok(Some(line)) = lines.next_line().await {
-                kept.lock().expect("nobody panicked").push(line);
+                kept.lock().expect("lock poisoned").push(line);
             }
         });
         Self {
@@ -275,8 +275,8 @@ impl Cluster {
     /// Waits until `run` or `dev` has built its components and the cluster is up. Fails immediately
     /// if the process exits.
     pub async fn until_built(&self) {
-        until_within(BUILD_PATIENCE, "all is built", async || {
-            assert!(!self.reading.is_finished(), "the program has ended");
+        until_within(BUILD_PATIENCE, "everything is built", async || {
+            assert!(!self.reading.is_finished(), "the process has exited");
             self.status_of(self.hosts[0].name).await
         })
         .await;
@@ -285,8 +285,8 @@ impl Cluster {
 
     /// Waits until the process has printed `text`.
     pub async fn until_said(&self, text: &str) {
-        until(&format!("{text:?} is said"), async || {
-            let lines = self.lines.lock().expect("nobody panicked");
+        until(&format!("{text:?} is printed"), async || {
+            let lines = self.lines.lock().expect("lock poisoned");
             lines.iter().any(|line| line.contains(text)).then_some(())
         })
         .await;
@@ -297,7 +297,7 @@ impl Cluster {
         self.hosts
             .iter()
             .find(|host| host.name == name)
-            .expect("the host is in the file")
+            .expect("host should be in the cluster file")
     }
 
     /// Sends one request to a host's admin interface. Returns `None` if the host does not respond.
@@ -310,14 +310,16 @@ impl Cluster {
     /// Connects to a host's API.
     pub async fn client(&self, host: &str) -> Client {
         let client = Client::connect(self.host(host).api, &self.os).await;
-        client.expect("the host listens")
+        client.expect("failed to connect")
     }
 
     /// Returns a host's entry in the cluster status, from the first host that responds.
     pub async fn status_of(&self, name: &str) -> Option<Value> {
         for asked in &self.hosts {
             if let Some(status) = self.admin(asked.name, "/v1/status", None).await {
-                let hosts = status["hosts"].as_array().expect("hosts are a list");
+                let hosts = status["hosts"]
+                    .as_array()
+                    .expect("hosts should be an array");
                 return hosts.iter().find(|host| host["name"] == name).cloned();
             }
         }
@@ -361,10 +363,12 @@ impl Cluster {
     pub async fn ended(mut self) -> Ended {
         let ended = tokio::time::timeout(PATIENCE, self.process.wait()).await;
         let status = ended
-            .expect("it drains in time")
-            .expect("it can be waited for");
-        (&mut self.reading).await.expect("its output can be read");
-        let lines = std::mem::take(&mut *self.lines.lock().expect("nobody panicked"));
+            .expect("cluster should drain in time")
+            .expect("failed to wait for the process");
+        (&mut self.reading)
+            .await
+            .expect("failed to read the output");
+        let lines = std::mem::take(&mut *self.lines.lock().expect("lock poisoned"));
         Ended { status, lines }
     }
 }
@@ -376,7 +380,7 @@ impl Drop for Cluster {
             && let Ok(lines) = self.lines.lock()
         {
             let first = lines.len().saturating_sub(LINES_SHOWN * self.hosts.len());
-            eprintln!("the hosts said:\n{}", lines[first..].join("\n"));
+            eprintln!("host output:\n{}", lines[first..].join("\n"));
         }
     }
 }
@@ -389,8 +393,8 @@ pub async fn kill(pid: u32, signal: &str) {
         .status()
         .await;
     assert!(
-        status.expect("kill is a program").success(),
-        "process {pid} is there"
+        status.expect("failed to run kill").success(),
+        "process {pid} should exist"
     );
 }
 

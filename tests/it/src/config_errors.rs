@@ -33,9 +33,9 @@ async fn a_data_folder_in_use_is_named_and_free_again_after_its_host_stopped() {
     let name = unique("host");
     let first = TestHost::try_start(&name, &neighbour())
         .await
-        .expect("the folder is free");
+        .expect("data directory should be free");
     let Err(error) = TestHost::try_start(&name, &neighbour()).await else {
-        panic!("two hosts use one folder");
+        panic!("two hosts use the same data directory");
     };
     let folder = data().join(&name).display().to_string();
     assert_parts(
@@ -46,7 +46,7 @@ async fn a_data_folder_in_use_is_named_and_free_again_after_its_host_stopped() {
     first.stop().await;
     let again = TestHost::try_start(&name, &neighbour())
         .await
-        .expect("the folder is free again");
+        .expect("data directory should be free again");
     assert_neighbour_serves(&again).await;
     again.stop().await;
 }
@@ -100,7 +100,7 @@ fn a_missing_file_is_named_with_what_to_give_instead() {
 /// line 14.
 fn refused(name: &str, sections: &str) -> String {
     let folder = data().join("mistakes");
-    std::fs::create_dir_all(&folder).expect("the folder can be made");
+    std::fs::create_dir_all(&folder).expect("failed to create the directory");
     let file = folder.join(unique(name) + ".toml");
     let text = cluster_file(name, sections).trim_start().to_owned();
     assert_eq!(
@@ -108,10 +108,10 @@ fn refused(name: &str, sections: &str) -> String {
         Some(13),
         "{text}"
     );
-    std::fs::write(&file, text).expect("the file can be written");
+    std::fs::write(&file, text).expect("failed to write the cluster file");
     let output = run(&file);
     assert_eq!(output.status.code(), Some(2), "{output:?}");
-    let said = String::from_utf8(output.stderr).expect("the program writes text");
+    let said = String::from_utf8(output.stderr).expect("stderr should be UTF-8");
     assert_parts(&said, &[&file.display().to_string()]);
     said
 }
@@ -121,5 +121,5 @@ fn run(file: &Path) -> Output {
         .arg("run")
         .arg(file)
         .output()
-        .expect("the program starts")
+        .expect("failed to run the binary")
 }

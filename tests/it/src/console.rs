@@ -19,7 +19,9 @@ const EVENTS: &str = "GET /v1/console/events";
 /// Sends a request as a browser would, with these headers, and returns the connection.
 async fn send(host: &TestHost, request: &str, headers: &[&str]) -> TcpStream {
     let address = host.host.admin;
-    let mut stream = TcpStream::connect(address).await.expect("it listens");
+    let mut stream = TcpStream::connect(address)
+        .await
+        .expect("failed to connect");
     let own = format!("host: {address}");
     let mut lines = vec![format!("{request} HTTP/1.1")];
     if !headers.iter().any(|header| header.starts_with("host:")) {
@@ -28,7 +30,7 @@ async fn send(host: &TestHost, request: &str, headers: &[&str]) -> TcpStream {
     lines.extend(headers.iter().map(|header| (*header).to_owned()));
     let head = lines.join("\r\n") + "\r\n\r\n";
     let sent = stream.write_all(head.as_bytes()).await;
-    sent.expect("it reads");
+    sent.expect("failed to send the request");
     stream
 }
 
@@ -40,7 +42,10 @@ async fn read_to(stream: &mut TcpStream, part: &str) -> String {
         if text.contains(part) {
             return text;
         }
-        let count = stream.read_buf(&mut read).await.expect("it answers");
+        let count = stream
+            .read_buf(&mut read)
+            .await
+            .expect("failed to read the response");
         assert!(count > 0, "{part:?} is not in {text}");
     }
 }
@@ -50,7 +55,7 @@ async fn status(host: &TestHost, request: &str, headers: &[&str]) -> u16 {
     let mut stream = send(host, request, headers).await;
     let head = read_to(&mut stream, "\r\n\r\n").await;
     let status = head.split(' ').nth(1).and_then(|it| it.parse().ok());
-    status.expect("a status")
+    status.expect("response should have a status")
 }
 
 #[tokio::test]
@@ -137,8 +142,9 @@ async fn other_users_get_the_page_and_need_the_token_for_the_rest() {
     let os = with_users(|_| Ok(Some(SOMEBODY)));
     let file = cluster_file(&name, &neighbour());
     let host = TestHost::try_start_on(os, &name, &file).await;
-    let host = host.expect("the host starts");
-    let token = read_token(&data().join(name).join(TOKEN_FILE), &host.os).expect("it made one");
+    let host = host.expect("host should start");
+    let token = read_token(&data().join(name).join(TOKEN_FILE), &host.os)
+        .expect("host should have created the token");
     assert_eq!(status(&host, "GET /", &[]).await, 200);
     assert_eq!(status(&host, EVENTS, &[]).await, 403);
     let shown = format!("authorization: Bearer {token}");
@@ -166,28 +172,31 @@ async fn a_console_hears_what_happens_until_the_host_stops() {
         let mut rest = Vec::new();
         stream.read_to_end(&mut rest).await
     });
-    ended.expect("the answer ends in order");
+    ended.expect("the response should end cleanly");
 }
 
 #[tokio::test]
 async fn status_console_and_metrics_report_the_same_problem() {
     let host = TestHost::start(&neighbour()).await;
     let problems = async || {
-        let status = host.admin("/v1/status", None).await.expect("it answers");
+        let status = host
+            .admin("/v1/status", None)
+            .await
+            .expect("host should respond");
         status["problems"].clone()
     };
     assert_eq!(problems().await, serde_json::json!([]));
     let stop = host
         .admin("/v1/services/neighbour/stop", Some(&serde_json::json!({})))
         .await;
-    stop.expect("it stops");
+    stop.expect("service should stop");
     let listed = problems().await;
     assert_eq!(listed[0]["kind"], "service-unavailable", "{listed}");
     let mut stream = send(&host, EVENTS, &[]).await;
     read_to(&mut stream, &format!("\"problems\":{listed}")).await;
     let metrics = page(host.host.admin, "/metrics")
         .await
-        .expect("it answers")
+        .expect("host should respond")
         .body;
     let line =
         r#"bookshop_problems{kind="service-unavailable",about="neighbour",severity="critical"} 1"#;
@@ -216,7 +225,7 @@ async fn one_console_too_many_is_told_so_and_the_others_go_on() {
     }
     // Closing a console frees a slot.
     open.pop();
-    until("there is room again", async || {
+    until("a slot is free again", async || {
         (status(&host, EVENTS, &[]).await == 200).then_some(())
     })
     .await;

@@ -28,7 +28,7 @@ pub async fn start() -> Trio {
 
 /// Waits until all hosts report that they run `revision`.
 pub async fn until_all_run(trio: &Trio, revision: u64) {
-    until(&format!("all run revision {revision}"), async || {
+    until(&format!("all hosts run revision {revision}"), async || {
         let (code, stdout, _) = control(trio, "alpha").await;
         let state: Value = (code == 0).then(|| serde_json::from_str(&stdout).expect("JSON"))?;
         let standings = state["standings"].as_array()?;
@@ -74,18 +74,18 @@ pub async fn apply(trio: &Trio, at: &str, file: &Path) -> Value {
 
 /// Writes an edited copy of the hosts' cluster file next to the original, and returns its path.
 pub fn edited(trio: &Trio, from: &str, to: &str) -> std::path::PathBuf {
-    let text = std::fs::read_to_string(&trio.file).expect("it was written");
+    let text = std::fs::read_to_string(&trio.file).expect("failed to read the cluster file");
     assert!(text.contains(from), "{from} in {text}");
     let file = trio.file.with_file_name("edited.toml");
-    std::fs::write(&file, text.replace(from, to)).expect("it can be written");
+    std::fs::write(&file, text.replace(from, to)).expect("failed to write the cluster file");
     file
 }
 
 /// Builds the request body that `apply` sends for a file.
 fn application(trio: &Trio, base: u64, file: &Path) -> Value {
-    let text = std::fs::read_to_string(file).expect("it was written");
-    let config = Config::parse(file, &text).expect("a good file");
-    let components = digests(&config, Path::new(""), &trio.os).expect("they were built");
+    let text = std::fs::read_to_string(file).expect("failed to read the cluster file");
+    let config = Config::parse(file, &text).expect("cluster file should be valid");
+    let components = digests(&config, Path::new(""), &trio.os).expect("components should be built");
     json!({ "base": base, "config": text, "components": components, "by": "test", "summary": "a test" })
 }
 
@@ -94,14 +94,18 @@ fn application(trio: &Trio, base: u64, file: &Path) -> Value {
 async fn post(trio: &Trio, at: &str, body: &Value) -> (u16, String) {
     let (os, admin) = (&trio.os, trio.address(at).admin);
     let answer = client::request(os, admin, "/v1/control/apply", Some(body), PATIENCE).await;
-    let (status, answer) = answer.expect("the host answers");
+    let (status, answer) = answer.expect("host should respond");
     let message = answer["error"]["message"].as_str().map(str::to_owned);
     (status.as_u16(), message.unwrap_or(answer.to_string()))
 }
 
 fn revisions(shown: &Value) -> Vec<u64> {
     let history = shown["history"].as_array().expect("a list");
-    let number = |entry: &Value| entry["revision"].as_u64().expect("a number");
+    let number = |entry: &Value| {
+        entry["revision"]
+            .as_u64()
+            .expect("revision should be a number")
+    };
     history.iter().map(number).collect()
 }
 
@@ -109,7 +113,7 @@ fn revisions(shown: &Value) -> Vec<u64> {
 async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
     let mut trio = start().await;
     let first = shown(&trio, "alpha").await;
-    let text = std::fs::read_to_string(&trio.file).expect("it was written");
+    let text = std::fs::read_to_string(&trio.file).expect("failed to read the cluster file");
     assert_eq!(first["current"]["config"], text);
     let same = apply(&trio, "gamma", &trio.file).await;
     assert_eq!(same, json!({ "base": 1, "changes": [], "revision": null }));
@@ -152,7 +156,7 @@ async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
     for host in HOSTS {
         let state = shown(&trio, host).await;
         assert_eq!(revisions(&state), [3, 2, 1], "{host}: {state}");
-        let late = std::fs::read_to_string(&late).expect("it was written");
+        let late = std::fs::read_to_string(&late).expect("failed to read the cluster file");
         assert_eq!(state["current"]["config"], late);
         let summary = &state["history"][0]["summary"];
         let expected = "~ service database: limits.storage 256MiB → 128MiB\n~ service order-queue: limits.storage 256MiB → 128MiB";
@@ -226,7 +230,7 @@ async fn what_cannot_be_applied_is_refused_with_what_to_do() {
         for host in HOSTS {
             let function = format!("control.{function}");
             let called = trio.call(host, &function, &arguments).await;
-            let refused = called.expect_err("only hosts may");
+            let refused = called.expect_err("only hosts may call the control service");
             assert_eq!(refused.code(), "not-granted", "{refused:?}");
         }
     }

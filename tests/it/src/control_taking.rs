@@ -20,10 +20,10 @@ use std::path::{Path, PathBuf};
 fn another_database(folder: &Path) -> (PathBuf, String) {
     /// A custom section called `v2` (WebAssembly, Binary Format, 5.5.3).
     const SECTION: &[u8] = &[0, 3, 2, b'v', b'2'];
-    let mut bytes = std::fs::read(paths::guest("database")).expect("it was built");
+    let mut bytes = std::fs::read(paths::guest("database")).expect("guest should be built");
     bytes.extend_from_slice(SECTION);
     let file = folder.join("another-database.wasm");
-    std::fs::write(&file, &bytes).expect("it can be written");
+    std::fs::write(&file, &bytes).expect("failed to write the component");
     (file, component::digest(&bytes))
 }
 
@@ -57,7 +57,11 @@ async fn refused(trio: &Trio, at: &str, file: &Path) -> String {
 async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     let mut trio = start().await;
     let pids = HOSTS.map(|host| trio.pid(host));
-    let folder = trio.file.parent().expect("it is in a folder").to_owned();
+    let folder = trio
+        .file
+        .parent()
+        .expect("file should have a parent directory")
+        .to_owned();
     let (component, digest) = another_database(&folder);
     let file = with_database(&trio, &component);
     let mut load = Load::start(&trio);
@@ -77,7 +81,7 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     let (failures, slowest) = (load.failures(), load.slowest());
     let said = load.compare(&trio).await;
     report(&format!(
-        "three hosts took up a new database: {said}; slowest write {} ms",
+        "three hosts switched to a new database: {said}; slowest write {} ms",
         slowest.as_millis()
     ));
     // Open connections are asked to close, so a call made at that moment may be lost. No call may
@@ -89,7 +93,7 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     assert!(refused.is_empty(), "{refused:?}");
 
     // The hosts store the component, so it survives deleting the file and restarting them.
-    std::fs::remove_file(&component).expect("it was written");
+    std::fs::remove_file(&component).expect("failed to remove the component");
     for host in HOSTS {
         trio.kill(host).await;
     }
@@ -107,9 +111,9 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     trio.kill("gamma").await;
     let kept = trio.folder("gamma").join("components");
     std::fs::write(kept.join(format!("{digest}.wasm")), b"\0asm damaged")
-        .expect("it can be written");
+        .expect("failed to write the component");
     trio.launch("gamma");
-    until("gamma runs it again", async || {
+    until("gamma runs the new version again", async || {
         (database(&trio, "gamma").await.as_ref() == Some(&digest)).then_some(())
     })
     .await;
@@ -129,7 +133,11 @@ async fn what_cannot_be_run_stops_nobody() {
     let trio = start().await;
     let mut load = Load::start(&trio);
     let before = database(&trio, "alpha").await.expect("it runs");
-    let folder = trio.file.parent().expect("it is in a folder").to_owned();
+    let folder = trio
+        .file
+        .parent()
+        .expect("file should have a parent directory")
+        .to_owned();
     let goes_on = async |load: &mut Load| {
         load.until_answers(50).await;
         for host in HOSTS {
@@ -143,7 +151,8 @@ async fn what_cannot_be_run_stops_nobody() {
 
     // A component header followed by garbage.
     let garbage = folder.join("garbage.wasm");
-    std::fs::write(&garbage, b"\0asm\x0d\0\x01\0and something else").expect("it can be written");
+    std::fs::write(&garbage, b"\0asm\x0d\0\x01\0and something else")
+        .expect("failed to write the component");
     let said = refused(&trio, "alpha", &with_database(&trio, &garbage)).await;
     assert!(
         said.contains("cannot run revision 2") && said.contains("service database"),
@@ -162,9 +171,12 @@ async fn what_cannot_be_run_stops_nobody() {
     goes_on(&mut load).await;
 
     // A port that is already in use.
-    let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let taken = TcpListener::bind("127.0.0.1:0").expect("failed to listen");
     let (port, old) = (
-        taken.local_addr().expect("it listens").to_string(),
+        taken
+            .local_addr()
+            .expect("socket should be bound")
+            .to_string(),
         trio.address("gamma").http.to_string(),
     );
     let said = refused(&trio, "gamma", &edited(&trio, &old, &port)).await;
@@ -174,7 +186,7 @@ async fn what_cannot_be_run_stops_nobody() {
     );
     goes_on(&mut load).await;
     // Another host, which can run the revision, may have started switching before gamma failed.
-    until("nobody takes anything up", async || {
+    until("no host is switching revisions", async || {
         let state = shown(&trio, "alpha").await;
         state["turn"].is_null().then_some(())
     })
@@ -229,7 +241,7 @@ async fn a_host_that_does_not_start_with_it_goes_back() {
 /// Waits until `tried` reports that revision 2 failed and the other hosts report that they run
 /// revision 1.
 async fn until_all_run_except(trio: &Trio, tried: &str) {
-    until("all say what they run", async || {
+    until("all hosts report their revision", async || {
         let state = shown(trio, "alpha").await;
         let standings = state["standings"].as_array()?;
         let is_as_expected = |it: &Value| match it["host"] == tried {
@@ -244,7 +256,11 @@ async fn until_all_run_except(trio: &Trio, tried: &str) {
 #[tokio::test]
 async fn a_host_that_is_killed_while_it_takes_something_up_ends_with_it() {
     let mut trio = start().await;
-    let folder = trio.file.parent().expect("it is in a folder").to_owned();
+    let folder = trio
+        .file
+        .parent()
+        .expect("file should have a parent directory")
+        .to_owned();
     let (component, digest) = another_database(&folder);
     let file = with_database(&trio, &component).display().to_string();
     let admin = trio.address("alpha").admin.to_string();
@@ -252,7 +268,7 @@ async fn a_host_that_is_killed_while_it_takes_something_up_ends_with_it() {
     assert_eq!(code, 0, "{said}");
     // Kill each host as soon as it has recorded that it is trying the new revision.
     for _ in HOSTS {
-        let trying = until("a host tries it", async || {
+        let trying = until("a host is trying the revision", async || {
             HOSTS.into_iter().find(|host| {
                 let taken = std::fs::read(trio.folder(host).join("taken.json"));
                 let taken: Option<Value> = taken
@@ -308,10 +324,10 @@ async fn run_puts_a_file_that_was_edited_in_force() {
     revision(&cluster, 1).await;
     end(cluster).await;
 
-    let before = std::fs::read_to_string(&file).expect("it was written");
+    let before = std::fs::read_to_string(&file).expect("failed to read the cluster file");
     let after = before.replace("replicas = 3", "replicas = 3, session-age = \"2h\"");
     assert_ne!(before, after);
-    std::fs::write(&file, &after).expect("it can be written");
+    std::fs::write(&file, &after).expect("failed to write the cluster file");
     let cluster = spawn();
     cluster.until_said("revision 2 is active").await;
     revision(&cluster, 2).await;
@@ -323,7 +339,7 @@ async fn run_puts_a_file_that_was_edited_in_force() {
     );
 
     // Starting the hosts with an old file does not make it active again.
-    std::fs::write(&file, &before).expect("it can be written");
+    std::fs::write(&file, &before).expect("failed to write the cluster file");
     let cluster = spawn();
     cluster.until_said("is revision 1; revision 2, by ").await;
     end(cluster).await;
@@ -331,8 +347,8 @@ async fn run_puts_a_file_that_was_edited_in_force() {
     // A file that would lose data is not applied, and the hosts keep running the active revision.
     let (without, _) = before
         .split_once("\n[service.order-queue]")
-        .expect("it has one");
-    std::fs::write(&file, without).expect("it can be written");
+        .expect("file should have the section");
+    std::fs::write(&file, without).expect("failed to write the cluster file");
     let cluster = spawn();
     cluster.until_said("was not applied").await;
     revision(&cluster, 2).await;
@@ -355,7 +371,7 @@ async fn replicas_move_to_another_host_with_the_file() {
         hosts.serves(host).await;
     }
     let run_by_all = async |hosts: &Hosts, revision: u64| {
-        until(&format!("all run revision {revision}"), async || {
+        until(&format!("all hosts run revision {revision}"), async || {
             let (os, admin) = (&hosts.os, hosts.address("delta").admin);
             let (_, state) = request(os, admin, "/v1/control", None, PATIENCE)
                 .await
@@ -369,15 +385,15 @@ async fn replicas_move_to_another_host_with_the_file() {
     run_by_all(&hosts, 1).await;
     enqueue(&hosts, "delta", "one").await;
 
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let moved = text.replace(&format!("{HOSTS:?}"), "[\"alpha\", \"beta\", \"delta\"]");
     assert_ne!(text, moved);
     let file = hosts.file.with_file_name("moved.toml");
-    std::fs::write(&file, moved).expect("it can be written");
+    std::fs::write(&file, moved).expect("failed to write the cluster file");
     let file = file.display().to_string();
     let applied = operate(&hosts, "gamma", &["apply", &file, "--yes"]).await;
     assert_eq!(applied["revision"], 2);
-    let members = until("delta has the replica that gamma had", async || {
+    let members = until("the replica has moved from gamma to delta", async || {
         let group = members(&hosts, "alpha").await?;
         let voters = group["replicas"].as_array()?.iter();
         let mut voters: Vec<String> = voters
@@ -394,7 +410,7 @@ async fn replicas_move_to_another_host_with_the_file() {
     enqueue(&hosts, "delta", "two").await;
     for id in ["one", "two"] {
         let found = hosts.call("delta", "order-queue.find", &json!([id])).await;
-        let found = found.expect("a majority is there");
+        let found = found.expect("a majority should be up");
         assert!(found.to_string().contains("ready"), "{id}: {found}");
     }
     hosts.stop_all().await;
@@ -410,17 +426,18 @@ async fn a_file_with_more_replicas_is_applied_once_all_of_them_have_the_state() 
     }
     until_all_run(&trio, 1).await;
     enqueue(&trio, "alpha", "one").await;
-    let text = std::fs::read_to_string(&trio.file).expect("it was written");
-    let services = text.find("\n[service.").expect("it has services");
+    let text = std::fs::read_to_string(&trio.file).expect("failed to read the cluster file");
+    let services = text.find("\n[service.").expect("file should have services");
     let file = trio.file.with_file_name("grown.toml");
-    std::fs::write(&file, text[..services].to_owned() + &queue(&HOSTS)).expect("it can be written");
+    std::fs::write(&file, text[..services].to_owned() + &queue(&HOSTS))
+        .expect("failed to write the cluster file");
     let admin = trio.address("beta").admin.to_string();
     let file = file.display().to_string();
     let (code, _, said) = run(&["apply", &file, "--yes", "--admin", &admin]).await;
     assert_eq!(code, 0, "{said}");
     assert!(said.contains("order-queue has its 3 copies"), "{said}");
     // No polling: the copies must exist by the time the command exits.
-    let group = members(&trio, "alpha").await.expect("the host answers");
+    let group = members(&trio, "alpha").await.expect("host should respond");
     assert_eq!(group["copies"], 3, "{group}");
     assert_eq!(group["copies_wanted"], 3, "{group}");
     trio.0.stop_all().await;
@@ -439,7 +456,7 @@ async fn hosts_leave_the_file_while_one_of_them_leads() {
     enqueue(&hosts, "alpha", "one").await;
     let admin = hosts.address("alpha").admin.to_string();
     for group in ["control", "order-queue"] {
-        until("epsilon leads", async || {
+        until("epsilon is the leader", async || {
             let (code, ..) = run(&[
                 "group", "transfer", group, "--to", "epsilon", "--admin", &admin,
             ])
@@ -448,10 +465,14 @@ async fn hosts_leave_the_file_while_one_of_them_leads() {
         })
         .await;
     }
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
-    let (delta, _) = text.match_indices("[[host]]").nth(3).expect("it has five");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
+    let (delta, _) = text
+        .match_indices("[[host]]")
+        .nth(3)
+        .expect("file should have five hosts");
     let file = hosts.file.with_file_name("shrunk.toml");
-    std::fs::write(&file, text[..delta].to_owned() + &queue(&HOSTS)).expect("it can be written");
+    std::fs::write(&file, text[..delta].to_owned() + &queue(&HOSTS))
+        .expect("failed to write the cluster file");
     operate(
         &hosts,
         "alpha",

@@ -29,7 +29,9 @@ struct Counted(BTreeMap<&'static str, u64>);
 impl Counted {
     fn of(status: &Value) -> Self {
         let sum = |path: &str| -> u64 {
-            let services = status["services"].as_array().expect("services are a list");
+            let services = status["services"]
+                .as_array()
+                .expect("services should be an array");
             let count = |service: &Value| service.pointer(path).and_then(Value::as_u64);
             let counts = services.iter().map(count);
             counts.map(|count| count.expect("a count")).sum()
@@ -80,7 +82,7 @@ async fn a_checkout_costs_no_more_than_it_did() {
         (AT_ONCE, &at_once - &one_by_one),
     ];
     let kept = std::fs::read_to_string(paths::repository().join(FILE));
-    let kept = kept.expect("the counts are kept");
+    let kept = kept.expect("failed to read the baseline");
     let problems: Vec<String> = counted
         .iter()
         .flat_map(|(section, counted)| compare(&kept, section, counted))
@@ -91,14 +93,14 @@ async fn a_checkout_costs_no_more_than_it_did() {
 
 async fn buy(cluster: &Cluster) {
     let answer = cluster.checkout(KEEPER, &good_order()).await;
-    let (status, answer) = answer.expect("the shop answers");
+    let (status, answer) = answer.expect("shop should respond");
     assert_eq!(answer["status"], "Order Approved", "{status} {answer}");
 }
 
 /// Waits until all follow-up work of the checkouts is done, and returns the counts.
 async fn settled(cluster: &Cluster) -> Counted {
     let mut last = None;
-    until("no message is on its way", async || {
+    until("no message is in flight", async || {
         let status = cluster.admin(KEEPER, "/v1/status", None).await?;
         let groups = status["groups"].as_array()?;
         let is_done = groups
@@ -133,10 +135,10 @@ fn compare(kept: &str, section: &str, counted: &Counted) -> Vec<String> {
         };
         let what = format!("{FILE}:{line}: a checkout ({section}) takes {count} {name}");
         if count > limit {
-            return Some(format!("{what}, {limit} are kept. Find out why; if it is worth that, write `{name} = {count}  # REASON`"));
+            return Some(format!("{what}, but the baseline is {limit}. Find out why; if the increase is justified, write `{name} = {count}  # REASON`"));
         }
         let is_less = count < limit && !(section == AT_ONCE && SHARED.contains(name));
-        is_less.then(|| format!("{what}, fewer than the {limit} that are kept. Write `{name} = {count}`, so that it stays so"))
+        is_less.then(|| format!("{what}, fewer than the baseline of {limit}. Write `{name} = {count}` to lock in the improvement"))
     });
     compared.collect()
 }
@@ -158,7 +160,7 @@ fn a_count_that_grew_or_shrank_is_named_with_its_line() {
         "at-once",
         1_750,
         300,
-        &["costs.toml:7: a checkout (at-once) takes 18 calls, 17 are kept"],
+        &["costs.toml:7: a checkout (at-once) takes 18 calls, but the baseline is 17"],
     );
     check("at-once", 1_600, 350, &["`calls = 16`", "costs.toml:8"]);
     check("a", 1_000, 200, &["`log-syncs = 2`"]);

@@ -44,12 +44,13 @@ async fn a_command_costs_no_more_than_it_did() {
         let added = rounds
             .iter()
             .map(|(before, after)| after[place] - before[place]);
-        let each = (added.min().expect("there are rounds") + COMMANDS / 2) / COMMANDS;
+        let each =
+            (added.min().expect("there should be at least one round") + COMMANDS / 2) / COMMANDS;
         println!("{path}: {each}");
         // A lagging follower receives several entries in one batch, so the count may be lower.
         assert!(
             (1..=kept).contains(&each),
-            "{path}: {each}, {kept} are kept"
+            "{path}: {each}, but the baseline is {kept}"
         );
     }
     hosts.stop_all().await;
@@ -58,7 +59,7 @@ async fn a_command_costs_no_more_than_it_did() {
 async fn counts(hosts: &Hosts) -> [u64; KEPT.len()] {
     let mut sums = [0; KEPT.len()];
     for host in HOSTS {
-        let status = until("the host answers", async || hosts.status(host).await).await;
+        let status = until("the host responds", async || hosts.status(host).await).await;
         for (sum, (path, _)) in sums.iter_mut().zip(KEPT) {
             let count = status.pointer(path).and_then(serde_json::Value::as_u64);
             *sum += count.unwrap_or_else(|| panic!("{status} has no {path}"));

@@ -43,7 +43,7 @@ limits = { time = "1s" }
 async fn process(cluster: &Cluster) -> (u16, Value) {
     let address = cluster.host("alpha").http;
     let answer = client::request(&cluster.os, address, "/process", None, PATIENCE).await;
-    let (status, value) = answer.expect("the api answers");
+    let (status, value) = answer.expect("API should respond");
     (status.as_u16(), value)
 }
 
@@ -61,8 +61,10 @@ async fn last_kept(cluster: &Cluster) -> u64 {
     let client = cluster.client("beta").await;
     let one = json!([1]);
     let kept = client.call_json("db", "latest", &one, &options);
-    let kept = kept.await.expect("it is answered");
-    kept["ok"][0]["number"].as_u64().expect("a request is kept")
+    let kept = kept.await.expect("call should succeed");
+    kept["ok"][0]["number"]
+        .as_u64()
+        .expect("a request should be stored")
 }
 
 /// Stops or starts a service on all hosts through the CLI.
@@ -77,7 +79,9 @@ async fn assert_down(cluster: &Cluster, part: &str) {
     let began = Instant::now();
     let (status, answer) = process(cluster).await;
     let took = began.elapsed();
-    let message = answer["error"]["message"].as_str().expect("a message");
+    let message = answer["error"]["message"]
+        .as_str()
+        .expect("error should have a message");
     assert_eq!(status, 503, "{answer}");
     assert!(message.contains(part), "{answer}");
     assert!(took < QUICKLY, "{took:?}");
@@ -90,7 +94,9 @@ async fn a_request_is_kept_and_processed() {
     let (status, answer) = process(&cluster).await;
     assert_eq!(status, 200, "{answer}");
     assert_eq!(answer["worker_response"], json!({ "status": "done" }));
-    let latency = answer["latency_seconds"].as_f64().expect("a number");
+    let latency = answer["latency_seconds"]
+        .as_f64()
+        .expect("latency should be a number");
     assert!(latency >= 0.05, "{answer}");
     assert_eq!(last_kept(&cluster).await, before + 1);
     assert!(cluster.terminate().await.status.success());
@@ -118,10 +124,16 @@ async fn without_its_database_a_request_is_refused_and_the_worker_lives() {
     let client = cluster.client("alpha").await;
     let one = json!([1]);
     let worked = client.call_json("worker", "process", &one, &options);
-    assert_eq!(worked.await.expect("it lives"), json!({ "ok": "done" }));
+    assert_eq!(
+        worked.await.expect("worker should respond"),
+        json!({ "ok": "done" })
+    );
     control(&cluster, "start", "db").await;
     until_processed(&cluster).await;
-    assert!(last_kept(&cluster).await > before, "nothing is lost");
+    assert!(
+        last_kept(&cluster).await > before,
+        "no request should be lost"
+    );
     assert!(cluster.terminate().await.status.success());
 }
 
@@ -141,19 +153,22 @@ async fn server(name: &str) -> (Cluster, SocketAddr) {
 }
 
 async fn connect(address: SocketAddr) -> TcpStream {
-    TcpStream::connect(address).await.expect("it listens")
+    TcpStream::connect(address)
+        .await
+        .expect("failed to connect")
 }
 
 async fn say(stream: &mut TcpStream, text: &str) {
     let said = stream.write_all(text.as_bytes()).await;
-    said.expect("the server reads");
+    said.expect("failed to send");
 }
 
 /// Reads until the server closes the connection.
 async fn read_all(stream: &mut TcpStream) -> String {
     let mut text = String::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_string(&mut text)).await;
-    read.expect("it closes in time").expect("it is no reset");
+    read.expect("server should close in time")
+        .expect("connection should not be reset");
     text
 }
 
@@ -161,7 +176,8 @@ async fn read_all(stream: &mut TcpStream) -> String {
 async fn assert_hears(stream: &mut TcpStream, expected: &str) {
     let mut bytes = vec![0; expected.len()];
     let read = tokio::time::timeout(PATIENCE, stream.read_exact(&mut bytes)).await;
-    read.expect("it answers in time").expect("it answers");
+    read.expect("server should respond in time")
+        .expect("failed to read the response");
     assert_eq!(String::from_utf8_lossy(&bytes), expected);
 }
 
@@ -205,7 +221,10 @@ async fn the_transcriptor_answers_each_line_of_a_thousand_clients() {
     say(&mut slow, "half a ").await;
     let mut half_open = connect(address).await;
     say(&mut half_open, "the last line").await;
-    half_open.shutdown().await.expect("it is open");
+    half_open
+        .shutdown()
+        .await
+        .expect("failed to shut down the stream");
     assert_eq!(
         read_all(&mut half_open).await,
         "Server received: the last line\n"

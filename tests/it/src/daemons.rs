@@ -44,7 +44,7 @@ async fn get(host: &TestHost, bucket: &str, name: &str) -> Option<String> {
         .client
         .call_json("shelf", "get", &arguments, &options)
         .await;
-    got.expect("it is answered")["ok"]
+    got.expect("call should succeed")["ok"]
         .as_str()
         .map(str::to_owned)
 }
@@ -52,11 +52,11 @@ async fn get(host: &TestHost, bucket: &str, name: &str) -> Option<String> {
 /// Returns how many heartbeats the daemon has recorded under `name`.
 async fn beats(host: &TestHost, name: &str) -> u64 {
     let beats = get(host, "beats", name).await;
-    beats.map_or(0, |beats| beats.parse().expect("a number"))
+    beats.map_or(0, |beats| beats.parse().expect("count should be a number"))
 }
 
 async fn until_beats(host: &TestHost, at_least: u64) {
-    until("the daemon beats", async || {
+    until("the daemon has sent enough heartbeats", async || {
         (beats(host, "round").await >= at_least).then_some(())
     })
     .await;
@@ -119,7 +119,7 @@ async fn a_daemon_runs_beside_its_service_until_the_host_stops() {
     let ((), took) = timed(host.stop()).await;
     assert!(
         took < DRAIN_TIMEOUT,
-        "it finished by itself, not after {took:?}"
+        "daemon should finish before the drain timeout, but took {took:?}"
     );
     assert_eq!(said(&log, "has finished, as it was told to"), 1);
 }
@@ -128,7 +128,7 @@ async fn a_daemon_runs_beside_its_service_until_the_host_stops() {
 async fn each_call_of_a_daemon_is_a_request_of_its_own() {
     let host = started("beat").await;
     let caller = async |before: Option<String>| {
-        until("another beat", async || {
+        until("another heartbeat arrives", async || {
             let caller = get(&host, "callers", "round").await?;
             let trace = caller.split(' ').nth(1).map(str::to_owned);
             (trace != before).then_some(caller)
@@ -139,7 +139,7 @@ async fn each_call_of_a_daemon_is_a_request_of_its_own() {
         caller
             .split(' ')
             .nth(index)
-            .expect("three parts")
+            .expect("caller should have three parts")
             .to_owned()
     };
     let first = caller(None).await;
@@ -147,7 +147,9 @@ async fn each_call_of_a_daemon_is_a_request_of_its_own() {
     for caller in [&first, &second] {
         assert_eq!(part(caller, 0), "daemon");
         // Each call gets the service's time limit (5 s by default) from when it starts.
-        let left_ms: u64 = part(caller, 2).parse().expect("a number");
+        let left_ms: u64 = part(caller, 2)
+            .parse()
+            .expect("time left should be a number");
         assert!((3_000..=5_000).contains(&left_ms), "{caller}");
     }
     host.stop().await;
@@ -158,7 +160,7 @@ async fn a_daemon_that_fails_runs_again_after_ever_longer_pauses() {
     for (mode, reason) in [("trap", "trapped: "), ("fail", "returned an error")] {
         let ((host, daemon), took) = timed(async {
             let host = started(mode).await;
-            let daemon = until("it failed four times", async || {
+            let daemon = until("the daemon has failed four times", async || {
                 let daemon = condition(&host).await;
                 let is_fourth = daemon["restarts"].as_u64()? >= 3;
                 (is_fourth && daemon["state"] == "waiting").then_some(daemon)
@@ -167,7 +169,9 @@ async fn a_daemon_that_fails_runs_again_after_ever_longer_pauses() {
             (host, daemon)
         })
         .await;
-        let error = daemon["last_error"].as_str().expect("a reason");
+        let error = daemon["last_error"]
+            .as_str()
+            .expect("status should include the last error");
         assert!(error.contains(reason), "{error}");
         // Backoff of 0.1, 0.2 and 0.4 s.
         assert!(took > Duration::from_millis(500), "{took:?}");
@@ -178,7 +182,7 @@ async fn a_daemon_that_fails_runs_again_after_ever_longer_pauses() {
         let (_, took) = timed(control(&host, "stop")).await;
         assert!(
             took < AT_ONCE,
-            "one that waits to run again ends at once, not after {took:?}"
+            "a daemon in backoff should stop immediately, but took {took:?}"
         );
         until_condition(&host, "stopped").await;
         host.stop().await;
@@ -218,7 +222,7 @@ async fn a_stopped_service_tells_its_daemon_to_finish_however_it_waits() {
         let ((), took) = timed(control(&host, "stop")).await;
         assert!(
             took < DRAIN_TIMEOUT,
-            "{mode} finishes by itself, not after {took:?}"
+            "{mode} should finish before the drain timeout, but took {took:?}"
         );
         assert_eq!(condition(&host).await["state"], "stopped");
         assert_eq!(beats(&host, "end").await, 1, "{mode}");
@@ -247,7 +251,7 @@ async fn a_daemon_whose_run_is_async_does_many_things_at_a_time() {
     let ((), took) = timed(control(&host, "stop")).await;
     assert!(
         took < DRAIN_TIMEOUT,
-        "it finishes by itself, not after {took:?}"
+        "daemon should finish before the drain timeout, but took {took:?}"
     );
     assert_eq!(
         (
@@ -288,7 +292,7 @@ async fn a_daemon_that_does_not_listen_is_ended_after_the_drain_timeout() {
 async fn a_daemon_that_computes_without_end_has_no_budget_and_the_others_are_served() {
     let host = started("spin").await;
     // Run for twice a call's CPU limit, querying the shelf throughout.
-    until("it has run for two seconds", async || {
+    until("the daemon has run for two seconds", async || {
         assert!(beats(&host, "round").await <= 1);
         (condition(&host).await["since_s"].as_u64()? >= 2).then_some(())
     })
@@ -311,7 +315,7 @@ async fn a_daemon_wakes_when_what_it_waits_for_changes() {
         let set = json!(["b", "k", value]);
         let options = CallOptions::default();
         let done = host.client.call_json("state", "set", &set, &options).await;
-        done.expect("it is set");
+        done.expect("set should succeed");
         let ((), took) = timed(until_beats(&host, rounds + 1)).await;
         assert!(took < AT_ONCE, "{took:?}");
         rounds = beats(&host, "round").await;
@@ -324,7 +328,9 @@ async fn a_daemon_wakes_when_what_it_waits_for_changes() {
 async fn a_daemon_has_no_state_of_its_own() {
     let host = started("keep").await;
     let daemon = until_condition(&host, "waiting").await;
-    let error = daemon["last_error"].as_str().expect("a reason");
+    let error = daemon["last_error"]
+        .as_str()
+        .expect("status should include the last error");
     assert!(
         error.contains("a daemon has no storage of its own"),
         "{error}"

@@ -13,8 +13,10 @@ const SEED_7: &str = include_str!("../../../components/day1-demo/src/play/seed-7
 /// Starts a host with the services of the shipped cluster file.
 async fn start() -> TestHost {
     let file = paths::repository().join("config/day1.toml");
-    let text = std::fs::read_to_string(file).expect("it is there");
-    let (_, services) = text.split_once("[service.nodes]").expect("it has them");
+    let text = std::fs::read_to_string(file).expect("failed to read config/day1.toml");
+    let (_, services) = text
+        .split_once("[service.nodes]")
+        .expect("file should have [service.nodes]");
     let mut sections = format!("[service.nodes]{services}");
     for guest in ["day1-node", "day1-demo"] {
         // Use the prebuilt component, as for all guests in these tests.
@@ -34,7 +36,7 @@ async fn call(host: &TestHost, function: &str, arguments: &[&str]) -> String {
         ..CallOptions::default()
     };
     let results = host.call_with(function, arguments, &options).await;
-    results.expect("it is answered").concat()
+    results.expect("call should succeed").concat()
 }
 
 #[tokio::test]

@@ -21,20 +21,22 @@ fn workspace(text: &str, file: &Path) -> (PathBuf, PathBuf) {
     let folder = file.with_file_name("workspace");
     let (source, repository) = (folder.join("shelf"), paths::repository());
     for new in ["config", "shelf/src", "shelf/wit"] {
-        std::fs::create_dir_all(folder.join(new)).expect("the folder can be made");
+        std::fs::create_dir_all(folder.join(new)).expect("failed to create the directory");
     }
     for copied in ["Cargo.toml", "src/lib.rs", "wit/shelf.wit"] {
         let from = repository.join("tests/fixtures/shelf").join(copied);
-        std::fs::copy(from, source.join(copied)).expect("it can be copied");
+        std::fs::copy(from, source.join(copied)).expect("failed to copy the fixture");
     }
     // Use the repository's locked versions, so that nothing is fetched.
-    std::fs::copy(repository.join("Cargo.lock"), folder.join("Cargo.lock")).expect("it is there");
+    std::fs::copy(repository.join("Cargo.lock"), folder.join("Cargo.lock"))
+        .expect("failed to copy Cargo.lock");
     std::fs::copy(
         repository.join("rust-toolchain.toml"),
         folder.join("rust-toolchain.toml"),
     )
-    .expect("it is there");
-    let manifest = std::fs::read_to_string(repository.join("Cargo.toml")).expect("it is there");
+    .expect("failed to copy rust-toolchain.toml");
+    let manifest =
+        std::fs::read_to_string(repository.join("Cargo.toml")).expect("failed to read Cargo.toml");
     let members = manifest
         .lines()
         .map(|line| match line.split(" = ").next() {
@@ -43,9 +45,10 @@ fn workspace(text: &str, file: &Path) -> (PathBuf, PathBuf) {
             _ => line,
         })
         .collect::<Vec<_>>();
-    std::fs::write(folder.join("Cargo.toml"), members.join("\n")).expect("it can be written");
+    std::fs::write(folder.join("Cargo.toml"), members.join("\n"))
+        .expect("failed to write Cargo.toml");
     let file = folder.join("config/cluster.toml");
-    std::fs::write(&file, text).expect("it can be written");
+    std::fs::write(&file, text).expect("failed to write the cluster file");
     (file, source.join("src/lib.rs"))
 }
 
@@ -74,9 +77,9 @@ async fn until_row(cluster: &Cluster, number: u64) {
 }
 
 fn edit(source: &Path, from: &str, to: &str) {
-    let text = std::fs::read_to_string(source).expect("it is there");
+    let text = std::fs::read_to_string(source).expect("failed to read the file");
     assert!(text.contains(from), "{text}");
-    std::fs::write(source, text.replace(from, to)).expect("it can be written");
+    std::fs::write(source, text.replace(from, to)).expect("failed to write the file");
 }
 
 #[tokio::test]
@@ -87,15 +90,15 @@ async fn what_is_saved_takes_its_place_and_what_does_not_build_changes_nothing()
     );
     let (written, addresses) = write_config_with(&HOSTS, &keys, &section);
     let site = written.with_file_name("site");
-    std::fs::create_dir_all(&site).expect("the folder can be made");
-    std::fs::write(site.join("page"), "first").expect("it can be written");
+    std::fs::create_dir_all(&site).expect("failed to create the directory");
+    std::fs::write(site.join("page"), "first").expect("failed to write the page");
     let files = format!("files = {:?}", site.display().to_string());
-    let text = std::fs::read_to_string(&written).expect("it was written")
+    let text = std::fs::read_to_string(&written).expect("failed to read the cluster file")
         + &service("hostile", &paths::guest("fixture-hostile"), &files)
         + &neighbour();
     let (file, source) = workspace(&text, &written);
     let cluster = Cluster::spawn_by("dev", &file, addresses, &[]);
-    until_within(BUILD_PATIENCE, "all is built", async || {
+    until_within(BUILD_PATIENCE, "everything is built", async || {
         cluster.status_of("alpha").await
     })
     .await;
@@ -103,7 +106,7 @@ async fn what_is_saved_takes_its_place_and_what_does_not_build_changes_nothing()
         cluster.until_state(host, "running").await;
     }
     until_row(&cluster, 1).await;
-    until("the cluster has its first value", async || {
+    until("the cluster has its first revision", async || {
         let state = cluster.admin("beta", "/v1/control", None).await?;
         (state["standings"].as_array()?.len() == HOSTS.len()).then_some(())
     })
@@ -123,7 +126,7 @@ async fn what_is_saved_takes_its_place_and_what_does_not_build_changes_nothing()
 
     assert_eq!(page(&cluster).await, Some(json!("first")));
     edit(&site.join("page"), "first", "second");
-    until("the service reads what was edited", async || {
+    until("the service reads the edited file", async || {
         (page(&cluster).await? == "second").then_some(())
     })
     .await;

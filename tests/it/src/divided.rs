@@ -69,7 +69,7 @@ async fn leaders(hosts: &Hosts, at: &str) -> BTreeMap<String, String> {
 /// Retries a booking until it succeeds. The idempotency key ensures that it takes effect once.
 async fn book(hosts: &Hosts, at: &[&str], account: &str, key: &str) {
     let mut turn = 0;
-    until(&format!("{account} takes a booking"), async || {
+    until(&format!("{account} accepts a booking"), async || {
         let host = at[turn % at.len()];
         turn += 1;
         let booked = hosts
@@ -81,13 +81,17 @@ async fn book(hosts: &Hosts, at: &[&str], account: &str, key: &str) {
 }
 
 pub async fn balances(hosts: &Hosts, at: &str) -> BTreeMap<String, u64> {
-    let all = until("all partitions answer", async || {
+    let all = until("all partitions respond", async || {
         hosts.call(at, "ledger.balances", &json!([])).await.ok()
     })
     .await;
     let pairs: Vec<(String, u64)> = serde_json::from_value(all).expect("pairs");
     let found: BTreeMap<_, _> = pairs.iter().cloned().collect();
-    assert_eq!(found.len(), pairs.len(), "an account is in one partition");
+    assert_eq!(
+        found.len(),
+        pairs.len(),
+        "each account should be in exactly one partition"
+    );
     found
 }
 
@@ -103,7 +107,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
         hosts.serves(host).await;
     }
     let led = leaders(&hosts, "alpha").await;
-    let status = hosts.status("alpha").await.expect("it answers");
+    let status = hosts.status("alpha").await.expect("host should respond");
     let groups = status["groups"].as_array().expect("a list").iter();
     let threads: BTreeSet<u64> = groups.filter_map(|it| it["thread"].as_u64()).collect();
     assert_eq!(threads, BTreeSet::from([0, 1, 2]));
@@ -112,7 +116,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
     let dies = *HOSTS
         .iter()
         .find(|host| led.values().any(|it| it == *host))
-        .expect("one leads");
+        .expect("some host should be a leader");
     let stay: Vec<&str> = HOSTS.into_iter().filter(|host| *host != dies).collect();
     let mut expected: BTreeMap<String, u64> = BTreeMap::new();
     let mut booked = 0;
@@ -127,7 +131,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
         };
         let kill = async |hosts: &Hosts| {
             if round == 0 {
-                until("there is something", async || {
+                until("some bookings have been applied", async || {
                     let some = hosts
                         .call(stay[0], "ledger.balances", &json!([]))
                         .await
@@ -167,10 +171,13 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
         .await
         .expect("a timer");
     let passed = hosts.call(dies, "ledger.pass-on", &json!([from, to])).await;
-    assert_eq!(passed.expect("a message"), json!({ "ok": null }));
-    *expected.get_mut(&from).expect("it is there") += 2;
-    *expected.get_mut(&to).expect("it is there") += 1;
-    until("timer and message took effect", async || {
+    assert_eq!(
+        passed.expect("pass-on should succeed"),
+        json!({ "ok": null })
+    );
+    *expected.get_mut(&from).expect("account should exist") += 2;
+    *expected.get_mut(&to).expect("account should exist") += 1;
+    until("the timer and the message have taken effect", async || {
         (balances(&hosts, stay[0]).await == expected).then_some(())
     })
     .await;
@@ -238,20 +245,20 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
 }
 
 fn write(file: &Path, partitions: usize) {
-    let text = std::fs::read_to_string(file).expect("it was written");
-    let services = text.find("\n[service.").expect("it has services");
+    let text = std::fs::read_to_string(file).expect("failed to read the cluster file");
+    let services = text.find("\n[service.").expect("file should have services");
     let changed = text[..services].to_owned() + &ledger(partitions);
-    std::fs::write(file, changed).expect("it can be written");
+    std::fs::write(file, changed).expect("failed to write the cluster file");
 }
 
 #[tokio::test]
 async fn a_transfer_succeeds_where_its_host_leads_already() {
     let hosts = Hosts::start(&HOSTS, &ledger(PARTITIONS)).await;
     let led = leaders(&hosts, "alpha").await;
-    let to = led.values().next().expect("it has partitions");
+    let to = led.values().next().expect("ledger should have partitions");
     let admin = hosts.address("alpha").admin.to_string();
     // The transfer is refused while a partition is moving back to its preferred leader.
-    let said = until("every partition is handed over", async || {
+    let said = until("every partition's leadership is transferred", async || {
         let transfer = ["group", "transfer", "ledger", "--to", to, "--admin", &admin];
         let (code, said, reason) = run(&transfer).await;
         assert!(!reason.contains(&format!("{to} leads")), "{reason}");
@@ -269,9 +276,10 @@ async fn a_transfer_succeeds_where_its_host_leads_already() {
 async fn a_call_without_its_argument_is_refused_before_anything_runs() {
     let hosts = Hosts::prepare(&HOSTS, KEYS, &ledger(PARTITIONS));
     let file = hosts.file.to_str().expect("text").to_owned();
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let check = async |from: &str, to: &str, expected: &str| {
-        std::fs::write(&hosts.file, text.replace(from, to)).expect("it can be written");
+        std::fs::write(&hosts.file, text.replace(from, to))
+            .expect("failed to write the cluster file");
         let (code, stdout, stderr) = run(&["check", &file]).await;
         assert_ne!(code, 0, "{to}");
         let said = stdout + &stderr;

@@ -24,9 +24,10 @@ async fn command(hosts: &Hosts, arguments: &[&str]) -> (bool, String) {
 }
 
 fn write_count(hosts: &Hosts, from: usize, to: usize) {
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let [from, to] = [from, to].map(|count| format!("partitions = {count},"));
-    std::fs::write(&hosts.file, text.replace(&from, &to)).expect("it can be written");
+    std::fs::write(&hosts.file, text.replace(&from, &to))
+        .expect("failed to write the cluster file");
 }
 
 async fn apply(hosts: &Hosts, from: usize, to: usize) -> (bool, String) {
@@ -63,7 +64,7 @@ async fn call(hosts: &Hosts, at: &str, function: &str, arguments: Value, key: &s
         Err(error) => panic!("{function}{arguments} at {at}: {error}"),
         Ok(answer) => Some(answer),
     };
-    until(&format!("{at} answers"), answer).await
+    until(&format!("{at} responds"), answer).await
 }
 
 #[tokio::test]
@@ -117,7 +118,7 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
         for (from, to) in [(1, 2), (2, 8)] {
             let (is_applied, said) = apply(&hosts, from, to).await;
             assert!(is_applied, "{said}");
-            let (slices, _) = shares(&hosts).await.expect("a status");
+            let (slices, _) = shares(&hosts).await.expect("status should be available");
             assert_eq!(slices, vec![64 / to as u64; to]);
         }
         is_done.set(true);
@@ -127,7 +128,7 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
     let mut expected = expected.into_inner();
     for name in (0..ACCOUNTS).map(account) {
         let again = call(&hosts, "delta", "ledger.book", booking(&name), &name).await;
-        assert_eq!(again, 1, "the first answer of {name}");
+        assert_eq!(again, 1, "retry should return the first result for {name}");
     }
     for (number, count, bytes) in notes {
         let noted = call(
@@ -141,7 +142,7 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
         assert_eq!(noted, count * bytes);
     }
     until(
-        "all timers went off, and nothing is kept twice",
+        "all timers have fired and nothing is stored twice",
         async || {
             let is_small = shares(&hosts).await?.1 < 2_500_000;
             (is_small && balances(&hosts, "delta").await == expected).then_some(())
@@ -150,10 +151,11 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
     .await;
 
     // A new version migrates each slice once, in whichever partition now owns it.
-    let mut component = std::fs::read(paths::guest("fixture-ledger")).expect("it was built");
+    let mut component =
+        std::fs::read(paths::guest("fixture-ledger")).expect("guest should be built");
     component.extend(b"\x00\x03\x02v2");
     let next = hosts.file.with_file_name("next.wasm");
-    std::fs::write(&next, component).expect("it can be written");
+    std::fs::write(&next, component).expect("failed to write the component");
     let (is_swapped, said) =
         command(&hosts, &["swap", "ledger", next.to_str().expect("text")]).await;
     assert!(is_swapped, "{said}");

@@ -23,12 +23,12 @@ async fn start(name: &str, disk: &FaultyDisk) -> (Host, Client) {
     let section = replicated("keeper", "fixture-keeper", name, &queries, more);
     let file = cluster_file(name, &(section + &neighbour()))
         .replace("workers = 1", "workers = 1\ncheckpoint-interval = \"1s\"");
-    let config = Config::parse(Path::new("test.toml"), &file).expect("the configuration is right");
+    let config = Config::parse(Path::new("test.toml"), &file).expect("config should be valid");
     let os = Os {
         blocks: Arc::new(disk.clone()),
         ..Os::real()
     };
-    certificates::prepare(&config, &os).expect("certificates can be made");
+    certificates::prepare(&config, &os).expect("failed to create certificates");
     let options = host::Options {
         config: Arc::new(config),
         name: name.to_owned(),
@@ -37,9 +37,9 @@ async fn start(name: &str, disk: &FaultyDisk) -> (Host, Client) {
         restart: host::Restart::refused(),
         os: os.clone(),
     };
-    let host = host::start(options).await.expect("the host starts");
+    let host = host::start(options).await.expect("host should start");
     let client = Client::connect(host.api, &os).await;
-    (host, client.expect("the host listens"))
+    (host, client.expect("failed to connect"))
 }
 
 async fn fill(client: &Client, number: u32) -> Result<Value, ClientError> {
@@ -56,7 +56,7 @@ async fn length(client: &Client, number: u32) -> Value {
     let length = client
         .call_json("keeper", "length", &arguments, &options)
         .await;
-    length.expect("queries go on")
+    length.expect("queries should keep working")
 }
 
 /// More calls than fit in the log's current and spare segments.
@@ -67,11 +67,11 @@ async fn a_full_disk_refuses_commands_and_answers_queries_until_there_is_room() 
     let disk = FaultyDisk::default();
     let name = paths::unique(KEEPER);
     let (host, client) = start(&name, &disk).await;
-    fill(&client, 0).await.expect("there is room");
+    fill(&client, 0).await.expect("disk should have space");
     disk.fill();
     let mut kept = 1;
     let refused = loop {
-        assert!(kept < CALLS_MAX, "the disk never gets full");
+        assert!(kept < CALLS_MAX, "the disk never filled up");
         match fill(&client, kept).await {
             Ok(_) => kept += 1,
             Err(error) => break error,
@@ -106,7 +106,7 @@ async fn a_full_disk_refuses_commands_and_answers_queries_until_there_is_room() 
         assert_eq!(length(&client, number).await, 500_000);
     }
     disk.make_room();
-    until("commands are taken again", async || {
+    until("commands are accepted again", async || {
         fill(&client, kept + 1).await.ok()
     })
     .await;

@@ -29,13 +29,15 @@ async fn counted() -> Hosts {
 }
 
 async fn storage(hosts: &Hosts, arguments: &[&str]) -> Output {
-    let (verb, rest) = arguments.split_first().expect("check or dump");
+    let (verb, rest) = arguments
+        .split_first()
+        .expect("arguments should start with check or dump");
     let output = Command::new(paths::program())
         .args(["storage", verb])
         .arg(&hosts.file)
         .args(rest)
         .output();
-    output.await.expect("the program starts")
+    output.await.expect("failed to run the binary")
 }
 
 async fn storage_json(hosts: &Hosts, arguments: &[&str], code: i32) -> Value {
@@ -46,7 +48,7 @@ async fn storage_json(hosts: &Hosts, arguments: &[&str], code: i32) -> Value {
 
 fn log_file(hosts: &Hosts) -> PathBuf {
     let folder = hosts.folder("alpha").join("log");
-    let files = std::fs::read_dir(folder).expect("there is a log");
+    let files = std::fs::read_dir(folder).expect("log should exist");
     let mut paths: Vec<PathBuf> = files.map(|file| file.expect("a file").path()).collect();
     paths.sort();
     paths.remove(0)
@@ -64,7 +66,7 @@ async fn until_checkpoint(hosts: &mut Hosts) {
         let before = changed();
         let arguments = json!(["counter"]);
         let count = hosts.call("alpha", "keeper.count", &arguments).await;
-        count.expect("the keeper answers");
+        count.expect("keeper should respond");
         until("the store changes", async || {
             (changed() != before).then_some(())
         })
@@ -80,9 +82,9 @@ async fn until_checkpoint(hosts: &mut Hosts) {
 }
 
 fn flip(path: &Path, offset: usize) {
-    let mut bytes = std::fs::read(path).expect("the file is there");
+    let mut bytes = std::fs::read(path).expect("failed to read the file");
     bytes[offset] ^= 1;
-    std::fs::write(path, bytes).expect("the file can be written");
+    std::fs::write(path, bytes).expect("failed to write the file");
 }
 
 #[tokio::test]
@@ -107,7 +109,7 @@ async fn a_host_that_runs_is_left_alone() {
 async fn what_a_stopped_host_keeps_is_counted_and_shown_and_not_changed() {
     let mut hosts = counted().await;
     hosts.kill("alpha").await;
-    let before = std::fs::read(log_file(&hosts)).expect("there is a log");
+    let before = std::fs::read(log_file(&hosts)).expect("log should exist");
     let check = storage_json(&hosts, &["check"], 0).await;
     assert_eq!(check["ok"], true, "{check}");
     let service = &check["hosts"][0]["services"][0];
@@ -155,7 +157,7 @@ async fn what_a_stopped_host_keeps_is_counted_and_shown_and_not_changed() {
         said.contains("keeps nothing of service nobody; it has keeper"),
         "{said}"
     );
-    let after = std::fs::read(log_file(&hosts)).expect("there is a log");
+    let after = std::fs::read(log_file(&hosts)).expect("log should exist");
     assert!(before == after, "the log was changed");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
@@ -178,7 +180,9 @@ async fn a_damaged_log_is_named_with_its_place_by_the_check_and_by_the_host_that
     let problem = &check["hosts"][0]["problems"][0];
     assert_eq!(problem["file"], json!(log), "{check}");
     assert_eq!(problem["offset"], 512, "{check}");
-    let what = problem["what"].as_str().expect("a problem has words");
+    let what = problem["what"]
+        .as_str()
+        .expect("problem should have a description");
     let words = format!("{} at byte 512: {what}", log.display());
     let text = storage(&hosts, &["check"]).await;
     let text = String::from_utf8_lossy(&text.stdout).into_owned();
@@ -209,13 +213,13 @@ async fn a_damaged_state_store_is_named_by_the_check_and_by_the_host_that_refuse
     let mut hosts = counted().await;
     hosts.stop("alpha").await;
     let store = hosts.folder("alpha").join("state/state.redb");
-    let whole = std::fs::read(&store).expect("there is a store");
+    let whole = std::fs::read(&store).expect("state store should exist");
     // Corrupt every page after the first 4096 bytes, which hold the host's own header.
     let mut damaged = whole.clone();
     for byte in damaged.iter_mut().skip(4096).step_by(1001) {
         *byte ^= 1;
     }
-    std::fs::write(&store, damaged).expect("it can be written");
+    std::fs::write(&store, damaged).expect("failed to write the state store");
     let check = storage_json(&hosts, &["check"], 1).await;
     let problem = &check["hosts"][0]["problems"][0];
     assert_eq!(problem["file"], json!(store), "{check}");
@@ -225,7 +229,7 @@ async fn a_damaged_state_store_is_named_by_the_check_and_by_the_host_that_refuse
     for part in [words.as_str(), "bookshop-host storage check"] {
         assert!(said.contains(part), "{part:?} is not in {said}");
     }
-    std::fs::write(&store, whole).expect("it can be written");
+    std::fs::write(&store, whole).expect("failed to write the state store");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     hosts.stop_all().await;
@@ -241,11 +245,11 @@ async fn a_missing_half_is_noticed() {
     ] {
         let folder = hosts.folder("alpha").join(half);
         let aside = folder.with_extension("aside");
-        std::fs::rename(&folder, &aside).expect("it can be moved");
+        std::fs::rename(&folder, &aside).expect("failed to move the directory");
         let check = storage_json(&hosts, &["check"], 1).await;
         let problems = check["hosts"][0]["problems"].to_string();
         assert!(problems.contains(words), "{words:?} is not in {problems}");
-        std::fs::rename(&aside, &folder).expect("it can be moved back");
+        std::fs::rename(&aside, &folder).expect("failed to move the directory back");
     }
     let check = storage_json(&hosts, &["check"], 0).await;
     assert_eq!(check["ok"], true, "{check}");

@@ -44,7 +44,7 @@ impl Drop for Hosts {
             let log = self.log(host.name);
             let lines: Vec<&str> = log.lines().collect();
             let first = lines.len().saturating_sub(LINES_SHOWN);
-            eprintln!("{} said:\n{}", host.name, lines[first..].join("\n"));
+            eprintln!("log of {}:\n{}", host.name, lines[first..].join("\n"));
         }
     }
 }
@@ -73,9 +73,9 @@ impl Hosts {
             processes: BTreeMap::new(),
             kills: 0,
         };
-        let config = std::fs::read_to_string(&hosts.file).expect("it was written");
-        let config = Config::parse(&hosts.file, &config).expect("the configuration is right");
-        certificates::prepare(&config, &hosts.os).expect("certificates can be made");
+        let config = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
+        let config = Config::parse(&hosts.file, &config).expect("config should be valid");
+        certificates::prepare(&config, &hosts.os).expect("failed to create certificates");
         hosts
     }
 
@@ -96,12 +96,12 @@ impl Hosts {
             .args(["--host", name])
             .args(flags)
             .stdin(Stdio::null())
-            .stderr(log.expect("the folder is there"))
+            .stderr(log.expect("failed to open the log file"))
             .kill_on_drop(true)
             .spawn();
-        let process = process.expect("the program starts");
+        let process = process.expect("failed to run the binary");
         let earlier = self.processes.insert(name, process);
-        assert!(earlier.is_none(), "{name} runs already");
+        assert!(earlier.is_none(), "{name} is already running");
     }
 
     /// Waits until a host runs all its services.
@@ -127,15 +127,15 @@ impl Hosts {
 
     /// Kills a host with SIGKILL. For the process, this is equivalent to a power loss.
     pub async fn kill(&mut self, name: &str) {
-        let mut process = self.processes.remove(name).expect("the host runs");
-        process.kill().await.expect("it can be killed");
+        let mut process = self.processes.remove(name).expect("host should be running");
+        process.kill().await.expect("failed to kill the process");
         self.kills += 1;
     }
 
     /// Returns a host's process ID.
     pub fn pid(&self, name: &str) -> u32 {
         let process = self.processes.get(name).and_then(Child::id);
-        process.expect("the host runs")
+        process.expect("host should be running")
     }
 
     /// Returns whether a host was launched and has not been killed or stopped since.
@@ -152,12 +152,12 @@ impl Hosts {
 
     /// Stops a host gracefully and waits for it to exit.
     pub async fn stop(&mut self, name: &str) {
-        let mut process = self.processes.remove(name).expect("the host runs");
-        kill(process.id().expect("the host runs"), "TERM").await;
+        let mut process = self.processes.remove(name).expect("host should be running");
+        kill(process.id().expect("host should be running"), "TERM").await;
         let ended = tokio::time::timeout(PATIENCE, process.wait()).await;
         let status = ended
-            .expect("it drains in time")
-            .expect("it can be waited for");
+            .expect("host should drain in time")
+            .expect("failed to wait for the process");
         assert!(status.success(), "{name}: {status}: {}", self.log(name));
     }
 
@@ -174,10 +174,19 @@ impl Hosts {
 
     /// Waits for a host to exit with an error, and returns its last log line.
     pub async fn ended(&mut self, name: &str) -> String {
-        let mut process = self.processes.remove(name).expect("the host was started");
+        let mut process = self
+            .processes
+            .remove(name)
+            .expect("host should have been launched");
         let ended = tokio::time::timeout(PATIENCE, process.wait()).await;
-        let status = ended.expect("it ends").expect("it can be waited for");
-        assert!(!status.success(), "{name} ended well: {}", self.log(name));
+        let status = ended
+            .expect("it ends")
+            .expect("failed to wait for the process");
+        assert!(
+            !status.success(),
+            "{name} exited successfully: {}",
+            self.log(name)
+        );
         let log = self.log(name);
         log.lines().last().unwrap_or_default().to_owned()
     }
@@ -185,7 +194,7 @@ impl Hosts {
     /// Returns a host's addresses.
     pub fn address(&self, name: &str) -> &Addresses {
         let found = self.addresses.iter().find(|host| host.name == name);
-        found.expect("the host is in the file")
+        found.expect("host should be in the cluster file")
     }
 
     /// Returns a host's data directory.
@@ -224,7 +233,7 @@ impl Hosts {
         match self.try_call(at, function, arguments, options).await {
             Ok(value) => Ok(value),
             Err(ClientError::Refused(error)) => Err(error),
-            Err(error) => panic!("{at} did not answer: {error}\n{}", self.log(at)),
+            Err(error) => panic!("{at} did not respond: {error}\n{}", self.log(at)),
         }
     }
 

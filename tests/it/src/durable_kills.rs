@@ -55,7 +55,7 @@ fn sections() -> String {
             sections,
             "\n[service.{name}]\nwasm = \"{wasm}\"\nhosts = [\"alpha\"]\n{more}\n"
         )
-        .expect("a string takes any text");
+        .expect("writing to a String cannot fail");
     }
     let counted = ["fixture:hostile/keeper.counted"];
     sections
@@ -115,7 +115,7 @@ async fn whatever_was_acknowledged_survives_every_kill_and_is_there_once() {
     let answers = told.answers.get();
     compare(&hosts, &told).await;
     report(&format!(
-        "{kills} kills in {rounds} rounds, {answers} acknowledged calls, {} checkouts among them, {} s: nothing lost, nothing twice",
+        "{kills} kills in {rounds} rounds, {answers} acknowledged calls, including {} checkouts, {} s: nothing lost or duplicated",
         told.approved.borrow().len(),
         started.elapsed().as_secs()
     ));
@@ -131,7 +131,7 @@ async fn round(
     checked: &mut BTreeSet<String>,
 ) {
     let enough = told.answers.get() + 1 + random.below(ANSWERS_MAX);
-    until("clients have answers", async || {
+    until("clients have enough acknowledgements", async || {
         (told.answers.get() >= enough).then_some(())
     })
     .await;
@@ -191,7 +191,7 @@ async fn compare(hosts: &Hosts, told: &Told) {
         let found = hosts
             .call("beta", "order-queue.find", &json!([order]))
             .await;
-        let is_there = !found.expect("the queue answers")["ok"].is_null();
+        let is_there = !found.expect("queue should respond")["ok"].is_null();
         assert!(
             is_there || !told.enqueued.borrow().contains(&order),
             "lost: {order}"
@@ -199,8 +199,11 @@ async fn compare(hosts: &Hosts, told: &Told) {
         there += usize::from(is_there);
     }
     let depth = hosts.call("beta", "order-queue.depth", &json!([])).await;
-    let depth = depth.expect("the queue answers");
-    assert_eq!(depth["ok"]["total"], there, "each is there once: {depth}");
+    let depth = depth.expect("queue should respond");
+    assert_eq!(
+        depth["ok"]["total"], there,
+        "each order should be queued exactly once: {depth}"
+    );
     let counted = hosts
         .call("beta", "keeper.counted", &json!(["counter"]))
         .await;
@@ -215,11 +218,11 @@ async fn approved_orders(hosts: &Hosts) -> BTreeSet<String> {
         let page = hosts
             .call("alpha", "orders.list", &json!([before, 100]))
             .await;
-        let page = page.expect("orders answers")["ok"].take();
+        let page = page.expect("orders should respond")["ok"].take();
         for record in page["orders"].as_array().expect("a list") {
             assert_eq!(record["history"][0]["status"], "approved", "{record}");
             let order = &record["order"]["decision"]["order-id"];
-            approved.insert(order.as_str().expect("an order has an id").to_owned());
+            approved.insert(order.as_str().expect("order should have an ID").to_owned());
         }
         if page["next"].is_null() {
             return approved;

@@ -103,7 +103,7 @@ impl Caller {
     /// Retries a call with the same idempotency key until it succeeds.
     async fn insist(&mut self, function: (&str, &str), arguments: &Value, key: &str) -> Value {
         until(
-            &format!("{}.{} is answered", function.0, function.1),
+            &format!("{}.{} succeeds", function.0, function.1),
             async || self.attempt(function, arguments, &with_key(key)).await,
         )
         .await
@@ -181,12 +181,12 @@ pub async fn check_out(told: &Told, address: SocketAddr) {
             (status == 200).then_some(answer)
         };
         let answer = match &key {
-            Some(key) => Some(until(&format!("checkout {key} is answered"), bought).await),
+            Some(key) => Some(until(&format!("checkout {key} succeeds"), bought).await),
             None => bought().await,
         };
         if let Some(answer) = answer {
             assert_eq!(answer["status"], "Order Approved", "{answer}");
-            let order = answer["orderId"].as_str().expect("an order has an id");
+            let order = answer["orderId"].as_str().expect("order should have an ID");
             told.approved.borrow_mut().insert(order.to_owned());
             told.answered();
         }
@@ -223,7 +223,7 @@ pub async fn exchange(
         Some(bytes)
     };
     let answer = tokio::time::timeout(PATIENCE, exchange).await;
-    let bytes = answer.expect("a host answers or is gone")?;
+    let bytes = answer.expect("host should respond or close the connection")?;
     let text = String::from_utf8_lossy(&bytes);
     let (head, body) = text.split_once("\r\n\r\n")?;
     let status = head.split(' ').nth(1)?.parse().ok()?;

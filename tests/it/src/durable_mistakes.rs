@@ -15,7 +15,7 @@ async fn keeper(queries: &[&str], more: &str) -> TestHost {
     let name = crate::paths::unique(KEEPER);
     let section = replicated("keeper", "fixture-keeper", &name, &queries, more);
     let started = TestHost::try_start(&name, &(section + &neighbour())).await;
-    started.expect("the host starts")
+    started.expect("host should start")
 }
 
 async fn ok(host: &TestHost, function: &str, arguments: &[&str]) -> String {
@@ -53,7 +53,7 @@ async fn a_query_that_writes_is_refused() {
     let host = keeper(&["count", "counted"], "").await;
     let failure = host.call("keeper.count", &["\"a\""]).await;
     assert_failure(
-        &failure.expect_err("it writes"),
+        &failure.expect_err("a query that writes should fail"),
         "trapped",
         &[
             "keeper",
@@ -118,7 +118,7 @@ async fn a_service_that_stores_all_it_may_loses_nothing_and_goes_on_after_deleti
     ok(&host, "fill", &["\"a\"", "40000"]).await;
     let failure = host.call("keeper.fill", &["\"b\"", "40000"]).await;
     assert_failure(
-        &failure.expect_err("there is no room"),
+        &failure.expect_err("the storage limit should be reached"),
         "unavailable",
         &[
             "keeper",
@@ -141,7 +141,7 @@ async fn a_call_that_changes_too_much_at_once_changes_nothing() {
         .call("keeper.fill-many", &["\"a\"", "5", "300000"])
         .await;
     assert_failure(
-        &failure.expect_err("it is too much"),
+        &failure.expect_err("the change should be too large"),
         "trapped",
         &[
             "keeper",

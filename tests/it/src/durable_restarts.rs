@@ -25,7 +25,7 @@ fn neighbour() -> String {
 
 async fn counted(hosts: &Hosts, key: &str) -> Value {
     let counted = hosts.call("alpha", "keeper.counted", &json!([key])).await;
-    counted.expect("the keeper answers")
+    counted.expect("keeper should respond")
 }
 
 #[tokio::test]
@@ -43,21 +43,23 @@ async fn a_lease_that_runs_out_while_the_host_is_down_is_free_after_its_start() 
     let lease = hosts
         .call("alpha", "order-queue.dequeue", &json!(["early"]))
         .await;
-    let lease = lease.expect("the queue answers")["ok"].take();
-    let expires_at_ms = lease["expires-at-ms"].as_u64().expect("a lease ends");
+    let lease = lease.expect("queue should respond")["ok"].take();
+    let expires_at_ms = lease["expires-at-ms"]
+        .as_u64()
+        .expect("lease should have an expiry");
     hosts.kill("alpha").await;
     let clock = RealClock::start();
-    until("the lease is over", async || {
+    until("the lease has expired", async || {
         (clock.wall().as_millis() > expires_at_ms.into()).then_some(())
     })
     .await;
     hosts.launch("alpha");
     hosts.serves("alpha").await;
-    let again = until("the order is free", async || {
+    let again = until("the order can be leased again", async || {
         let lease = hosts
             .call("alpha", "order-queue.dequeue", &json!(["late"]))
             .await;
-        let lease = lease.expect("the queue answers")["ok"].take();
+        let lease = lease.expect("queue should respond")["ok"].take();
         (!lease.is_null()).then_some(lease)
     })
     .await;
@@ -85,7 +87,7 @@ async fn a_timer_goes_off_once_however_often_the_host_is_killed() {
     }
     hosts.restart("alpha").await;
     for key in ["soon", "now"] {
-        until("the timer has gone off", async || {
+        until("the timer has fired", async || {
             (counted(&hosts, key).await == 1).then_some(())
         })
         .await;
@@ -104,7 +106,7 @@ fn shop() -> String {
     // Both services are replicated. Put the queue on the other host.
     let all = sections
         .find("\n[service.orders]")
-        .expect("the shop has orders");
+        .expect("shop should have [service.orders]");
     sections.truncate(all);
     sections + &orders("alpha") + &order_queue("beta", "")
 }
@@ -114,7 +116,7 @@ async fn an_order_recorded_while_the_queue_is_down_arrives_once_it_is_up() {
     let mut hosts = Hosts::start(&["alpha", "beta"], &shop()).await;
     hosts.kill("beta").await;
     let shop = hosts.address("alpha").http;
-    let answer = until("alpha sells alone", async || {
+    let answer = until("alpha completes a checkout without beta", async || {
         let (status, answer) = post(shop, None).await?;
         (status == 200).then_some(answer)
     })
@@ -122,7 +124,7 @@ async fn an_order_recorded_while_the_queue_is_down_arrives_once_it_is_up() {
     let order = &answer["orderId"];
     let history = async |hosts: &Hosts| {
         let record = hosts.call("alpha", "orders.get", &json!([order])).await;
-        record.expect("orders answers")["ok"]["history"].take()
+        record.expect("orders should respond")["ok"]["history"].take()
     };
     // Alpha's outbox survives a restart.
     hosts.restart("alpha").await;
@@ -140,7 +142,7 @@ async fn an_order_recorded_while_the_queue_is_down_arrives_once_it_is_up() {
     }
     assert_eq!(history(&hosts).await, all);
     let depth = hosts.call("beta", "order-queue.depth", &json!([])).await;
-    assert_eq!(depth.expect("the queue answers")["ok"]["total"], 1);
+    assert_eq!(depth.expect("queue should respond")["ok"]["total"], 1);
     hosts.stop_all().await;
 }
 
@@ -149,7 +151,7 @@ async fn a_checkout_that_is_repeated_after_a_kill_is_the_same_order() {
     let mut hosts = Hosts::start(&["alpha", "beta"], &shop()).await;
     let shop = hosts.address("alpha").http;
     let bought = async || {
-        until("the checkout is answered", async || {
+        until("the checkout succeeds", async || {
             let (status, answer) = post(shop, Some("basket-1")).await?;
             assert!(matches!(status, 200 | 503 | 504), "{status} {answer}");
             (status == 200).then(|| answer["orderId"].clone())
@@ -183,17 +185,21 @@ async fn a_key_has_one_effect_and_one_answer_across_a_kill() {
     let other = hosts.call("alpha", "keeper.count", &json!(["a"])).await;
     assert_eq!(other, Ok(json!(2)));
     hosts.restart("alpha").await;
-    assert_eq!(count(&hosts, "a").await, Ok(json!(1)), "the answer of then");
+    assert_eq!(
+        count(&hosts, "a").await,
+        Ok(json!(1)),
+        "retry should return the original result"
+    );
     assert_eq!(counted(&hosts, "a").await, 2);
     let reused = count(&hosts, "b")
         .await
-        .expect_err("the key stands for another call");
+        .expect_err("the key was used for a different call");
     assert!(matches!(reused, CallError::KeyReused { .. }), "{reused:?}");
     assert_eq!(counted(&hosts, "b").await, 0);
     let api = hosts.address("alpha").api;
     let path = "/call/fixture:hostile/keeper/count";
     let answer = exchange(api, path, Some("once"), &json!(["b"])).await;
-    let (status, answer) = answer.expect("the api answers");
+    let (status, answer) = answer.expect("API should respond");
     assert_eq!(
         (status, &answer["error"]["code"]),
         (409, &json!("key-reused")),
@@ -223,18 +229,20 @@ async fn state_of_a_service_that_is_gone_from_the_file_is_there_when_it_comes_ba
     let mut hosts = Hosts::start(&["alpha"], &keeper()).await;
     let count = hosts.call("alpha", "keeper.count", &json!(["a"])).await;
     assert_eq!(count, Ok(json!(1)));
-    let whole = std::fs::read_to_string(&hosts.file).expect("the file is there");
+    let whole = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let (before, rest) = whole
         .split_once("\n[service.keeper]")
-        .expect("it has the section");
-    let after = rest.find("\n[service.").expect("another section follows");
+        .expect("file should have the section");
+    let after = rest
+        .find("\n[service.")
+        .expect("another section should follow");
     let without = format!("{before}{}", &rest[after..]);
-    std::fs::write(&hosts.file, without).expect("the file can be written");
+    std::fs::write(&hosts.file, without).expect("failed to write the cluster file");
     hosts.restart("alpha").await;
     let gone = hosts.call("alpha", "neighbour.ping", &json!([1])).await;
     assert_eq!(gone, Ok(json!(1)));
     hosts.stop("alpha").await;
-    std::fs::write(&hosts.file, whole).expect("the file can be written");
+    std::fs::write(&hosts.file, whole).expect("failed to write the cluster file");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     assert_eq!(counted(&hosts, "a").await, 1);

@@ -53,7 +53,7 @@ async fn put(cluster: &Cluster, through: &str, service: &str, key: Option<&str>)
     };
     let (function, arguments) = (format!("{service}.put"), json!(["Emma", 474]));
     let put = call_with(cluster, through, &function, &arguments, &options);
-    put.await.expect("it is answered")
+    put.await.expect("call should succeed")
 }
 
 async fn replace(cluster: &Cluster, service: &str, guest: &str) {
@@ -77,7 +77,7 @@ async fn callers_of_another_version_of_the_interface_are_served_on_all_hosts_mea
             while !is_over.load(Ordering::SeqCst) {
                 let answer = put(&cluster, host, "reader", None).await;
                 let which = [FIRST, NEXT].iter().position(|known| answer == *known);
-                answers[which.expect("one of the two answers")] += 1;
+                answers[which.expect("result should come from one of the two versions")] += 1;
             }
             answers
         });
@@ -88,7 +88,7 @@ async fn callers_of_another_version_of_the_interface_are_served_on_all_hosts_mea
     }
     is_over.store(true, Ordering::SeqCst);
     while let Some(answers) = readers.join_next().await {
-        let answers = answers.expect("no call failed");
+        let answers = answers.expect("no call should fail");
         assert!(answers[1] > 0, "{answers:?}");
     }
     // A new caller sees the running version with all its functions.
@@ -98,7 +98,7 @@ async fn callers_of_another_version_of_the_interface_are_served_on_all_hosts_mea
     let (code, said) = command(&cluster, "alpha", &["rollback", "shelf"]).await;
     assert_eq!(code, 0, "{said}");
     assert_eq!(put(&cluster, "alpha", "reader", None).await, FIRST);
-    let cluster = Arc::into_inner(cluster).expect("nobody calls any more");
+    let cluster = Arc::into_inner(cluster).expect("all callers should have finished");
     cluster.terminate().await;
 }
 

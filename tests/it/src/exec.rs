@@ -20,8 +20,8 @@ async fn exec(options: &[&str], guest: &str, arguments: &[&str], input: &str) ->
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("the program starts");
-    let mut stdin = child.stdin.take().expect("it is piped");
+        .expect("failed to run the binary");
+    let mut stdin = child.stdin.take().expect("stdin should be piped");
     // A program that does not read stdin may exit before the write completes.
     let _ = stdin.write_all(input.as_bytes()).await;
     drop(stdin);
@@ -115,8 +115,11 @@ async fn a_program_that_takes_too_much_is_ended_with_the_option_to_raise() {
 /// The refusal names the grant to add, and adding it fixes the problem.
 #[tokio::test]
 async fn a_program_uses_udp_where_it_is_granted() {
-    let server = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
-    let address = server.local_addr().expect("it is bound").to_string();
+    let server = std::net::UdpSocket::bind("127.0.0.1:0").expect("failed to bind");
+    let address = server
+        .local_addr()
+        .expect("socket should be bound")
+        .to_string();
     let (code, _, said) = program(&[], &["ask", &address]).await;
     assert_eq!(code, Some(1));
     assert_parts(&said, &["refused a UDP socket", "--grant udp:HOST:PORT"]);
@@ -126,12 +129,14 @@ async fn a_program_uses_udp_where_it_is_granted() {
 
     let answers = std::thread::spawn(move || {
         let mut bytes = [0; 16];
-        let (length, from) = server.recv_from(&mut bytes).expect("it is asked");
-        server.send_to(&bytes[..length], from).expect("it is sent");
+        let (length, from) = server.recv_from(&mut bytes).expect("failed to receive");
+        server
+            .send_to(&bytes[..length], from)
+            .expect("failed to send");
     });
     let (code, said, errors) = program(&["--grant", &grant], &["ask", &address]).await;
     assert_eq!((code, said.as_str()), (Some(0), "ping\n"), "{errors}");
-    answers.join().expect("it answered");
+    answers.join().expect("server thread panicked");
 }
 
 #[tokio::test]

@@ -76,7 +76,7 @@ async fn levels(hosts: &Hosts) -> BTreeMap<String, u64> {
 
 /// Waits until an order is `completed` or `failed`, and returns that status.
 async fn end(hosts: &Hosts, number: u64) -> String {
-    until(&format!("{} has an end", id(number)), async || {
+    until(&format!("{} has a final status", id(number)), async || {
         let record = ask(hosts, "orders.get", json!([id(number)])).await;
         let history = record["history"].as_array()?;
         let last = history.last()?["status"].as_str()?;
@@ -113,7 +113,7 @@ async fn orders_are_carried_out_once_while_those_who_do_so_are_killed() {
         let parcel = ask(&hosts, "fulfilment.track", json!([id(number)])).await;
         assert_eq!(parcel.is_object(), is_completed, "{}: {parcel}", id(number));
         if is_completed {
-            let book = catalogue::find(title).expect("the shop has it");
+            let book = catalogue::find(title).expect("title should be in the catalogue");
             *sold.entry(title).or_default() += quantity;
             paid += quantity * u64::from(book.price_cents);
             completed += 1;
@@ -123,15 +123,18 @@ async fn orders_are_carried_out_once_while_those_who_do_so_are_killed() {
         (ORDERS / 2..ORDERS).contains(&completed),
         "{completed} of {ORDERS}"
     );
-    until("nothing is left of them but what they did", async || {
-        let depth = ask(&hosts, "order-queue.depth", json!([])).await;
-        let records = json!([{ "prefix": "execution/" }, null, 10, true]);
-        let left = ask(&hosts, "database.scan", records).await;
-        (depth["total"] == 0 && left["entries"] == json!([])).then_some(())
-    })
+    until(
+        "the queue and the execution records are empty",
+        async || {
+            let depth = ask(&hosts, "order-queue.depth", json!([])).await;
+            let records = json!([{ "prefix": "execution/" }, null, 10, true]);
+            let left = ask(&hosts, "database.scan", records).await;
+            (depth["total"] == 0 && left["entries"] == json!([])).then_some(())
+        },
+    )
     .await;
     let totals = ask(&hosts, "payment.totals", json!([])).await;
-    let cents = |name: &str| totals[name].as_u64().expect("a number");
+    let cents = |name: &str| totals[name].as_u64().expect("total should be a number");
     assert_eq!(
         cents("committed-cents") - cents("refunded-cents"),
         paid,

@@ -35,7 +35,7 @@ impl FaultyDisk {
 
     /// Delays each sync by `by`.
     pub fn slow_down(&self, by: Duration) {
-        let by = u64::try_from(by.as_millis()).expect("a moment");
+        let by = u64::try_from(by.as_millis()).expect("delay should fit in u64");
         self.delay_ms.store(by, Ordering::SeqCst);
     }
 

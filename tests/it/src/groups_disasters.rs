@@ -80,9 +80,10 @@ async fn a_state_that_is_not_that_of_the_others_is_noticed_and_fetched_anew() {
     let os = Os::real();
     {
         let folder = hosts.folder("beta").join(STATE_FOLDER);
-        let store = Store::open(os.blocks.as_ref(), &folder).expect("it was closed");
+        let store =
+            Store::open(os.blocks.as_ref(), &folder).expect("failed to open the state store");
         let group = store.groups().into_iter().find(|group| group.name == QUEUE);
-        let group = group.expect("it has the queue");
+        let group = group.expect("state store should contain the queue");
         let mut view = View::new(Base::empty());
         view.apply([("dnobody wrote this".into(), Some("1".into()))]);
         let layer = view.freeze();
@@ -91,16 +92,18 @@ async fn a_state_that_is_not_that_of_the_others_is_noticed_and_fetched_anew() {
             applied: group.applied,
             layer,
         };
-        store.fold(&[fold]).expect("it can be written");
+        store
+            .fold(&[fold])
+            .expect("failed to write the state store");
     }
     hosts.launch("beta");
     hosts.serves("beta").await;
-    until("beta notices", async || {
+    until("beta detects the divergence", async || {
         hosts.log("beta").contains("DIVERGED").then_some(())
     })
     .await;
     // The old replica remains a voter until the others remove it.
-    until("beta is no member any more, or a new one", async || {
+    until("beta's old replica is removed", async || {
         let group = members(&hosts, "alpha").await?;
         let replicas = group["replicas"].as_array()?.iter();
         let is_old = |it: &Value| it["host"] == "beta" && it["id"].as_u64() <= Some(3);
@@ -179,7 +182,7 @@ async fn a_backup_under_load_is_restored_as_it_was() {
 
 /// Checks that any changed or missing byte in a backup is detected before anything is written.
 async fn damaged_backups_are_refused(backup: &str, file: &str) {
-    let whole = std::fs::read(backup).expect("it was written");
+    let whole = std::fs::read(backup).expect("failed to read the backup");
     let damaged = format!("{backup}.damaged");
     let step = whole.len() / 7 + 1;
     let mut wrong: Vec<Vec<u8>> = (0..whole.len())
@@ -194,7 +197,7 @@ async fn damaged_backups_are_refused(backup: &str, file: &str) {
     wrong.push([&whole[..], b"x"].concat());
     wrong.push(Vec::new());
     for bytes in wrong {
-        std::fs::write(&damaged, bytes).expect("it can be written");
+        std::fs::write(&damaged, bytes).expect("failed to write the backup");
         let (code, _, said) = run(&["restore", &damaged, file]).await;
         let is_told = said.contains("damaged") || said.contains("is no backup");
         assert!(code == 1 && is_told, "{said}");

@@ -24,13 +24,13 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
     let other = HOSTS
         .into_iter()
         .find(|host| *host != leads)
-        .expect("there are three");
+        .expect("another host should exist");
     // Remove the leader, with the command sent to another host.
     operate(&hosts, other, &["group", "remove", QUEUE, &leads]).await;
     let stay: Vec<&str> = HOSTS.into_iter().filter(|host| *host != leads).collect();
     let group = until_voters(&hosts, other, &stay).await;
     assert_eq!(group["kept_out"], json!([leads]));
-    until("the host says that it was removed", async || {
+    until("the host reports that it was removed", async || {
         let group = members(&hosts, &leads).await?;
         (replica(&group, &leads)["role"] == "removed").then_some(())
     })
@@ -42,7 +42,7 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
     let name = HOSTS
         .into_iter()
         .find(|host| *host == leads)
-        .expect("it is one of them");
+        .expect("leader should be one of the hosts");
     hosts.restart(name).await;
     enqueue(&hosts, &leads, "three").await;
     until_voters(&hosts, &leads, &stay).await;
@@ -64,7 +64,7 @@ async fn a_replica_that_the_majority_needs_is_not_removed() {
     until_voters(&hosts, "alpha", &HOSTS).await;
     hosts.kill("gamma").await;
     enqueue(&hosts, "alpha", "one").await;
-    let follower = until("the leader misses gamma", async || {
+    let follower = until("the leader marks gamma as inactive", async || {
         let group = members(&hosts, "alpha").await?;
         let follower = ["alpha", "beta"]
             .into_iter()

@@ -38,7 +38,7 @@ pub async fn run(arguments: &[&str]) -> (i32, String, String) {
         status,
         stdout,
         stderr,
-    } = output.expect("the program starts");
+    } = output.expect("failed to run the binary");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     (status.code().expect("it ends"), text(stdout), text(stderr))
 }
@@ -77,7 +77,7 @@ pub async fn leader(hosts: &Hosts, asked: &[&str]) -> String {
 
 /// Waits until exactly these hosts are voters, with no learners or outgoing members.
 pub async fn until_voters(hosts: &Hosts, at: &str, voters: &[&str]) -> Value {
-    until(&format!("{voters:?} vote"), async || {
+    until(&format!("the voters are {voters:?}"), async || {
         let group = members(hosts, at).await?;
         let replicas = group["replicas"].as_array()?;
         let is_member = |it: &&Value| it["member"].is_string();
@@ -100,14 +100,14 @@ pub async fn until_voters(hosts: &Hosts, at: &str, voters: &[&str]) -> Value {
 pub fn replica<'a>(group: &'a Value, host: &str) -> &'a Value {
     let replicas = group["replicas"].as_array().expect("replicas");
     let found = replicas.iter().find(|replica| replica["host"] == host);
-    found.expect("the host has one")
+    found.expect("host should have a replica")
 }
 
 /// Enqueues an order, and retries until the queue accepts it.
 pub async fn enqueue(hosts: &Hosts, at: &str, id: &str) {
     let order = json!({ "order-id": id, "items": [], "shipping-method": "express" });
     let arguments = json!([order, id]);
-    until("the queue takes an order", async || {
+    until("the queue accepts an order", async || {
         let enqueued = hosts
             .call_with(at, "order-queue.enqueue", &arguments, &with_key(id))
             .await;
@@ -118,7 +118,7 @@ pub async fn enqueue(hosts: &Hosts, at: &str, id: &str) {
 
 /// Returns the number of orders in the queue.
 pub async fn depth(hosts: &Hosts, at: &str) -> u64 {
-    until("the queue says how deep it is", async || {
+    until("the queue reports its depth", async || {
         let depth = hosts.call(at, "order-queue.depth", &json!([])).await.ok()?;
         depth["ok"]["total"].as_u64()
     })
@@ -147,8 +147,8 @@ pub async fn until_equal(hosts: &Hosts, of: &[&str]) -> String {
 
 /// Rewrites the cluster file to place the queue on the hosts in `on`.
 pub fn place(hosts: &Hosts, on: &[&str]) {
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
-    let services = text.find("\n[service.").expect("it has services");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
+    let services = text.find("\n[service.").expect("file should have services");
     let changed = text[..services].to_owned() + &queue(on);
-    std::fs::write(&hosts.file, changed).expect("it can be written");
+    std::fs::write(&hosts.file, changed).expect("failed to write the cluster file");
 }

@@ -31,7 +31,7 @@ pub async fn join_all<F: Future>(futures: impl Iterator<Item = F>) -> Vec<F::Out
     .await;
     let results = running.into_iter().map(|(_, result)| result);
     results
-        .map(|result| result.expect("all are done"))
+        .map(|result| result.expect("all futures should be done"))
         .collect()
 }
 
@@ -115,10 +115,16 @@ async fn a_host_that_stops_lets_handlers_finish_after_their_answers() {
     }
     let services = host.host.services.clone();
     host.stop().await;
-    let slot = services.find("visits").expect("it is configured");
+    let slot = services
+        .find("visits")
+        .expect("service should be configured");
     let figures = slot.service.figures.snapshot();
     assert_eq!((figures.calls, figures.errors), (3, 0));
-    let storage = slot.service.storage.as_ref().expect("it has some");
+    let storage = slot
+        .service
+        .storage
+        .as_ref()
+        .expect("service should have storage");
     for key in [b"a", b"b", b"c"] {
         assert_eq!(storage.begin().get(key).as_deref(), Some(&b"1"[..]));
     }
@@ -130,11 +136,14 @@ async fn a_host_that_stops_waits_for_nobody_who_listens_to_events() {
     let host = TestHost::start(&service("hello", &guest("fixture-http-hello"), keys)).await;
     let mut listener = host.connect().await;
     let request = b"GET /events HTTP/1.1\r\nHost: test\r\n\r\n";
-    listener.write_all(request).await.expect("the host reads");
+    listener
+        .write_all(request)
+        .await
+        .expect("failed to send the request");
     let mut read = Vec::new();
     while !String::from_utf8_lossy(&read).contains("data: now") {
         let bytes = listener.read_buf(&mut read).await;
-        assert_ne!(bytes.expect("the host writes"), 0);
+        assert_ne!(bytes.expect("failed to read the response"), 0);
     }
     // Keep reading, as a browser does.
     let listening = tokio::spawn(async move {
@@ -142,8 +151,11 @@ async fn a_host_that_stops_waits_for_nobody_who_listens_to_events() {
         listener.read_to_end(&mut rest).await.map(|_| rest)
     });
     host.stop().await;
-    let rest = listening.await.expect("it reads").expect("to the end");
-    assert!(rest.ends_with(b"0\r\n\r\n"), "the answer is whole");
+    let rest = listening
+        .await
+        .expect("task panicked")
+        .expect("failed to read the response");
+    assert!(rest.ends_with(b"0\r\n\r\n"), "response should be complete");
 }
 
 /// The client has already received the start of the response, so truncation is the only way to

@@ -31,7 +31,10 @@ async fn a_handler_gets_requests_as_they_came_and_its_answers_leave_as_it_writes
     assert_parts(&reply.body, &["over and out"]);
     let reply = send(&host, "GET", "/lines?1000", "").await;
     assert_eq!(reply.body.matches("a line\n").count(), 1000);
-    assert!(reply.body.ends_with("0\r\n\r\n"), "it is whole");
+    assert!(
+        reply.body.ends_with("0\r\n\r\n"),
+        "response should be complete"
+    );
     let reply = send(&host, "HEAD", "/lines?3", "").await;
     assert_eq!((reply.status, reply.body.as_str()), (200, ""));
     // Larger than any buffer on the path.
@@ -39,7 +42,7 @@ async fn a_handler_gets_requests_as_they_came_and_its_answers_leave_as_it_writes
     let reply = send(&host, "POST", "/echo", &large).await;
     assert_eq!(reply.body.matches('x').count(), large.len());
     assert_eq!(host.service("next").await["kind"], "http");
-    until("all are counted", async || {
+    until("all calls are counted", async || {
         (host.service("next").await["calls"] == 5).then_some(())
     })
     .await;
@@ -93,7 +96,10 @@ async fn a_client_that_leaves_cancels_the_handler_before_and_in_the_middle_of_it
     let host = next(r#"limits = { time = "10min", cpu = "10min", memory = "256MiB" }"#).await;
     let mut client = host.connect().await;
     let request = b"GET /spin HTTP/1.1\r\nHost: test\r\n\r\n";
-    client.write_all(request).await.expect("the host reads");
+    client
+        .write_all(request)
+        .await
+        .expect("failed to send the request");
     host.until_under_way("next", 1, 0).await;
     drop(client);
     host.until_under_way("next", 0, 0).await;
@@ -101,10 +107,13 @@ async fn a_client_that_leaves_cancels_the_handler_before_and_in_the_middle_of_it
     // Larger than the socket buffers.
     let mut client = host.connect().await;
     let request = b"GET /download?64 HTTP/1.1\r\nHost: test\r\n\r\n";
-    client.write_all(request).await.expect("the host reads");
+    client
+        .write_all(request)
+        .await
+        .expect("failed to send the request");
     let mut start = [0; 64];
     let read = client.read_exact(&mut start).await;
-    read.expect("the answer begins");
+    read.expect("response should start");
     assert_eq!(host.under_way("next").await, (1, 0));
     drop(client);
     host.until_under_way("next", 0, 0).await;
@@ -118,14 +127,14 @@ async fn what_a_handler_wrote_takes_effect_in_step_with_its_answer() {
     let count = async || {
         let reply = host.get("/count/read").await;
         let line = reply.body.lines().nth(1).map(str::to_owned);
-        line.expect("one chunk")
+        line.expect("body should have one chunk")
     };
     assert_eq!(host.get("/count/before").await.status, 200);
     assert_eq!(count().await, "1");
     assert_parts(&host.get("/count/middle").await.body, &["counted: "]);
     assert_eq!(count().await, "2");
     assert_eq!(host.get("/count/after").await.status, 200);
-    until("it counts after its answer", async || {
+    until("the write after the response takes effect", async || {
         (count().await == "3").then_some(())
     })
     .await;

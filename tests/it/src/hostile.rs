@@ -73,7 +73,7 @@ async fn a_result_of_a_hundred_megabytes_is_not_let_out() {
     let answer = host
         .call("hostile.huge-list", &["1000"])
         .await
-        .expect("small enough");
+        .expect("result should be within the limit");
     assert_eq!(answer[0].matches('0').count(), 1000);
     host.stop().await;
 }
@@ -109,7 +109,7 @@ async fn a_cycle_of_calls_ends_with_the_hop_limit_as_a_value() {
     let call = host.call("cycle-a.step", &["1000"]);
     let answer = crate::hostile_host::while_neighbour_serves(&host, call)
         .await
-        .expect("an answer");
+        .expect("call should succeed");
     // At a depth of sixteen, the last call runs in cycle-b, which may not call cycle-a.
     assert_parts(
         &answer[0],
@@ -147,7 +147,7 @@ const SELF_CALLER: &str = r#"
 async fn a_service_that_calls_itself_for_ever_ends_with_the_hop_limit_as_a_trap() {
     let wasm = written(
         "self.wasm",
-        &wat::parse_str(SELF_CALLER).expect("valid text"),
+        &wat::parse_str(SELF_CALLER).expect("WAT should parse"),
     );
     let host = TestHost::start(&(service("narcissus", &wasm, "") + &neighbour())).await;
     let failure = attack(&host, "narcissus.relay", &["1"]).await;
@@ -166,7 +166,7 @@ async fn the_hop_limit_is_configured_for_the_cluster() {
     let file = cluster_file(&name, &sections).replace("workers = 1", "workers = 1\nhops-max = 1");
     let host = TestHost::try_start_file(&name, &file)
         .await
-        .expect("the host starts");
+        .expect("host should start");
     let failure = attack(&host, "caller.call-ping", &["1"]).await;
     assert_failure(&failure, "hop-limit", &["neighbour", "cluster.hops-max"]);
     let answer = host

@@ -13,7 +13,7 @@ async fn broken(wasm: &Path) -> TestHost {
 
 #[tokio::test]
 async fn a_truncated_file_is_refused_and_loaded_once_it_is_whole() {
-    let whole = std::fs::read(guest("fixture-hostile")).expect("the fixture can be read");
+    let whole = std::fs::read(guest("fixture-hostile")).expect("failed to read the fixture");
     let wasm = written("truncated.wasm", &whole[..whole.len() / 2]);
     let host = broken(&wasm).await;
     let file = wasm.display().to_string();
@@ -23,7 +23,7 @@ async fn a_truncated_file_is_refused_and_loaded_once_it_is_whole() {
         &["cannot compile", &file, "build it again"],
     )
     .await;
-    std::fs::write(&wasm, whole).expect("the file can be written");
+    std::fs::write(&wasm, whole).expect("failed to write the component");
     host.until_state("broken", "running").await;
     assert_eq!(host.call("broken.count", &[]).await, Ok(vec!["0".into()]));
     host.stop().await;
@@ -33,7 +33,7 @@ async fn a_truncated_file_is_refused_and_loaded_once_it_is_whole() {
 async fn a_core_module_is_told_from_a_component() {
     let wasm = written(
         "module.wasm",
-        &wat::parse_str("(module)").expect("valid text"),
+        &wat::parse_str("(module)").expect("WAT should parse"),
     );
     let host = broken(&wasm).await;
     let file = wasm.display().to_string();
@@ -77,9 +77,9 @@ async fn a_missing_file_is_named_and_loaded_by_itself_when_it_appears() {
     // Rename into place, as a build tool does. A partial file would cause a different error.
     let made = written(
         "made.wasm",
-        &std::fs::read(guest("fixture-hostile")).expect("the fixture can be read"),
+        &std::fs::read(guest("fixture-hostile")).expect("failed to read the fixture"),
     );
-    std::fs::rename(made, &wasm).expect("the file can be moved");
+    std::fs::rename(made, &wasm).expect("failed to move the file");
     let status = host.until_state("broken", "running").await;
     assert!(status["reason"].is_null(), "{status}");
     assert_eq!(host.call("broken.count", &[]).await, Ok(vec!["0".into()]));

@@ -59,7 +59,7 @@ pub async fn attack(host: &TestHost, function: &str, arguments: &[&str]) -> Fail
     let call = host.call(function, arguments);
     while_neighbour_serves(host, call)
         .await
-        .expect_err("the call fails")
+        .expect_err("call should fail")
 }
 
 /// Makes a call that must succeed, while checking that the neighbour keeps serving.
@@ -67,7 +67,7 @@ pub async fn endure(host: &TestHost, function: &str, arguments: &[&str]) -> Vec<
     let call = host.call(function, arguments);
     while_neighbour_serves(host, call)
         .await
-        .expect("the call succeeds")
+        .expect("call should succeed")
 }
 
 /// Asserts that the service failed to load, that `status` and the log give a reason with all
@@ -77,7 +77,7 @@ pub async fn assert_refused(host: &TestHost, name: &str, parts: &[&str]) -> Stri
     assert_eq!(status["state"], "failed", "{status}");
     let reason = status["reason"]
         .as_str()
-        .expect("a failed service has a reason")
+        .expect("a failed service should have a reason")
         .to_owned();
     assert_parts(&reason, parts);
     let log = host.log(name).await;

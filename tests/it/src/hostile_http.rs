@@ -29,10 +29,16 @@ async fn assert_inside(host: &TestHost, reply: &Reply, parts: &[&str]) {
     for part in parts {
         assert!(!message.contains(part), "{message}");
     }
-    let id = message.rsplit(' ').next().expect("it ends with the trace");
+    let id = message
+        .rsplit(' ')
+        .next()
+        .expect("message should end with the trace ID");
     let log = host.log("hello").await;
     let line = log.iter().find(|line| line.contains(id));
-    assert_parts(line.expect("the log has it under the same trace"), parts);
+    assert_parts(
+        line.expect("log should have a line with the trace ID"),
+        parts,
+    );
 }
 
 #[tokio::test]
@@ -52,7 +58,9 @@ async fn a_body_that_comes_slowly_holds_up_nobody_else() {
     let host = hello("/", "").await;
     let mut slow = host.connect().await;
     let head = b"POST /echo HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: 10\r\n\r\n12345";
-    slow.write_all(head).await.expect("the host reads");
+    slow.write_all(head)
+        .await
+        .expect("failed to send the request");
     for _ in 0..20 {
         let reply = host.get("/").await;
         assert_eq!(reply.status, 200);
@@ -61,7 +69,9 @@ async fn a_body_that_comes_slowly_holds_up_nobody_else() {
     assert_neighbour_serves(&host).await;
     // The handler is not called until the request is complete.
     assert_eq!(host.under_way("hello").await, (0, 0));
-    slow.write_all(b"67890").await.expect("the host reads");
+    slow.write_all(b"67890")
+        .await
+        .expect("failed to send the body");
     let reply = Reply::read(&mut slow).await;
     assert_eq!(reply.status, 200);
     assert_parts(&reply.body, &["1234567890"]);
@@ -88,7 +98,7 @@ async fn a_client_that_leaves_before_the_answer_cancels_the_call() {
     client
         .write_all(b"GET /spin HTTP/1.1\r\nHost: test\r\n\r\n")
         .await
-        .expect("the host reads");
+        .expect("failed to send the request");
     host.until_under_way("hello", 1, 0).await;
     drop(client);
     host.until_under_way("hello", 0, 0).await;
@@ -109,7 +119,7 @@ async fn a_client_that_leaves_in_the_middle_of_the_answer_cancels_the_call() {
     assert_eq!(
         host.under_way("hello").await,
         (1, 0),
-        "the answer is not over"
+        "response should still be in progress"
     );
     drop(client);
     host.until_under_way("hello", 0, 0).await;
@@ -130,10 +140,10 @@ async fn a_client_that_does_not_read_its_answer_is_not_waited_for_for_ever() {
     let _ = client.read_to_end(&mut answer).await;
     assert!(
         answer.len() < MUCH,
-        "the host kept the whole answer for a client that did not read it"
+        "the host buffered the whole response for a client that did not read it"
     );
     until(
-        "the call is counted, and not as an error of the service",
+        "the call is counted, but not as a service error",
         async || {
             let service = host.service("hello").await;
             (service["calls"] == 1 && service["errors"] == 0).then_some(())
@@ -148,12 +158,15 @@ async fn send_much(host: &TestHost) -> TcpStream {
     let mut client = host.connect().await;
     let head = format!("POST /echo HTTP/1.1\r\nHost: test\r\nContent-Length: {MUCH}\r\n\r\n");
     let request = [head.as_bytes(), &vec![b'x'; MUCH]].concat();
-    client.write_all(&request).await.expect("the host reads");
+    client
+        .write_all(&request)
+        .await
+        .expect("failed to send the request");
     let mut start = [0; 64];
     client
         .read_exact(&mut start)
         .await
-        .expect("the answer begins");
+        .expect("response should start");
     assert!(start.starts_with(b"HTTP/1.1 200 OK"), "{start:?}");
     client
 }
@@ -179,7 +192,7 @@ async fn a_malformed_request_is_a_bad_request() {
         let start = String::from_utf8_lossy(&request[..request.len().min(40)]);
         assert!(
             answer.starts_with(&format!("HTTP/1.1 {status} ")),
-            "{start:?} is answered {answer:?}"
+            "{start:?} got the response {answer:?}"
         );
     }
     assert_eq!(host.get("/").await.status, 200);
@@ -244,7 +257,7 @@ async fn a_stopped_service_is_service_unavailable_with_the_command_that_starts_i
     let nothing = serde_json::json!({});
     host.admin("/v1/services/hello/stop", Some(&nothing))
         .await
-        .expect("it stops");
+        .expect("service should stop");
     let reply = while_neighbour_serves(&host, host.get("/")).await;
     assert_eq!(reply.status, 503);
     let (code, message) = reply.error();
@@ -252,7 +265,7 @@ async fn a_stopped_service_is_service_unavailable_with_the_command_that_starts_i
     assert_parts(&message, &["hello", "bookshop-host start hello"]);
     host.admin("/v1/services/hello/start", Some(&nothing))
         .await
-        .expect("it starts");
+        .expect("service should start");
     assert_eq!(host.get("/").await.status, 200);
     host.stop().await;
 }

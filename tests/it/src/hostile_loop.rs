@@ -66,10 +66,10 @@ async fn a_neighbour_on_the_same_thread_answers_in_time_while_guests_loop() {
     assert_eq!(
         host.under_way("looping").await.0,
         LOOPS as u64,
-        "no loop ended meanwhile"
+        "all loops should still be running"
     );
     report(&format!(
-        "p99 of a neighbour's HTTP requests on the same thread: {} alone, {} beside one endless loop, {} beside {LOOPS} (p50 {}, {}, {})",
+        "p99 of a neighbour's HTTP requests on the same thread: {} alone, {} with one endless loop, {} with {LOOPS} (p50 {}, {}, {})",
         shown(alone.p99),
         shown(beside_one.p99),
         shown(beside_all.p99),
@@ -96,7 +96,7 @@ async fn spin(host: &TestHost, running: usize) -> Vec<Client> {
         client
             .write_all(b"GET /spin HTTP/1.1\r\nHost: test\r\n\r\n")
             .await
-            .expect("the host reads");
+            .expect("failed to send the request");
         clients.push(client);
     }
     host.until_under_way("looping", running as u64, 0).await;

@@ -30,7 +30,7 @@ async fn check(function: &str, start: &str) {
     let (kept, dropped) = until("every line is accounted for", async || {
         host.call(function, &["1"])
             .await
-            .expect("it writes one more line");
+            .expect("writing one more line should succeed");
         written += 1;
         let (kept, dropped) = count(&host, start).await;
         (kept + dropped == written).then_some((kept, dropped))
@@ -49,7 +49,7 @@ async fn count(host: &TestHost, start: &str) -> (u64, u64) {
     let dropped = log.iter().filter_map(|line| {
         let number =
             line.strip_suffix(" lines were dropped: more than limits.log-lines-per-second")?;
-        Some(number.parse::<u64>().expect("a number"))
+        Some(number.parse::<u64>().expect("count should be a number"))
     });
     (kept, dropped.sum())
 }

@@ -19,7 +19,7 @@ async fn ask(host: &TestHost, function: &str, argument: &str) -> String {
     let argument = format!("{argument:?}");
     host.call(function, &[&argument])
         .await
-        .expect("the guest answers")
+        .expect("call should succeed")
         .remove(0)
 }
 
@@ -37,7 +37,7 @@ async fn a_guest_sees_its_own_configuration_and_nothing_else() {
 
 #[tokio::test]
 async fn a_guest_sees_only_granted_variables_of_the_environment() {
-    let path = std::env::var("PATH").expect("every process here has one");
+    let path = std::env::var("PATH").expect("PATH should be set");
     let host = hostile("").await;
     assert_parts(&ask(&host, "hostile.getenv", "PATH").await, &["err("]);
     host.stop().await;
@@ -62,12 +62,15 @@ async fn a_guest_has_no_files() {
 
 #[tokio::test]
 async fn a_guest_connects_only_where_it_is_granted() {
-    let listen = || std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let listen = || std::net::TcpListener::bind("127.0.0.1:0").expect("failed to listen");
     // Both listen for the whole test, so that only the grant decides the outcome.
     let listeners = [listen(), listen()];
-    let [granted, other] = listeners
-        .each_ref()
-        .map(|listener| listener.local_addr().expect("a bound socket").to_string());
+    let [granted, other] = listeners.each_ref().map(|listener| {
+        listener
+            .local_addr()
+            .expect("socket should be bound")
+            .to_string()
+    });
 
     let host = hostile("").await;
     assert_parts(&ask(&host, "hostile.connect", &granted).await, &["err("]);
@@ -85,7 +88,11 @@ async fn random_numbers_differ_between_calls() {
     let host = hostile("").await;
     let mut drawn = Vec::new();
     for _ in 0..20 {
-        drawn.extend(host.call("hostile.random", &[]).await.expect("a number"));
+        drawn.extend(
+            host.call("hostile.random", &[])
+                .await
+                .expect("call should succeed"),
+        );
     }
     drawn.sort_unstable();
     drawn.dedup();
@@ -96,8 +103,11 @@ async fn random_numbers_differ_between_calls() {
 #[tokio::test]
 async fn time_is_the_hosts() {
     let host = hostile("").await;
-    let answer = host.call("hostile.now", &[]).await.expect("a number");
-    let guest_ns: u128 = answer[0].parse().expect("a number");
+    let answer = host
+        .call("hostile.now", &[])
+        .await
+        .expect("call should succeed");
+    let guest_ns: u128 = answer[0].parse().expect("time should be a number");
     let host_ns = host.os.clock.wall().as_nanos();
     assert!(
         host_ns.abs_diff(guest_ns) < 60_000_000_000,
@@ -189,14 +199,15 @@ async fn with_resolver(os: bookshop_host::os::Os, grants: &str) -> TestHost {
         &format!("admin = \"127.0.0.1:{admin}\""),
     );
     let host = TestHost::try_start_on(os, &name, &file).await;
-    host.expect("the host starts")
+    host.expect("host should start")
 }
 
 #[tokio::test]
 async fn a_name_is_granted_whichever_of_its_addresses_is_found() {
-    let one = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let port = one.local_addr().expect("it is bound").port();
-    let _two = TcpListener::bind(("127.0.0.2", port)).expect("all of 127.0.0.0/8 is this machine");
+    let one = TcpListener::bind("127.0.0.1:0").expect("failed to listen");
+    let port = one.local_addr().expect("socket should be bound").port();
+    let _two =
+        TcpListener::bind(("127.0.0.2", port)).expect("all of 127.0.0.0/8 should be loopback");
     let is_second = AtomicBool::new(false);
     let os = with_names(move |_| {
         let last = 1 + u8::from(is_second.fetch_xor(true, Ordering::SeqCst));
@@ -216,8 +227,11 @@ async fn a_name_is_granted_whichever_of_its_addresses_is_found() {
 
 #[tokio::test]
 async fn a_resolver_that_does_not_answer_keeps_nobody_else_waiting() {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let port = listener.local_addr().expect("it is bound").port();
+    let listener = TcpListener::bind("127.0.0.1:0").expect("failed to listen");
+    let port = listener
+        .local_addr()
+        .expect("socket should be bound")
+        .port();
     let (asked, answer) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
     let (is_asked, answers) = (Arc::clone(&asked), Arc::clone(&answer));
     let os = with_names(move |_| {
@@ -257,7 +271,7 @@ async fn no_name_leads_to_the_admin_interface() {
         .call("ungranted.fetch", &[&authority, "\"/v1/status\""])
         .await;
     assert_parts(
-        &fetched.expect("it answers")[0],
+        &fetched.expect("call should succeed")[0],
         &["err(", "HttpRequestDenied"],
     );
     host.stop().await;
@@ -270,7 +284,7 @@ async fn a_request_that_fails_is_in_the_log() {
     let host = with_resolver(os, &format!("\"http:127.0.0.1:{port}\"")).await;
     let authority = format!("\"127.0.0.1:{port}\"");
     let fetched = host.call("ungranted.fetch", &[&authority, "\"/\""]).await;
-    assert_parts(&fetched.expect("it answers")[0], &["err("]);
+    assert_parts(&fetched.expect("call should succeed")[0], &["err("]);
     let log = host.log("ungranted").await.join("\n");
     assert_parts(&log, &[&format!("a request to 127.0.0.1:{port} failed: ")]);
     host.stop().await;
@@ -296,17 +310,17 @@ async fn a_secret_is_read_on_the_host_and_not_in_the_cluster_file() {
     let host = hostile(&config).await;
     let parts = ["config.token: cannot read", &file.display().to_string()];
     assert_refused(&host, "hostile", &parts).await;
-    std::fs::write(&file, "s3cret\n").expect("it can be written");
+    std::fs::write(&file, "s3cret\n").expect("failed to write the secret");
     host.until_state("hostile", "running").await;
     assert_eq!(
         ask(&host, "hostile.config", "token").await,
         r#"some("s3cret")"#
     );
-    let path = std::env::var("PATH").expect("every process here has one");
+    let path = std::env::var("PATH").expect("PATH should be set");
     assert_eq!(
         ask(&host, "hostile.config", "path").await,
         format!("some({path:?})")
     );
-    std::fs::remove_file(file).expect("it is there");
+    std::fs::remove_file(file).expect("failed to remove the secret");
     host.stop().await;
 }

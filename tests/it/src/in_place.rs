@@ -59,9 +59,9 @@ impl Visitors {
     /// Waits for `more` further responses. Fails immediately if a request failed.
     pub async fn until_answers(&mut self, more: u64) {
         let enough = self.answers.load(Ordering::SeqCst) + more;
-        until("visitors are answered", async || {
+        until("visitors have enough responses", async || {
             if let Some(ended) = self.clients.try_join_next() {
-                ended.expect("no request fails");
+                ended.expect("no request should fail");
             }
             (self.answers.load(Ordering::SeqCst) >= enough).then_some(())
         })
@@ -71,7 +71,7 @@ impl Visitors {
     pub async fn end(mut self) -> u64 {
         self.is_enough.store(true, Ordering::SeqCst);
         while let Some(ended) = self.clients.join_next().await {
-            ended.expect("no request fails");
+            ended.expect("no request should fail");
         }
         self.answers.load(Ordering::SeqCst)
     }
@@ -100,7 +100,7 @@ fn uptime(host: &Value) -> Option<u64> {
 /// again.
 async fn restart(cluster: &Cluster, host: &str, asked: &str) {
     // Uptime is in whole seconds, and the new uptime must be lower than the old one.
-    let before = until("it has been up for a while", async || {
+    let before = until("the host has been up for two seconds", async || {
         let status = cluster.status_of(host).await?;
         (uptime(&status)? >= 2).then_some(status)
     })
@@ -109,7 +109,7 @@ async fn restart(cluster: &Cluster, host: &str, asked: &str) {
     let said = command(&["restart-host", host, "--admin", &admin]).await;
     let expected = format!("host {host} is draining and will restart in place\n");
     assert_eq!(said, expected);
-    let after = until("it has begun anew", async || {
+    let after = until("the host has restarted", async || {
         let status = cluster.status_of(host).await?;
         let is_new = status["state"] == "running" && uptime(&status)? < uptime(&before)?;
         is_new.then_some(status)
@@ -129,7 +129,7 @@ async fn a_restart_in_place_refuses_no_connection() {
     visitors.until_answers(100).await;
     let answers = visitors.end().await;
     report(&format!(
-        "three restarts in place: {answers} requests, all answered"
+        "three restarts in place: {answers} requests, all successful"
     ));
     let ended = cluster.terminate().await;
     let said = ended.lines.join("\n");
@@ -148,18 +148,22 @@ async fn a_host_that_restarted_in_place_still_ends_with_its_parent() {
     restart(&cluster, "beta", "alpha").await;
     let mut children = Vec::new();
     for name in ["alpha", "beta"] {
-        let status = cluster.status_of(name).await.expect("it answers");
+        let status = cluster.status_of(name).await.expect("host should respond");
         children.push(status["pid"].as_u64().expect("it runs"));
     }
     let unknown = cluster
         .admin("alpha", "/v1/hosts/omega/restart", Some(&json!({})))
         .await
-        .expect("alpha answers");
+        .expect("alpha should respond");
     assert_eq!(
         unknown["error"]["message"],
         "no host omega; there are alpha, beta"
     );
-    cluster.process.kill().await.expect("it can be killed");
+    cluster
+        .process
+        .kill()
+        .await
+        .expect("failed to kill the process");
     until("no child is left", async || {
         let is_gone = |pid: &u64| u32::try_from(*pid).is_ok_and(|pid| !is_alive(pid));
         children.iter().all(is_gone).then_some(())
@@ -181,7 +185,7 @@ async fn three_hosts_restart_in_place_one_after_another_under_writes() {
         let (pid, before) = (trio.pid(host), beginnings(&trio, host));
         let admin = trio.address(host).admin.to_string();
         command(&["restart-host", host, "--admin", &admin]).await;
-        until("it has begun anew", async || {
+        until("the host has restarted", async || {
             (beginnings(&trio, host) > before).then_some(())
         })
         .await;
@@ -194,7 +198,7 @@ async fn three_hosts_restart_in_place_one_after_another_under_writes() {
     let slowest = load.slowest();
     let said = load.compare(&trio).await;
     report(&format!(
-        "a rolling restart in place: {said}; slowest write {} ms; {failures:?}",
+        "rolling restart in place: {said}; slowest write {} ms; {failures:?}",
         slowest.as_millis()
     ));
     // Open connections are asked to close, so a call made at that moment may be lost. No call may
@@ -212,12 +216,12 @@ async fn three_hosts_restart_in_place_one_after_another_under_writes() {
 async fn a_host_inside_another_program_refuses_to_restart_in_place() {
     let name = paths::unique("host");
     let host = TestHost::try_start(&name, "").await;
-    let host = host.expect("the host starts");
+    let host = host.expect("host should start");
     let path = format!("/v1/hosts/{name}/restart");
     let failure = host
         .admin(&path, Some(&json!({})))
         .await
-        .expect_err("it cannot");
+        .expect_err("restart should be refused");
     assert_eq!(failure.code, "refused");
     assert!(
         failure.message.contains("inside another program"),

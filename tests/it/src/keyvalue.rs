@@ -111,23 +111,25 @@ async fn increments_of_calls_at_once_are_all_counted_and_those_of_a_trap_are_not
             })
             .collect();
         for call in calls {
-            call.await.expect("it ends").expect("it is answered");
+            call.await.expect("it ends").expect("call should succeed");
         }
         let failed = host
             .call("shelf.increment-and-trap", &[r#""n""#, r#""k""#, "1"])
             .await;
-        assert_eq!(failed.expect_err("it traps").code, "trapped");
+        assert_eq!(failed.expect_err("call should trap").code, "trapped");
         assert_eq!(
             answer(host, "get", json!(["n", "k"])).await,
             json!({ "ok": "100" })
         );
         let max = u64::MAX;
         let sum = answer(host, "increment", json!(["n", "k", max])).await;
-        let said = sum["err"].as_str().expect("it does not fit");
+        let said = sum["err"].as_str().expect("increment should overflow");
         assert!(said.starts_with("other: 100 and "), "{said}");
         answer(host, "set", json!(["n", "text", "ten"])).await;
         let sum = answer(host, "increment", json!(["n", "text", 1])).await;
-        let said = sum["err"].as_str().expect("it is no number");
+        let said = sum["err"]
+            .as_str()
+            .expect("a non-numeric value should be an error");
         assert!(
             said.starts_with("other: ") && said.contains("decimal"),
             "{said}"
@@ -156,7 +158,11 @@ async fn keys_are_listed_in_pages_also_by_later_calls() {
         let expected: Vec<Value> = (0..2_500)
             .map(|number| json!(format!("{number:05}")))
             .collect();
-        assert!(keys == expected, "{} keys, in their order", keys.len());
+        assert!(
+            keys == expected,
+            "expected all keys in order, got {} keys",
+            keys.len()
+        );
         assert_eq!(
             answer(host, "page", json!(["many", 9_999])).await,
             json!({ "ok": [[], null] })
@@ -210,7 +216,7 @@ async fn a_query_that_writes_is_denied_and_a_value_that_fits_into_no_entry_is_re
     );
     let long = "k".repeat(5_000);
     let set = answer(&host, "set", json!(["a", long, "1"])).await;
-    let said = set["err"].as_str().expect("it is too long");
+    let said = set["err"].as_str().expect("key should be too long");
     assert!(said.starts_with("other: the key has 50"), "{said}");
     host.stop().await;
 }
@@ -235,16 +241,20 @@ async fn call(cluster: &Cluster, function: &str, arguments: Value) -> Result<Val
         ..CallOptions::default()
     };
     // Call through the waiter's host, which is the last one.
-    let through = cluster.hosts.last().expect("there are hosts").name;
+    let through = cluster
+        .hosts
+        .last()
+        .expect("cluster should have hosts")
+        .name;
     call_with(cluster, through, function, &arguments, &options).await
 }
 
 async fn position(cluster: &Cluster, after: u64, timeout_ms: u64) -> u64 {
     let waited = call(cluster, "waiter.wait", json!(["shelf", after, timeout_ms])).await;
-    let waited = waited.expect("it is answered");
+    let waited = waited.expect("call should succeed");
     waited["ok"]
         .as_u64()
-        .unwrap_or_else(|| panic!("{waited} is no position"))
+        .unwrap_or_else(|| panic!("{waited} is not a position"))
 }
 
 /// Runs futures concurrently and returns their results.
@@ -275,7 +285,7 @@ async fn check_waits(hosts: &[&'static str], placed: [&str; 2]) {
     cluster.until_state(hosts[0], "running").await;
     let set = async |value: &str| {
         let set = call(&cluster, "shelf.set", json!(["b", "k", value])).await;
-        set.expect("it is set");
+        set.expect("set should succeed");
     };
     set("1").await;
     // A wait on an old position returns immediately.
@@ -300,7 +310,7 @@ async fn check_waits(hosts: &[&'static str], placed: [&str; 2]) {
     assert!(waited > first && took < AT_ONCE, "{waited} after {took:?}");
     // The change is visible after the wait.
     let read = call(&cluster, "shelf.get", json!(["b", "k"])).await;
-    assert_eq!(read.expect("it is answered"), json!({ "ok": "2" }));
+    assert_eq!(read.expect("call should succeed"), json!({ "ok": "2" }));
     let unknown = call(&cluster, "waiter.wait", json!(["nobody", 0, 1])).await;
     assert_eq!(code(&unknown), "not-found", "{unknown:?}");
     let volatile = call(&cluster, "waiter.wait", json!(["volatile", 0, 1])).await;
@@ -313,7 +323,7 @@ async fn check_waits(hosts: &[&'static str], placed: [&str; 2]) {
             json!(["shelf", after, 300]),
         )
         .await;
-        waited.expect("it is answered")
+        waited.expect("call should succeed")
     };
     assert_eq!(waited_by("volatile", 0).await, json!({ "ok": waited }));
     assert_eq!(waited_by("volatile", waited).await, json!({ "ok": waited }));
@@ -362,7 +372,7 @@ async fn waits_hold_no_place_of_the_service_that_is_waited_for() {
         until_under_way(&cluster, "beta", "waiter", 20).await;
         for value in ["1", "2", "3"] {
             let set = call(&cluster, "shelf.set", json!(["b", "k", value])).await;
-            set.expect("there is room for it");
+            set.expect("set should be admitted");
         }
     };
     let all = join_all(waits);
@@ -391,7 +401,7 @@ async fn a_host_that_stops_lets_nobody_wait() {
     let ((), took) = timed(host.stop()).await;
     // The drain timeout of these hosts.
     assert!(took < Duration::from_secs(2), "{took:?}");
-    let waited = wait.await.expect("it ends").expect("it is answered");
+    let waited = wait.await.expect("it ends").expect("call should succeed");
     assert_eq!(
         waited["err"]["unavailable"]["message"],
         "the host is shutting down"
@@ -407,6 +417,9 @@ async fn a_component_that_is_no_daemon_is_never_told_to_finish() {
         Ok(vec!["false".to_owned()])
     );
     let told = host.call("waiter.stopping", &[]).await;
-    assert_eq!(told.expect_err("nobody tells it").code, "deadline-exceeded");
+    assert_eq!(
+        told.expect_err("stopping should never return").code,
+        "deadline-exceeded"
+    );
     host.stop().await;
 }

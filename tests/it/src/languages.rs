@@ -25,7 +25,7 @@ fn new(folder: &Path, arguments: &[&str]) {
         .arg(folder)
         .args(arguments)
         .output();
-    let made = made.expect("the program starts");
+    let made = made.expect("failed to run the binary");
     assert!(
         made.status.success(),
         "{}",
@@ -36,14 +36,18 @@ fn new(folder: &Path, arguments: &[&str]) {
 /// Removes the files of an earlier run, except for tools.
 fn clear(folder: &Path) {
     for entry in std::fs::read_dir(folder).into_iter().flatten() {
-        let entry = entry.expect("it can be read");
+        let entry = entry.expect("failed to read the directory entry");
         let is_tool = TOOLS.iter().any(|tool| entry.file_name() == *tool);
-        if entry.file_type().expect("it has one").is_dir() {
+        if entry
+            .file_type()
+            .expect("failed to get the file type")
+            .is_dir()
+        {
             if !is_tool {
                 clear(&entry.path());
             }
         } else {
-            std::fs::remove_file(entry.path()).expect("it can be removed");
+            std::fs::remove_file(entry.path()).expect("failed to remove the file");
         }
     }
 }
@@ -55,12 +59,12 @@ fn assert_tested(service: &Path, language: &str) {
         .lines()
         .find(|line| line.starts_with(&format!("| `{language}` |")));
     let command = row.and_then(|row| row.split('|').nth(5)?.split('`').nth(1));
-    let command = command.expect("the manual has the language");
+    let command = command.expect("the manual should list the language");
     let tested = Command::new("sh")
         .args(["-c", command])
         .current_dir(service)
         .output();
-    let tested = tested.expect("there is a shell");
+    let tested = tested.expect("failed to run sh");
     assert!(tested.status.success(), "{command}: {tested:?}");
 }
 
@@ -69,7 +73,7 @@ fn assert_tested(service: &Path, language: &str) {
 fn copy_wish_list(to: &Path) -> String {
     let repository = paths::repository();
     let from = repository.join("components/languages/wish-list");
-    std::fs::create_dir_all(to.join("wit")).expect("the folder can be made");
+    std::fs::create_dir_all(to.join("wit")).expect("failed to create the directory");
     for file in [
         "app.py",
         "kept.py",
@@ -77,12 +81,16 @@ fn copy_wish_list(to: &Path) -> String {
         "requirements.txt",
         "wit/world.wit",
     ] {
-        std::fs::copy(from.join(file), to.join(file)).expect("it can be copied");
+        std::fs::copy(from.join(file), to.join(file)).expect("failed to copy the file");
     }
     let text = std::fs::read_to_string(repository.join("config/languages.toml"));
-    let text = text.expect("it is there");
-    let (_, section) = text.split_once("[service.wish-list]").expect("it has it");
-    let (section, _) = section.split_once("\n\n#").expect("others follow");
+    let text = text.expect("failed to read config/languages.toml");
+    let (_, section) = text
+        .split_once("[service.wish-list]")
+        .expect("file should have the section");
+    let (section, _) = section
+        .split_once("\n\n#")
+        .expect("another section should follow");
     let section = section.replace("../components/languages/", "../");
     let section = section.replace("replicas = 3", "replicas = 1");
     format!("\n[service.wish-list]{section}\n")
@@ -97,12 +105,12 @@ fn application() -> (PathBuf, Addresses) {
     for language in LANGUAGES {
         new(&shop.join(language), &["--lang", language, "--http"]);
     }
-    std::fs::create_dir_all(shop.join("data")).expect("the folder can be made");
+    std::fs::create_dir_all(shop.join("data")).expect("failed to create the directory");
     share_compiled(&shop.join("data"));
     let file = shop.join("config/cluster.toml");
     let ports = free_ports(4);
     let at = |index: usize| SocketAddr::from(([127, 0, 0, 1], ports[index]));
-    let text = std::fs::read_to_string(&file).expect("it was written");
+    let text = std::fs::read_to_string(&file).expect("failed to read the cluster file");
     let text = text + &copy_wish_list(&shop.join("wish-list"));
     let text =
         ["8080", "7101", "7201", "9101"]
@@ -112,7 +120,7 @@ fn application() -> (PathBuf, Addresses) {
                 assert!(text.contains(&format!(":{from}")), "{text}");
                 text.replace(&format!(":{from}"), &format!(":{to}"))
             });
-    std::fs::write(&file, text).expect("it can be written");
+    std::fs::write(&file, text).expect("failed to write the cluster file");
     let addresses = Addresses {
         name: "alpha",
         http: at(0),
@@ -148,7 +156,7 @@ async fn services_in_every_language_are_built_run_and_edited() {
             true => "/Ann".to_owned(),
             false => format!("/{language}/Ann"),
         };
-        until(&format!("{language} says {text}"), async || {
+        until(&format!("{language} responds with {text}"), async || {
             get(http, &path).await.contains(text).then_some(())
         })
         .await;
@@ -165,11 +173,11 @@ async fn services_in_every_language_are_built_run_and_edited() {
         &options,
     )
     .await;
-    assert_eq!(greeted.expect("it answers"), json!("Hello, Ann!"));
+    assert_eq!(greeted.expect("call should succeed"), json!("Hello, Ann!"));
 
     let call = async |function: &str, arguments: serde_json::Value| {
         let called = call_with(&cluster, "alpha", function, &arguments, &options).await;
-        called.expect("it answers")
+        called.expect("call should succeed")
     };
     for customer in ["Ann", "Bob", "Ann"] {
         let books = call("wish-list.add", json!([customer, "Emma"])).await;
@@ -186,16 +194,20 @@ async fn services_in_every_language_are_built_run_and_edited() {
         assert_tested(&file.with_file_name("..").join(language), language);
     }
 
-    until("the cluster has its first value", async || {
+    until("the cluster has its first revision", async || {
         let state = cluster.admin("alpha", "/v1/control", None).await?;
         (state["standings"].as_array()?.len() == 1).then_some(())
     })
     .await;
     for (language, source) in [("javascript", "service.js"), ("python", "service.py")] {
-        let folder = file.parent().expect("it is in a folder").join("..");
+        let folder = file
+            .parent()
+            .expect("file should have a parent directory")
+            .join("..");
         let source = folder.join(language).join(source);
-        let text = std::fs::read_to_string(&source).expect("it was written");
-        std::fs::write(&source, text.replace("Hello", "Tere")).expect("it can be written");
+        let text = std::fs::read_to_string(&source).expect("failed to read the source file");
+        std::fs::write(&source, text.replace("Hello", "Tere"))
+            .expect("failed to write the source file");
         until_said(language, "Tere, Ann!").await;
     }
     let ended = cluster.terminate().await;

@@ -35,7 +35,7 @@ async fn a_deadline_holds_for_the_calls_below_it() {
     let host = TestHost::start(&(caller + &neighbour())).await;
     // The caller has 10 ms to return the callee's timeout, and a busy machine may not schedule it
     // in time.
-    let answer = crate::cluster::until("the caller answers", async || {
+    let answer = crate::cluster::until("the caller returns a result", async || {
         let called = host.call("caller.fan-out", &["3", "60000"]).await;
         called
             .inspect_err(|late| assert_failure(late, "deadline-exceeded", &["caller"]))
@@ -60,7 +60,7 @@ async fn a_full_queue_refuses_with_the_time_to_come_back() {
         let failure = attack(&host, "hostile.nap", &["300"]).await;
         assert!(
             started.elapsed().as_millis() < 250,
-            "a refusal does not wait"
+            "a refusal should be immediate"
         );
         failure
     };
@@ -86,7 +86,7 @@ async fn a_call_that_waits_for_its_turn_too_long_ends_with_its_deadline() {
         };
         host.call_with("hostile.nap", &["1"], &options)
             .await
-            .expect_err("its turn does not come")
+            .expect_err("the queued call should time out")
     };
     let (_, failure) = tokio::join!(host.call("hostile.nap", &["60000"]), queued);
     assert_failure(
@@ -109,7 +109,7 @@ async fn a_stopped_service_is_unavailable_with_the_command_that_starts_it() {
         host.admin(&format!("/v1/services/neighbour/{what}"), Some(&json!({})))
             .await
     };
-    order("stop").await.expect("it stops");
+    order("stop").await.expect("service should stop");
     assert_eq!(host.service("neighbour").await["state"], "stopped");
 
     let parts = [
@@ -125,7 +125,7 @@ async fn a_stopped_service_is_unavailable_with_the_command_that_starts_it() {
     let failure = host
         .call("caller.call-ping", &["1"])
         .await
-        .expect_err("a trap of the caller");
+        .expect_err("the caller should trap");
     assert_failure(&failure, "unavailable", &parts);
     let answer = host
         .call("caller.call-try-ping", &["1"])
@@ -145,7 +145,7 @@ async fn a_stopped_service_is_unavailable_with_the_command_that_starts_it() {
         Ok(vec!["1".into()])
     );
 
-    order("start").await.expect("it starts");
+    order("start").await.expect("service should start");
     assert_neighbour_serves(&host).await;
     assert_eq!(
         host.call("caller.call-ping", &["1"]).await,
@@ -172,8 +172,11 @@ async fn an_unknown_service_cannot_be_stopped() {
 }
 
 async fn count(host: &TestHost) -> u32 {
-    let answer = host.call("hostile.count", &[]).await.expect("it counts");
-    answer[0].parse().expect("a number")
+    let answer = host
+        .call("hostile.count", &[])
+        .await
+        .expect("call should succeed");
+    answer[0].parse().expect("count should be a number")
 }
 
 #[tokio::test]
@@ -193,7 +196,11 @@ async fn a_pooled_instance_serves_again_and_is_dropped_after_a_failure() {
     }
     let failure = attack(&host, "hostile.trap", &[]).await;
     assert_failure(&failure, "trapped", &["hostile"]);
-    assert_eq!(count(&host).await, 0, "the instance that trapped is gone");
+    assert_eq!(
+        count(&host).await,
+        0,
+        "the trapped instance should be discarded"
+    );
     assert_eq!(count(&host).await, 1);
     host.stop().await;
 }
@@ -239,7 +246,7 @@ async fn a_pooled_instance_has_its_limits_anew_for_each_call() {
     for _ in 0..100 {
         host.call("hostile.huge-list", &["60000"])
             .await
-            .expect("within its limits");
+            .expect("call should be within its limits");
     }
     host.stop().await;
 }
@@ -257,7 +264,7 @@ async fn calls_of_one_request_share_an_instance_and_two_requests_never_do() {
     let host = TestHost::start(&(caller + &neighbour)).await;
     let ask = async |calls: &str| -> Vec<u32> {
         let answer = endure(&host, "caller.ask-served", &[calls]).await;
-        serde_json::from_str(&answer[0]).expect("a list of numbers")
+        serde_json::from_str(&answer[0]).expect("result should be a list of numbers")
     };
     for _ in 0..3 {
         assert_eq!(ask("3").await, [0, 1, 2]);

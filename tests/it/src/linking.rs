@@ -12,7 +12,7 @@ use crate::test_host::{TestHost, service, text_guest, written};
 fn advice<'a>(reason: &'a str, service: &str) -> &'a str {
     let (_, line) = reason
         .split_once(&format!("add to [service.{service}]: "))
-        .expect("the error has a line to add");
+        .expect("error should suggest a line to add");
     line
 }
 
@@ -49,13 +49,13 @@ async fn a_request_that_is_not_granted_is_refused_when_it_is_sent_with_the_line_
         let called = host.call("ungranted.fetch", &[&authority, r#""/""#]).await;
         let log = host.log("ungranted").await;
         host.stop().await;
-        (called.expect("it answers").remove(0), log)
+        (called.expect("call should succeed").remove(0), log)
     };
     let (answer, log) = ask("").await;
     assert_parts(&answer, &["err(", "HttpRequestDenied"]);
     let refusals = log.iter().filter(|line| line.contains("refused"));
     let [refusal] = refusals.collect::<Vec<_>>()[..] else {
-        panic!("one line about it in {log:?}");
+        panic!("expected exactly one refusal in {log:?}");
     };
     let line = refusal.split_once("to allow it, add ").expect("a remedy").1;
     let line = line.split_once(" to [service.ungranted]").expect("where");
@@ -81,7 +81,7 @@ async fn a_grant_lets_requests_out_to_its_address_and_to_no_other() {
         let authority = format!("{authority:?}");
         host.call("ungranted.fetch", &[&authority, r#""/""#])
             .await
-            .expect("it answers")
+            .expect("call should succeed")
             .remove(0)
     };
     assert_eq!(fetch(granted.host.http.to_string()).await, "ok(200)");
@@ -225,7 +225,7 @@ async fn an_importer_waits_for_its_exporter() {
     let status = host.service("caller").await;
     let reason = status["reason"]
         .as_str()
-        .expect("a failed service has a reason");
+        .expect("a failed service should have a reason");
     assert_parts(
         reason,
         &[
@@ -235,9 +235,9 @@ async fn an_importer_waits_for_its_exporter() {
     );
     let made = written(
         "made.wasm",
-        &std::fs::read(guest("fixture-neighbour")).expect("the fixture can be read"),
+        &std::fs::read(guest("fixture-neighbour")).expect("failed to read the fixture"),
     );
-    std::fs::rename(made, &wasm).expect("the file can be moved");
+    std::fs::rename(made, &wasm).expect("failed to move the file");
     until("the caller reaches its exporter", async || {
         host.call("caller.call-ping", &["7"]).await.ok()
     })
@@ -282,7 +282,8 @@ const SYNC_NEIGHBOUR: &str = r#"
 
 #[tokio::test]
 async fn an_asynchronous_import_is_served_by_a_synchronous_export() {
-    let wasm = |name: &str, text: &str| written(name, &wat::parse_str(text).expect("valid text"));
+    let wasm =
+        |name: &str, text: &str| written(name, &wat::parse_str(text).expect("WAT should parse"));
     let sections = service("relay", &wasm("relay.wasm", ASYNC_RELAY), "")
         + &service("plain", &wasm("plain.wasm", SYNC_NEIGHBOUR), "");
     let host = TestHost::start(&sections).await;

@@ -99,13 +99,13 @@ async fn services_count_and_time_what_only_they_know() {
     let host = TestHost::start(&service("measured", &paths::guest("fixture-measured"), "")).await;
     // The failed call's increments of `running` must be undone.
     let failed = host.call("measured.fail", &[]).await;
-    failed.expect_err("it traps");
+    failed.expect_err("call should trap");
     for outcome in ["\"approved\"", "\"approved\"", "\"ann@example.org\""] {
         let called = host.call("measured.work", &[outcome]).await;
-        called.expect("it answers");
+        called.expect("call should succeed");
     }
     let page = page(host.host.admin, "/metrics").await;
-    let text = page.expect("it answers").body;
+    let text = page.expect("host should respond").body;
     for (labels, expected) in [
         (
             r#"orders_total{service="measured",outcome="approved"}"#,
@@ -149,9 +149,9 @@ async fn a_service_that_counts_wrongly_or_too_much_is_told_so_once() {
     let host = TestHost::start(&service("measured", &paths::guest("fixture-measured"), "")).await;
     for _ in 0..2 {
         let mistaken = host.call("measured.mistake", &[]).await;
-        mistaken.expect("nothing traps");
+        mistaken.expect("call should not trap");
         let flooded = host.call("measured.flood", &["1000"]).await;
-        flooded.expect("nothing traps");
+        flooded.expect("call should not trap");
     }
     let log = host.log("measured").await;
     for said in [
@@ -164,7 +164,7 @@ async fn a_service_that_counts_wrongly_or_too_much_is_told_so_once() {
         assert_eq!(lines.count(), 1, "{said}: {log:?}");
     }
     let page = page(host.host.admin, "/metrics").await;
-    let page = page.expect("it answers").body;
+    let page = page.expect("host should respond").body;
     let visits = page
         .lines()
         .filter(|it| it.starts_with("bookshop_guest_visits_total{"));
@@ -216,14 +216,14 @@ async fn nothing_that_identifies_or_pays_for_a_customer_is_told() {
         "/v1/console?scope=host",
         "/v1/queues",
     ] {
-        let page = page(admin, path).await.expect("it answers");
+        let page = page(admin, path).await.expect("host should respond");
         assert_eq!(page.status, 200, "{path}");
         told.push((path, page.body));
     }
     let peeked = client
         .call_wave(QUEUE, "peek", &["10".to_owned()], &options)
         .await;
-    let peeked = peeked.expect("the queue answers");
+    let peeked = peeked.expect("queue should respond");
     told.push(("the queue", peeked.into_iter().map(|it| it.wave).collect()));
     let ended = cluster.terminate().await;
     for line in &ended.lines {
@@ -247,7 +247,7 @@ async fn a_host_is_ready_once_its_groups_are_led() {
     let mut hosts = Hosts::prepare(&HOSTS, KEYS, &queue(&HOSTS));
     hosts.launch("alpha");
     let alpha = hosts.address("alpha").admin;
-    let waits = until("it says what it waits for", async || {
+    let waits = until("/readyz reports what the host is waiting for", async || {
         let page = page(alpha, "/readyz").await?;
         page.body.contains("has no leader").then_some(page)
     })
@@ -261,7 +261,7 @@ async fn a_host_is_ready_once_its_groups_are_led() {
     hosts.launch("gamma");
     for host in HOSTS {
         let admin = hosts.address(host).admin;
-        until("it is ready", async || {
+        until("the host is ready", async || {
             let page = page(admin, "/readyz").await?;
             (page.status == 200).then_some(())
         })
@@ -279,7 +279,7 @@ async fn a_cluster_that_is_up_takes_orders_at_once() {
         let (status, answer) = cluster
             .checkout(host, &good_order())
             .await
-            .expect("it answers");
+            .expect("host should respond");
         assert_eq!(status, 200, "{host}: {answer}");
     }
     cluster.terminate().await;
@@ -347,7 +347,7 @@ async fn top_shows_the_cluster_and_leaves_the_terminal_as_it_was() {
         .stdout(Stdio::piped())
         .kill_on_drop(true)
         .spawn()
-        .expect("script is a program of every Debian");
+        .expect("failed to run script, which is part of every Debian system");
     let (mut keys, mut screen) = (
         top.stdin.take().expect("a pipe"),
         top.stdout.take().expect("a pipe"),
@@ -357,19 +357,24 @@ async fn top_shows_the_cluster_and_leaves_the_terminal_as_it_was() {
         let read = async {
             while !seen.contains(text) {
                 let mut bytes = [0; 4096];
-                let count = screen.read(&mut bytes).await.expect("it draws");
+                let count = screen
+                    .read(&mut bytes)
+                    .await
+                    .expect("failed to read the screen");
                 assert!(count > 0, "{text} is not in {seen}");
                 seen.push_str(&String::from_utf8_lossy(&bytes[..count]));
             }
         };
         tokio::time::timeout(PATIENCE, read)
             .await
-            .expect("it draws in time");
+            .expect("top should draw in time");
     };
     for text in ["SERVICE", "orchestrator", "database", "STATE OF", "q quit"] {
         until_seen(text).await;
     }
-    keys.write_all(b"nq").await.expect("it reads");
+    keys.write_all(b"nq")
+        .await
+        .expect("failed to send the keys");
     until_seen("\u{1b}[?1049l").await;
     until_seen("code 0").await;
     // `icanon` rather than `-icanon`: the terminal is back in line mode.
@@ -380,7 +385,11 @@ async fn top_shows_the_cluster_and_leaves_the_terminal_as_it_was() {
         .stdin(Stdio::null())
         .output()
         .await;
-    let output = output.expect("it starts");
-    assert_eq!(output.status.code(), Some(2), "there is nobody who sees it");
+    let output = output.expect("failed to run the binary");
+    assert_eq!(
+        output.status.code(),
+        Some(2),
+        "top should fail without a terminal"
+    );
     cluster.terminate().await;
 }

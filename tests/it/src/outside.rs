@@ -41,7 +41,10 @@ impl Network for Own {
 
     fn connect(&self, address: SocketAddr) -> Connecting {
         let address = self.real_address(address);
-        assert!(address.ip().is_loopback(), "tests stay on this machine");
+        assert!(
+            address.ip().is_loopback(),
+            "tests must only connect to loopback"
+        );
         self.real.connect(address)
     }
 

@@ -18,7 +18,7 @@ fn folder() -> PathBuf {
     let folder = paths::data().join("packed").join(paths::unique("here"));
     // An earlier run may have had the same process ID.
     let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("failed to create the directory");
     folder
 }
 
@@ -43,16 +43,17 @@ async fn an_application_in_one_file_runs_where_nothing_else_of_it_is() {
     let [first, again, second] = ["one.tar", "again.tar", "two.tar"].map(|name| folder.join(name));
     let packed = pack(&file, &first).await;
     assert_eq!(pack(&file, &again).await["digest"], packed["digest"]);
-    let bytes = |file: &Path| std::fs::read(file).expect("it was written");
+    let bytes = |file: &Path| std::fs::read(file).expect("failed to read the archive");
     assert_eq!(bytes(&first), bytes(&again));
-    let text = std::fs::read_to_string(&file).expect("it is there");
+    let text = std::fs::read_to_string(&file).expect("failed to read the cluster file");
     let edited = text.replace(
         "\n[service.program]",
         "limits = { queue = 7 }\n\n[service.program]",
     );
     std::fs::write(&file, edited).expect("written");
     pack(&file, &second).await;
-    std::fs::remove_dir_all(file.parent().expect("it has one")).expect("removed");
+    std::fs::remove_dir_all(file.parent().expect("file should have a parent directory"))
+        .expect("removed");
 
     let data = folder.join("test-data");
     std::fs::create_dir(&data).expect("made");
@@ -63,7 +64,7 @@ async fn an_application_in_one_file_runs_where_nothing_else_of_it_is() {
     let [api, admin] = [api, admin].map(|address| address.to_string());
     let (code, _, errors) = run(&["call", "greeter.greet", "\"Ann\"", "--api", &api]).await;
     assert_eq!(code, 0, "{errors}");
-    crate::cluster::until("the program has read its input", async || {
+    crate::cluster::until("the guest has read its input", async || {
         let (_, said, _) = run(&["logs", "program", "--admin", &admin]).await;
         said.contains("FIRST").then_some(())
     })
@@ -89,7 +90,7 @@ async fn a_damaged_application_is_refused_before_anything_is_written() {
     let folder = folder();
     let (archive, data) = (folder.join("shop.tar"), folder.join("data"));
     pack(&file, &archive).await;
-    let mut bytes = std::fs::read(&archive).expect("it was written");
+    let mut bytes = std::fs::read(&archive).expect("failed to read the archive");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&archive, bytes).expect("written");
@@ -105,8 +106,10 @@ async fn a_damaged_application_is_refused_before_anything_is_written() {
         assert!(said.contains("is damaged"), "{command:?}: {said}");
     }
     assert!(!data.exists());
-    let left = std::fs::read_dir(&folder).expect("it is there").count();
-    assert_eq!(left, 1, "only the archive is there");
+    let left = std::fs::read_dir(&folder)
+        .expect("failed to read the directory")
+        .count();
+    assert_eq!(left, 1, "only the archive should exist");
 }
 
 #[tokio::test]
@@ -138,7 +141,7 @@ async fn the_demonstration_sells_a_book_and_goes_on_where_it_ended() {
         let (status, answer) = cluster
             .checkout("beta", &good_order())
             .await
-            .expect("it answers");
+            .expect("host should respond");
         assert_eq!(status, 200, "{answer}");
         assert_eq!(answer["status"], "Order Approved", "{answer}");
         kill(cluster.process.id().expect("it runs"), "INT").await;

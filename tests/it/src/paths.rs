@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 /// Returns the target directory. The test binary runs from its `release/deps`.
 pub fn target() -> PathBuf {
-    let test = std::env::current_exe().expect("a running program has a path");
+    let test = std::env::current_exe().expect("failed to get the test binary's path");
     test.ancestors()
         .nth(3)
         .expect("target/release/deps/it")
@@ -43,7 +43,7 @@ pub fn repository() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
         .nth(2)
-        .expect("tests/it is two folders deep")
+        .expect("tests/it should be two directories below the root")
         .to_path_buf()
 }
 

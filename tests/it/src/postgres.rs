@@ -45,7 +45,7 @@ async fn query(host: &TestHost, statement: &str, parameters: &str) -> String {
     let statement = json!(statement).to_string();
     let arguments = ["\"shop\"", &statement, parameters];
     let called = host.call("sql.query", &arguments).await;
-    called.expect("the component answers").remove(0)
+    called.expect("call should succeed").remove(0)
 }
 
 /// Runs a statement that returns a single value, and returns that value.
@@ -182,7 +182,10 @@ async fn what_is_wrong_is_said_and_what_to_do() {
             "integer(1)"
         );
         let other = host.call("sql.query", &["\"cellar\"", "\"SELECT 1\"", "[]"]);
-        assert_says(&other.await.expect("it answers")[0], &["not-configured"]);
+        assert_says(
+            &other.await.expect("call should succeed")[0],
+            &["not-configured"],
+        );
         let log = host.log("sql").await.join("\n");
         assert_says(
             &log,
@@ -220,19 +223,24 @@ async fn a_transaction_takes_effect_as_a_whole_or_not_at_all() {
             host.call("sql.transact", &[&steps, end]).await
         };
         let both = transact(&[insert(1), insert(2)], "commit").await;
-        assert_says(&both.expect("it answers")[0], &["ok"]);
+        assert_says(&both.expect("call should succeed")[0], &["ok"]);
         for end in ["rollback", "forget"] {
             assert_says(
-                &transact(&[insert(3)], end).await.expect("it answers")[0],
+                &transact(&[insert(3)], end)
+                    .await
+                    .expect("call should succeed")[0],
                 &["ok"],
             );
         }
         transact(&[insert(4)], "trap")
             .await
-            .expect_err("it trapped");
+            .expect_err("call should trap");
         // The server itself reports success for the commit of an aborted transaction.
         let refused = transact(&[insert(5), insert(1)], "commit").await;
-        assert_says(&refused.expect("it answers")[0], &["refused", "25P02"]);
+        assert_says(
+            &refused.expect("call should succeed")[0],
+            &["refused", "25P02"],
+        );
         // Rolling back to a savepoint discards the statements after it.
         let saved = [
             "(\"SAVEPOINT before\", [])".to_owned(),
@@ -241,7 +249,9 @@ async fn a_transaction_takes_effect_as_a_whole_or_not_at_all() {
             insert(7),
         ];
         assert_says(
-            &transact(&saved, "commit").await.expect("it answers")[0],
+            &transact(&saved, "commit")
+                .await
+                .expect("call should succeed")[0],
             &["ok"],
         );
         let kept = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM books";
@@ -262,7 +272,11 @@ async fn calls_share_a_few_connections_and_wait_for_one() {
         }
         let sessions =
             format!("SELECT count(*) FROM pg_stat_activity WHERE application_name = '{route:?}'");
-        let sessions: u32 = server.psql(&sessions).await.parse().expect("a number");
+        let sessions: u32 = server
+            .psql(&sessions)
+            .await
+            .parse()
+            .expect("count should be a number");
         // A pooler may serve them with fewer sessions.
         let fewest = if route == Route::Pooled { 1 } else { 3 };
         assert!((fewest..=3).contains(&sessions), "{sessions}");
@@ -280,11 +294,11 @@ async fn a_call_whose_time_is_over_leaves_nothing_running() {
             &["\"shop\"", "\"SELECT 1 FROM pg_sleep(600)\"", "[]"],
         );
         assert_eq!(
-            nap.await.expect_err("it is too long").code,
+            nap.await.expect_err("call should time out").code,
             "deadline-exceeded"
         );
         let running = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
-        until("the server has ended it", async || {
+        until("the server has cancelled the statement", async || {
             (server.psql(running).await == "0").then_some(())
         })
         .await;
@@ -294,7 +308,7 @@ async fn a_call_whose_time_is_over_leaves_nothing_running() {
         let arguments = ["\"shop\"", &json!(stubborn).to_string(), "[]"];
         host.call("sql.query", &arguments)
             .await
-            .expect_err("it is too long");
+            .expect_err("call should time out");
         // This blocks on the stubborn transaction, and fails if that transaction commits.
         server.psql("CREATE TABLE late ()").await;
         until("the connection is replaced", async || {
@@ -313,14 +327,14 @@ async fn a_server_that_went_away_is_missed_until_it_is_back() {
         let host = start(server, route, "").await;
         assert_eq!(value(&host, "SELECT 1").await, "integer(1)");
         server.stop().await;
-        until("the outage is noticed", async || {
+        until("the outage is detected", async || {
             let said = query(&host, "SELECT 1", "[]").await;
             (said.contains("maybe-executed: false") && said.contains("cannot be reached"))
                 .then_some(())
         })
         .await;
         server.start_again().await;
-        until("it is used again", async || {
+        until("queries succeed again", async || {
             let said = query(&host, "SELECT 1", "[]").await;
             said.starts_with("ok").then_some(())
         })
@@ -346,7 +360,7 @@ async fn lab1_keeps_its_requests_there() {
             let answer = client::request(&cluster.os, address, "/process", None, PATIENCE).await;
             answer
                 .map(|(status, answer)| (status.as_u16(), answer))
-                .expect("the api answers")
+                .expect("API should respond")
         };
         let (alpha, beta) = tokio::join!(process("alpha"), process("beta"));
         assert_eq!((alpha.0, beta.0), (200, 200), "{alpha:?} {beta:?}");
@@ -355,7 +369,7 @@ async fn lab1_keeps_its_requests_there() {
         let kept = latest
             .call_json("db", "latest", &json!([5]), &options)
             .await;
-        let kept = kept.expect("it answers");
+        let kept = kept.expect("call should succeed");
         let numbers: Vec<_> = kept["ok"]
             .as_array()
             .expect("a list")

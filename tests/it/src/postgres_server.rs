@@ -39,14 +39,14 @@ impl Postgres {
     pub async fn start(certificate: Option<&Certificate>) -> Self {
         // Not under the target directory, which another user may be unable to read.
         let folder = std::env::temp_dir().join(paths::unique("bookshop-postgres"));
-        std::fs::create_dir(&folder).expect("it can be made");
+        std::fs::create_dir(&folder).expect("failed to create the directory");
         write(&folder, "password", PASSWORD);
         if let Some(Certificate { certificate, key }) = certificate {
             write(&folder, "server.crt", certificate);
             write(&folder, "server.key", key);
         }
         if is_root() {
-            chown(&folder, Some(OTHER_USER), Some(OTHER_USER)).expect("root may");
+            chown(&folder, Some(OTHER_USER), Some(OTHER_USER)).expect("failed to change the owner");
         }
         let data = folder.join("data");
         let made = command("initdb", &folder)
@@ -63,7 +63,7 @@ impl Postgres {
             .arg(&data)
             .stdout(Stdio::null())
             .status();
-        assert!(made.await.expect("initdb starts").success());
+        assert!(made.await.expect("failed to run initdb").success());
         let ports: [u16; 2] = free_ports(2).try_into().expect("two ports");
         let processes = [
             serve(&folder, ports[0], certificate.is_some()),
@@ -108,7 +108,7 @@ impl Postgres {
             .env("HOME", &self.folder)
             .output()
             .await
-            .expect("psql starts");
+            .expect("failed to run psql");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
         match output.status.success() {
             true => Ok(text(&output.stdout)),
@@ -136,7 +136,10 @@ impl Postgres {
 
     /// Stops the server and its pooler immediately, ending all sessions.
     pub async fn stop(&mut self) {
-        self.processes[1].kill().await.expect("the pooler ends");
+        self.processes[1]
+            .kill()
+            .await
+            .expect("failed to kill the pooler");
         kill(self.processes[0].id().expect("it runs"), "INT").await;
         self.processes[0].wait().await.expect("it ends");
     }
@@ -153,7 +156,7 @@ impl Postgres {
 
     async fn until_ready(&self) {
         for route in [Route::Direct, Route::Pooled] {
-            until("the database answers", async || {
+            until("the database responds", async || {
                 self.try_psql(route, "SELECT 1").await.ok()
             })
             .await;
@@ -183,7 +186,7 @@ fn serve(folder: &Path, port: u16, is_secured: bool) -> Child {
         .stderr(Stdio::null())
         .kill_on_drop(true)
         .spawn()
-        .expect("the server starts")
+        .expect("failed to run postgres")
 }
 
 fn pool(folder: &Path, [server, port]: [u16; 2]) -> Child {
@@ -198,7 +201,7 @@ fn pool(folder: &Path, [server, port]: [u16; 2]) -> Child {
         .args(["--quiet", "pgbouncer.ini"])
         .kill_on_drop(true)
         .spawn()
-        .expect("the pooler starts")
+        .expect("failed to run pgbouncer")
 }
 
 /// Builds a command for one of the server's programs, which Debian installs outside `PATH`.
@@ -232,10 +235,10 @@ fn is_root() -> bool {
 fn write(folder: &Path, name: &str, text: &str) {
     use std::os::unix::fs::PermissionsExt;
     let file = folder.join(name);
-    std::fs::write(&file, text).expect("it can be written");
+    std::fs::write(&file, text).expect("failed to write the file");
     let private = std::fs::Permissions::from_mode(0o600);
-    std::fs::set_permissions(&file, private).expect("it is ours");
+    std::fs::set_permissions(&file, private).expect("failed to set permissions");
     if is_root() {
-        chown(&file, Some(OTHER_USER), Some(OTHER_USER)).expect("root may");
+        chown(&file, Some(OTHER_USER), Some(OTHER_USER)).expect("failed to change the owner");
     }
 }

@@ -21,20 +21,23 @@ fn pid(host: &Value) -> u32 {
     host["pid"]
         .as_u64()
         .and_then(|pid| u32::try_from(pid).ok())
-        .expect("a running host has a pid")
+        .expect("a running host should have a pid")
 }
 
 #[tokio::test]
 async fn a_killed_host_comes_back_and_the_others_serve_meanwhile() {
     let cluster = Cluster::start(&["alpha", "beta", "gamma"], &shop(), &[]).await;
     for victim in ["beta", KEEPER, "gamma"] {
-        let old = pid(&cluster.status_of(victim).await.expect("it answers"));
+        let old = pid(&cluster
+            .status_of(victim)
+            .await
+            .expect("host should respond"));
         kill(old, "KILL").await;
         for other in cluster.hosts.iter().filter(|host| host.name != victim) {
             let (status, answer) = cluster
                 .checkout(other.name, &good_order())
                 .await
-                .expect("the others serve");
+                .expect("the other hosts should respond");
             // One host records decisions. While it is down, the others name the missing service.
             if victim == KEEPER && status == 503 {
                 let message = answer["error"]["message"].as_str();
@@ -60,7 +63,7 @@ async fn a_killed_host_comes_back_and_the_others_serve_meanwhile() {
         let (status, _) = cluster
             .checkout(victim, &good_order())
             .await
-            .expect("it is back");
+            .expect("restarted host should respond");
         assert_eq!(status, 200);
     }
     let ended = cluster.terminate().await;
@@ -70,7 +73,10 @@ async fn a_killed_host_comes_back_and_the_others_serve_meanwhile() {
 #[tokio::test]
 async fn no_restart_leaves_a_killed_host_dead() {
     let cluster = Cluster::start(&["alpha", "beta"], &shop(), &["--no-restart"]).await;
-    let beta = pid(&cluster.status_of("beta").await.expect("it answers"));
+    let beta = pid(&cluster
+        .status_of("beta")
+        .await
+        .expect("host should respond"));
     kill(beta, "KILL").await;
     cluster.until_state("beta", "stopped").await;
     assert!(cluster.checkout("alpha", &good_order()).await.is_some());
@@ -83,9 +89,16 @@ async fn hosts_end_when_the_process_that_started_them_is_killed() {
     let mut cluster = Cluster::start(&["alpha", "beta"], &shop(), &[]).await;
     let mut children = Vec::new();
     for name in ["alpha", "beta"] {
-        children.push(pid(&cluster.status_of(name).await.expect("it answers")));
+        children.push(pid(&cluster
+            .status_of(name)
+            .await
+            .expect("host should respond")));
     }
-    cluster.process.kill().await.expect("it can be killed");
+    cluster
+        .process
+        .kill()
+        .await
+        .expect("failed to kill the process");
     until("no child is left", async || {
         children.iter().all(|pid| !is_alive(*pid)).then_some(())
     })
@@ -99,7 +112,7 @@ async fn a_host_is_stopped_and_started_again_through_any_other() {
         cluster
             .admin("alpha", path, Some(&json!({})))
             .await
-            .expect("alpha answers")
+            .expect("alpha should respond")
     };
     assert_eq!(
         post("/v1/hosts/beta/stop").await,
@@ -133,7 +146,7 @@ async fn a_drain_lets_calls_under_way_finish() {
             .call_json("hostile", "nap", &json!([700]), &options)
             .await
     });
-    until("the nap has begun", async || {
+    until("the nap has started", async || {
         let running = cluster
             .admin("alpha", "/v1/status?scope=host", None)
             .await?;
@@ -154,8 +167,8 @@ async fn a_drain_lets_calls_under_way_finish() {
     );
     println!("drained in {} ms", started.elapsed().as_millis());
     nap.await
-        .expect("the caller ends")
-        .expect("the call is answered");
+        .expect("task panicked")
+        .expect("call should succeed");
 }
 
 #[tokio::test]
@@ -185,7 +198,7 @@ async fn a_second_start_compiles_nothing() {
     first.terminate().await;
     let started = Instant::now();
     let second = Cluster::spawn(&file, addresses, &[]);
-    until("a checkout is answered", async || {
+    until("a checkout gets a response", async || {
         second.checkout("alpha", &good_order()).await
     })
     .await;

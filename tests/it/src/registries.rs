@@ -40,12 +40,12 @@ impl Registry {
         let interceptor: Interceptor = Arc::new(Mutex::new(Box::new(|_| None)));
         let (keeping, first) = (Arc::clone(&kept), Arc::clone(&interceptor));
         let server = Server::start(move |asked| {
-            let intercepted = first.lock().expect("nobody panicked")(asked);
+            let intercepted = first.lock().expect("lock poisoned")(asked);
             intercepted.unwrap_or_else(|| answer(asked, &keeping))
         })
         .await;
         let folder = paths::data().join("registries").join(paths::unique("here"));
-        std::fs::create_dir_all(&folder).expect("it can be made");
+        std::fs::create_dir_all(&folder).expect("failed to create the directory");
         let login = json!({ "auths": { server.address.to_string(): { "auth": LOGIN } } });
         std::fs::write(folder.join("login.json"), login.to_string()).expect("written");
         Self {
@@ -58,7 +58,7 @@ impl Registry {
     }
 
     fn intercept(&self, answer: impl Fn(&Asked) -> Option<Answer> + Send + 'static) {
-        *self.interceptor.lock().expect("nobody panicked") = Box::new(answer);
+        *self.interceptor.lock().expect("lock poisoned") = Box::new(answer);
     }
 
     /// Builds a command for the binary that uses this login, and none of the current user's logins
@@ -73,7 +73,7 @@ impl Registry {
         ] {
             program.env(name, &self.folder);
         }
-        let path = std::env::var("PATH").expect("every process here has one");
+        let path = std::env::var("PATH").expect("PATH should be set");
         program
             .current_dir(&self.folder)
             .env("PATH", format!("{}:{path}", self.folder.display()))
@@ -91,7 +91,7 @@ impl Registry {
             .args(arguments)
             .output()
             .await
-            .expect("the program starts");
+            .expect("failed to run the binary");
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
         let code = output.status.code().expect("it ends");
         (code, text(output.stdout), text(output.stderr))
@@ -112,7 +112,7 @@ impl Registry {
 
 fn answer(asked: &Asked, kept: &Kept) -> Answer {
     let (own, authorization) = (asked.header("host"), asked.header("authorization"));
-    let mut kept = kept.lock().expect("nobody panicked");
+    let mut kept = kept.lock().expect("lock poisoned");
     let path = asked.path.as_str();
     let last = path.rsplit('/').next().unwrap_or_default();
     let none = String::new;
@@ -128,7 +128,7 @@ fn answer(asked: &Asked, kept: &Kept) -> Answer {
         assert_eq!(
             authorization,
             format!("Bearer {TOKEN}"),
-            "it is the same host"
+            "a redirect to the same host should keep the token"
         );
         return kept
             .get(last)
@@ -164,7 +164,7 @@ fn answer(asked: &Asked, kept: &Kept) -> Answer {
 }
 
 fn bytes(file: &Path) -> Vec<u8> {
-    std::fs::read(file).expect("it is there")
+    std::fs::read(file).expect("failed to read the file")
 }
 
 #[tokio::test]
@@ -189,7 +189,7 @@ async fn a_component_runs_from_a_registry_and_comes_back_as_it_was() {
     let (code, said, errors) = registry.run(&["check", &path]).await;
     assert_eq!(code, 0, "{said}{errors}");
     assert!(errors.contains("fetched"), "{errors}");
-    registry.kept.lock().expect("nobody panicked").clear();
+    registry.kept.lock().expect("lock poisoned").clear();
     let cluster = Cluster::spawn(&file, addresses, &[]);
     cluster.until_state("alpha", "running").await;
     let api = cluster.host("alpha").api.to_string();
@@ -222,14 +222,14 @@ async fn an_application_goes_through_a_registry_and_damage_is_noticed() {
         .args(["pull", &name, "-o", "-"])
         .output()
         .await;
-    assert!(piped.expect("the program starts").stdout == bytes(&packed));
+    assert!(piped.expect("failed to run the binary").stdout == bytes(&packed));
 
     let digest = format!("sha256:{}", bookshop_host::component::digest(&bytes(&wasm)));
     let evil = bytes(&paths::guest("payment"));
     let before = registry
         .kept
         .lock()
-        .expect("nobody panicked")
+        .expect("lock poisoned")
         .insert(digest, evil);
     assert!(before.is_some());
     let (code, _, errors) = registry.run(&["pull", &pinned, "-o", &second]).await;
@@ -258,7 +258,7 @@ async fn an_archive_with_private_files_is_not_pushed() {
     let tar = async |arguments: &[&str]| {
         let mut tar = tokio::process::Command::new("tar");
         let status = tar.args(arguments).current_dir(&layout).status().await;
-        assert!(status.expect("tar starts").success());
+        assert!(status.expect("failed to run tar").success());
     };
     // Only earlier releases pack such names, so replace a name of the same length in the manifest.
     for private in ["admin-token", ".git/config"] {
@@ -269,7 +269,10 @@ async fn an_archive_with_private_files_is_not_pushed() {
         tar(&["xf", &archive]).await;
         let read = |name: &str| std::fs::read_to_string(layout.join(name)).expect("text");
         let index = read("index.json");
-        let before = &index.split_once("sha256:").expect("it names one").1[..64];
+        let before = &index
+            .split_once("sha256:")
+            .expect("index should contain a digest")
+            .1[..64];
         let manifest = read(&format!("blobs/sha256/{before}")).replace("placeholder", private);
         let after = bookshop_host::component::digest(manifest.as_bytes());
         std::fs::write(layout.join("blobs/sha256").join(&after), manifest).expect("written");
@@ -280,5 +283,5 @@ async fn an_archive_with_private_files_is_not_pushed() {
             .await;
         assert!(code == 1 && said.contains(private), "{said}");
     }
-    assert!(registry.kept.lock().expect("nobody panicked").is_empty());
+    assert!(registry.kept.lock().expect("lock poisoned").is_empty());
 }

@@ -257,7 +257,12 @@ pub async fn scan(client: &Client) -> Result<BTreeMap<String, u64>, ClientError>
             .await?;
         for entry in page["ok"]["entries"].as_array().expect("a list") {
             let key = entry["key"].as_str().expect("a text").to_owned();
-            all.insert(key, entry["revision"].as_u64().expect("a number"));
+            all.insert(
+                key,
+                entry["revision"]
+                    .as_u64()
+                    .expect("revision should be a number"),
+            );
         }
         after = page["ok"]["next"].take();
         if after.is_null() {

@@ -32,8 +32,8 @@ async fn start(disk: &FaultyDisk) -> (Trio, Host) {
     for name in Trio::others(OURS) {
         trio.launch(name);
     }
-    let file = std::fs::read_to_string(&trio.file).expect("it was written");
-    let config = Config::parse(&trio.file, &file).expect("the configuration is right");
+    let file = std::fs::read_to_string(&trio.file).expect("failed to read the cluster file");
+    let config = Config::parse(&trio.file, &file).expect("config should be valid");
     let os = Os {
         blocks: Arc::new(disk.clone()),
         ..Os::real()
@@ -46,14 +46,14 @@ async fn start(disk: &FaultyDisk) -> (Trio, Host) {
         restart: host::Restart::refused(),
         os,
     };
-    let host = host::start(options).await.expect("the host starts");
+    let host = host::start(options).await.expect("host should start");
     trio.until_settled().await;
     (trio, host)
 }
 
 /// Makes `host` the leader of the database.
 async fn lead(trio: &Trio, host: &str) {
-    until(&format!("{host} leads"), async || {
+    until(&format!("{host} is the leader"), async || {
         let leader = trio.until_led(&HOSTS).await;
         if leader == host {
             return Some(());
@@ -106,8 +106,8 @@ async fn a_full_disk_of_one_host_keeps_nobody_from_writing() {
         load.until_answers(20).await;
         disk.fill();
         let mut number = 0;
-        until("the host says that its disk is full", async || {
-            assert!(number < LARGE_MAX, "the disk never gets full");
+        until("the host reports that its disk is full", async || {
+            assert!(number < LARGE_MAX, "the disk never filled up");
             number += 1;
             fill(&trio, HOSTS[number as usize % HOSTS.len()], number).await;
             let ours = trio.replica(OURS, "database").await?;
@@ -119,7 +119,7 @@ async fn a_full_disk_of_one_host_keeps_nobody_from_writing() {
         disk.make_room();
         let said = load.compare(&trio).await;
         report(&format!(
-            "{number} large writes until the disk of {OURS} was full, {leads} led; {said}"
+            "{number} large writes until the disk of {OURS} was full, with {leads} as leader; {said}"
         ));
         assert_eq!(host.stop().await, 0);
         trio.0.stop_all().await;
@@ -129,11 +129,11 @@ async fn a_full_disk_of_one_host_keeps_nobody_from_writing() {
 /// Returns the log segment that a host wrote last, and the offset of its last non-zero byte.
 fn written(trio: &Trio, host: &str) -> (PathBuf, usize) {
     let folder = trio.folder(host).join("log");
-    let files = std::fs::read_dir(folder).expect("there is a log");
+    let files = std::fs::read_dir(folder).expect("log should exist");
     let mut paths: Vec<PathBuf> = files.map(|file| file.expect("a file").path()).collect();
     paths.sort();
     let mut ends = paths.into_iter().map(|path| {
-        let bytes = std::fs::read(&path).expect("the file is there");
+        let bytes = std::fs::read(&path).expect("failed to read the segment");
         let end = bytes
             .iter()
             .rposition(|byte| *byte != 0)
@@ -142,27 +142,30 @@ fn written(trio: &Trio, host: &str) -> (PathBuf, usize) {
     });
     // A spare segment has only a header.
     ends.rfind(|(_, end)| *end > SECTOR_BYTES)
-        .expect("something is written")
+        .expect("a segment should contain entries")
 }
 
 fn flip(path: &PathBuf, offset: usize) {
-    let mut bytes = std::fs::read(path).expect("the file is there");
+    let mut bytes = std::fs::read(path).expect("failed to read the file");
     bytes[offset] ^= 1;
-    std::fs::write(path, bytes).expect("the file can be written");
+    std::fs::write(path, bytes).expect("failed to write the file");
 }
 
 /// Deletes a host's data directory, starts the host, and waits until it has rejoined as a voter.
 async fn rejoins(trio: &mut Trio, host: &'static str) {
-    std::fs::remove_dir_all(trio.folder(host)).expect("it can be removed");
+    std::fs::remove_dir_all(trio.folder(host)).expect("failed to remove the data directory");
     trio.launch(host);
     trio.until_settled().await;
     // Wait for every group. One in which it is not yet a voter would be lost with the next disk
     // failure.
     for service in ["database", "order-queue"] {
-        until(&format!("it has a vote in {service} again"), async || {
-            let replica = trio.replica(host, service).await?;
-            matches!(replica.role.as_str(), "follower" | "leader").then_some(())
-        })
+        until(
+            &format!("the host is a voter in {service} again"),
+            async || {
+                let replica = trio.replica(host, service).await?;
+                matches!(replica.role.as_str(), "follower" | "leader").then_some(())
+            },
+        )
         .await;
     }
     let log = trio.log(host);

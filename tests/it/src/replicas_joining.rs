@@ -41,7 +41,7 @@ async fn nobody_serves_before_all_hosts_have_answered() {
         assert_eq!(trio.get(host, "early").await, Ok(None), "{host}");
         trio.set(host, host, &CallOptions::default())
             .await
-            .expect("all are there");
+            .expect("write should succeed with all hosts up");
     }
     trio.until_equal(&HOSTS).await;
     trio.0.stop_all().await;
@@ -54,7 +54,7 @@ async fn every_host_shows_what_was_written_through_any_other() {
         for writer in HOSTS {
             let key = format!("{writer}-{round}");
             let revision = trio.set(writer, &key, &CallOptions::default()).await;
-            let revision = revision.expect("all are there");
+            let revision = revision.expect("write should succeed with all hosts up");
             for reader in HOSTS {
                 assert_eq!(
                     trio.get(reader, &key).await,
@@ -66,7 +66,7 @@ async fn every_host_shows_what_was_written_through_any_other() {
     }
     for host in HOSTS {
         let figures = trio.call(host, "database.status", &json!([])).await;
-        assert_eq!(figures.expect("it answers")["ok"]["keys"], 30);
+        assert_eq!(figures.expect("call should succeed")["ok"]["keys"], 30);
     }
     trio.until_equal(&HOSTS).await;
     trio.0.stop_all().await;
@@ -84,26 +84,23 @@ async fn a_host_that_is_killed_while_it_fetches_the_state_fetches_it_again() {
     let late = Trio::others(leader)[0];
     trio.set(late, "before", &CallOptions::default())
         .await
-        .expect("all are there");
+        .expect("write should succeed with all hosts up");
     trio.kill(late).await;
     for number in 0..VALUES {
         set_large(&trio, leader, &format!("large-{number}"), VALUE_BYTES).await;
     }
     // A checkpoint releases the log entries.
-    until(
-        "the leader has made a checkpoint of all of it",
-        async || {
-            let state = trio.folder(leader).join("state/state.redb");
-            let length = std::fs::metadata(state).ok()?.len();
-            (length > u64::from(VALUES) * VALUE_BYTES as u64).then_some(())
-        },
-    )
+    until("the leader has checkpointed all values", async || {
+        let state = trio.folder(leader).join("state/state.redb");
+        let length = std::fs::metadata(state).ok()?.len();
+        (length > u64::from(VALUES) * VALUE_BYTES as u64).then_some(())
+    })
     .await;
     let mut interrupted = 0;
     for _ in 0..3 {
         let fetches = trio.log(late).matches("it fetches the state").count();
         trio.launch(late);
-        until("it fetches the state", async || {
+        until("the host starts fetching the state", async || {
             (trio.log(late).matches("it fetches the state").count() > fetches).then_some(())
         })
         .await;
@@ -117,7 +114,7 @@ async fn a_host_that_is_killed_while_it_fetches_the_state_fetches_it_again() {
     trio.launch(late);
     trio.until_settled().await;
     trio.until_equal(&HOSTS).await;
-    report(&format!("killed {interrupted} times while it fetched"));
+    report(&format!("killed {interrupted} times while fetching"));
     let got = trio.get(late, &format!("large-{}", VALUES - 1)).await;
     assert!(matches!(got, Ok(Some(_))), "{got:?}");
     let load = Load::start(&trio);
@@ -151,7 +148,7 @@ async fn a_host_that_lost_its_disk_gets_a_state_of_many_parts_and_counts_as_a_co
         set_large(&trio, leader, &format!("large-{number}"), VALUE_BYTES).await;
     }
     trio.kill(lost).await;
-    std::fs::remove_dir_all(trio.folder(lost)).expect("it can be removed");
+    std::fs::remove_dir_all(trio.folder(lost)).expect("failed to remove the data directory");
     let copies = async |trio: &Trio| {
         let admin = trio.address(leader).admin.to_string();
         let (code, said, _) = run(&["group", "members", "database", "--admin", &admin]).await;
@@ -159,13 +156,13 @@ async fn a_host_that_lost_its_disk_gets_a_state_of_many_parts_and_counts_as_a_co
         said
     };
     let missing = "2 of 3 replicas have the whole state and a vote:";
-    until("it is said that a copy is missing", async || {
+    until("the missing copy is reported", async || {
         copies(&trio).await.contains(missing).then_some(())
     })
     .await;
     trio.launch(lost);
     trio.until_settled().await;
-    until("all of them are copies", async || {
+    until("all replicas are complete voters", async || {
         let said = copies(&trio).await;
         let is_voter = said.matches("voter").count() == HOSTS.len();
         (is_voter && !said.contains("replicas have the whole state")).then_some(())
@@ -179,13 +176,13 @@ async fn a_host_that_lost_its_disk_gets_a_state_of_many_parts_and_counts_as_a_co
     // leader.
     trio.kill(leader).await;
     let last = format!("{:x}", TINY_KEYS - 1);
-    until("the other two go on", async || {
+    until("the other two hosts serve", async || {
         let got = trio.get(lost, &last).await;
         matches!(got, Ok(Some(_))).then_some(())
     })
     .await;
     trio.set(lost, "after", &CallOptions::default())
         .await
-        .expect("two of three are there");
+        .expect("write should succeed with two of three hosts");
     trio.0.stop_all().await;
 }

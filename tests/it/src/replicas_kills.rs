@@ -20,7 +20,9 @@ const OUTAGE_MAX: Duration = Duration::from_secs(2);
 
 fn kills() -> u64 {
     let kills = std::env::var(KILLS_VARIABLE).ok();
-    kills.map_or(KILLS, |kills| kills.parse().expect("a number"))
+    kills.map_or(KILLS, |kills| {
+        kills.parse().expect("kill count should be a number")
+    })
 }
 
 #[tokio::test]
@@ -44,7 +46,7 @@ async fn a_leader_that_is_killed_under_load_is_replaced_and_nothing_acknowledged
     }
     outages.sort();
     report(&format!(
-        "{} leaders killed under load: the next write is acknowledged after {} ms in the median, {} ms at most",
+        "{} leaders killed under load: time to the next acknowledged write is {} ms median, {} ms max",
         outages.len(),
         outages[outages.len() / 2].as_millis(),
         outages[outages.len() - 1].as_millis(),
@@ -97,7 +99,7 @@ fn assert_refused<T: std::fmt::Debug>(what: &str, answer: &Result<T, CallError>,
 async fn one_host_of_three_refuses_until_a_second_is_back() {
     let mut trio = Trio::start().await;
     let before = trio.set("alpha", "before", &CallOptions::default()).await;
-    let before = before.expect("all hosts are there");
+    let before = before.expect("write should succeed with all hosts up");
     // The survivor is a follower in the first round and the former leader in the second.
     let leader = trio.until_led(&HOSTS).await;
     for stays in [Trio::others(leader)[0], leader] {
@@ -188,13 +190,13 @@ async fn a_write_whose_answer_is_lost_with_its_host_has_one_effect() {
         .await;
         assert!(answer["ok"].is_u64(), "{answer}");
         if let Ok(first) = first {
-            assert_eq!(first, answer, "the answer of then");
+            assert_eq!(first, answer, "retry should return the original result");
         }
         trio.launch(leader);
     }
     trio.until_settled().await;
     let depth = trio.call("alpha", "order-queue.depth", &json!([])).await;
-    assert_eq!(depth.expect("the queue answers")["ok"]["total"], 5);
+    assert_eq!(depth.expect("queue should respond")["ok"]["total"], 5);
     trio.until_equal(&HOSTS).await;
     trio.0.stop_all().await;
 }

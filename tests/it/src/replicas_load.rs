@@ -62,13 +62,13 @@ struct Told {
 
 impl Told {
     fn failed(&self, code: &str) {
-        let mut failures = self.failures.lock().expect("no client panicked");
+        let mut failures = self.failures.lock().expect("lock poisoned");
         *failures.entry(code.to_owned()).or_default() += 1;
     }
 
     fn answered(&self) {
         self.answers.fetch_add(1, Ordering::SeqCst);
-        *self.last.lock().expect("no client panicked") = Some(Instant::now());
+        *self.last.lock().expect("lock poisoned") = Some(Instant::now());
     }
 
     fn goes_on(&self) -> bool {
@@ -175,10 +175,10 @@ impl Caller {
             let waited = started.elapsed();
             assert!(
                 waited < PATIENCE,
-                "database.{function} with key {key} is not answered within {waited:?}"
+                "database.{function} with key {key} did not succeed within {waited:?}"
             );
         };
-        let mut slowest = self.told.slowest.lock().expect("no client panicked");
+        let mut slowest = self.told.slowest.lock().expect("lock poisoned");
         *slowest = started.elapsed().max(*slowest);
         answer
     }
@@ -192,7 +192,7 @@ async fn write_with_key(mut caller: Caller, host: usize) {
         let key = format!("key-{host}-{number}");
         told.offered
             .lock()
-            .expect("no client panicked")
+            .expect("lock poisoned")
             .insert(key.clone());
         let answer = caller.insist("set", &json!([key, [1]]), &key).await;
         let revision = answer["ok"]
@@ -200,7 +200,7 @@ async fn write_with_key(mut caller: Caller, host: usize) {
             .unwrap_or_else(|| panic!("{key}: {answer}"));
         told.written
             .lock()
-            .expect("no client panicked")
+            .expect("lock poisoned")
             .insert(key, revision);
         told.answered();
         tokio::time::sleep(PAUSE).await;
@@ -215,7 +215,7 @@ async fn write_once(mut caller: Caller, host: usize) {
         let key = format!("once-{host}-{number}");
         told.offered
             .lock()
-            .expect("no client panicked")
+            .expect("lock poisoned")
             .insert(key.clone());
         if let Some(answer) = caller.attempt("set", &json!([key, [1]]), None).await {
             let revision = answer["ok"]
@@ -223,7 +223,7 @@ async fn write_once(mut caller: Caller, host: usize) {
                 .unwrap_or_else(|| panic!("{key}: {answer}"));
             told.written
                 .lock()
-                .expect("no client panicked")
+                .expect("lock poisoned")
                 .insert(key, revision);
             told.answered();
         }
@@ -247,7 +247,7 @@ async fn write_chain(mut caller: Caller, host: usize) {
         let answer = caller.insist("compare-and-swap", &arguments, &key).await;
         let Some(revision) = answer["ok"].as_u64() else {
             panic!(
-                "nobody else writes chain {host}, yet link {number} has another before it: {answer}"
+                "chain {host} has a single writer, but link {number} found an unexpected predecessor: {answer}"
             );
         };
         before = json!(revision);
@@ -280,7 +280,7 @@ async fn read(mut caller: Caller, host: usize) {
             let seen = length(&answer["ok"]["value"]);
             assert!(
                 (least..=most).contains(&seen),
-                "{} shows link {seen} of chain {turn}, but {least} was acknowledged before, and {most} asked for",
+                "{} returned link {seen} of chain {turn}, but {least} was already acknowledged and {most} attempted",
                 HOSTS[host]
             );
             told.reads.fetch_add(1, Ordering::SeqCst);
@@ -324,7 +324,7 @@ impl Load {
             &format!("{more} more writes are acknowledged"),
             async || {
                 if let Some(ended) = self.clients.try_join_next() {
-                    panic!("a client ended: {ended:?}");
+                    panic!("a client exited: {ended:?}");
                 }
                 (self.told.answers.load(Ordering::SeqCst) >= enough).then_some(())
             },
@@ -339,16 +339,12 @@ impl Load {
 
     /// Returns the number of failed attempts by error code.
     pub fn failures(&self) -> BTreeMap<String, u64> {
-        self.told
-            .failures
-            .lock()
-            .expect("no client panicked")
-            .clone()
+        self.told.failures.lock().expect("lock poisoned").clone()
     }
 
     /// Returns and resets the longest duration of a write with an idempotency key.
     pub fn slowest(&self) -> Duration {
-        std::mem::take(&mut *self.told.slowest.lock().expect("no client panicked"))
+        std::mem::take(&mut *self.told.slowest.lock().expect("lock poisoned"))
     }
 
     /// Stops the clients and waits for their current calls.
@@ -356,11 +352,11 @@ impl Load {
         self.told.is_enough.store(true, Ordering::SeqCst);
         let ended = async {
             while let Some(ended) = self.clients.join_next().await {
-                ended.expect("a client is content");
+                ended.expect("client task panicked");
             }
         };
         let ended = tokio::time::timeout(PATIENCE, ended).await;
-        ended.expect("every call ends");
+        ended.expect("every call should finish");
     }
 
     /// Stops the load, waits until all hosts agree, and compares each host's data with the clients'
@@ -370,12 +366,12 @@ impl Load {
         trio.until_equal(&HOSTS).await;
         for host in HOSTS {
             let client = Client::connect(trio.address(host).api, &trio.os).await;
-            let all = scan(&client.expect("the host listens")).await;
-            self.check(host, &all.expect("the database answers"));
+            let all = scan(&client.expect("failed to connect")).await;
+            self.check(host, &all.expect("database should respond"));
         }
         let told = &self.told;
         format!(
-            "{} writes acknowledged, {} reads, {} calls of a few keys, which are linearizable, attempts that failed: {:?}",
+            "{} writes acknowledged, {} reads, {} linearizable calls on shared keys, failed attempts: {:?}",
             told.answers.load(Ordering::SeqCst),
             told.reads.load(Ordering::SeqCst),
             self.registers.check(),
@@ -385,15 +381,17 @@ impl Load {
 
     fn check(&self, host: &str, there: &BTreeMap<String, u64>) {
         let told = &self.told;
-        for (key, revision) in told.written.lock().expect("no client panicked").iter() {
+        for (key, revision) in told.written.lock().expect("lock poisoned").iter() {
             assert_eq!(there.get(key), Some(revision), "{key} on {host}");
         }
-        let offered = told.offered.lock().expect("no client panicked");
+        let offered = told.offered.lock().expect("lock poisoned");
         for (key, revision) in there {
             if let Some(chain) = key.strip_prefix("chain-") {
                 // A chain has a single writer, so its value must have the last acknowledged
                 // revision.
-                let chain = &told.chains[chain.parse::<usize>().expect("a number")];
+                let chain = &told.chains[chain
+                    .parse::<usize>()
+                    .expect("chain suffix should be a number")];
                 assert_eq!(
                     *revision,
                     chain.revision.load(Ordering::SeqCst),
@@ -407,7 +405,7 @@ impl Load {
         assert_eq!(
             revisions.len(),
             there.len(),
-            "each write has its own revision"
+            "each write should have its own revision"
         );
     }
 }

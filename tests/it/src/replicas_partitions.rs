@@ -36,7 +36,7 @@ async fn a_leader_that_is_cut_off_refuses_and_shows_nothing_old_while_another_le
     let new = trio
         .set(next, "key", &with_key("new"))
         .await
-        .expect("two are enough");
+        .expect("write should succeed with two of three hosts");
     let brief = within(Duration::from_millis(600));
     let started = Instant::now();
     assert_unavailable("a write", &trio.set(leader, "key", &brief).await);
@@ -49,13 +49,17 @@ async fn a_leader_that_is_cut_off_refuses_and_shows_nothing_old_while_another_le
     assert_eq!(
         trio.get_with(leader, "key", &stale).await,
         old.map(Some),
-        "only on request"
+        "only a stale read should return the old value"
     );
     load.until_answers(100).await;
     trio.chaos(leader, &["heal"]).await;
     trio.chaos(next, &["heal"]).await;
     let led = trio.until_settled().await;
-    assert_eq!(trio.get(leader, "key").await, Ok(Some(new)), "{led} leads");
+    assert_eq!(
+        trio.get(leader, "key").await,
+        Ok(Some(new)),
+        "{led} is the leader"
+    );
     load.until_answers(50).await;
     report(&load.compare(&trio).await);
     trio.0.stop_all().await;
@@ -112,7 +116,7 @@ async fn a_follower_that_is_cut_off_disturbs_nobody() {
     }
     assert_eq!(trio.until_settled().await, leader);
     load.until_answers(50).await;
-    assert_eq!(term().await, before, "no election");
+    assert_eq!(term().await, before, "there should be no election");
     report(&load.compare(&trio).await);
     trio.0.stop_all().await;
 }
@@ -154,13 +158,13 @@ async fn a_leader_that_stands_still_is_replaced_and_shows_nothing_old_when_it_go
         let key = format!("paused-{round}");
         trio.set(leader, &key, &with_key(&format!("old-{round}")))
             .await
-            .expect("all are there");
+            .expect("write should succeed with all hosts up");
         let paused = Paused::new(trio.pid(leader)).await;
         let next = trio.until_led(&others).await;
         let new = trio
             .set(next, &key, &with_key(&format!("new-{round}")))
             .await;
-        let new = new.expect("two are enough");
+        let new = new.expect("write should succeed with two of three hosts");
         load.until_answers(50).await;
         // A request sent during the pause gets its response when the host resumes.
         let options = within(Duration::from_secs(5));
@@ -171,7 +175,7 @@ async fn a_leader_that_stands_still_is_replaced_and_shows_nothing_old_when_it_go
         };
         let (waiting, ()) = tokio::join!(waiting, go_on);
         let seen = waiting.map(|got| got["ok"]["revision"].as_u64());
-        assert_eq!(seen.expect("it answers"), Some(new));
+        assert_eq!(seen.expect("read should succeed"), Some(new));
     }
     trio.until_settled().await;
     report(&load.compare(&trio).await);
@@ -204,14 +208,17 @@ async fn hosts_whose_clocks_are_hours_apart_agree() {
     let first = trio
         .set("beta", "once", &once)
         .await
-        .expect("all are there");
+        .expect("write should succeed with all hosts up");
     let leader = trio.until_led(&HOSTS).await;
     trio.restart(leader).await;
-    let again = until("it is answered", async || {
+    let again = until("the retry succeeds", async || {
         trio.set("beta", "once", &once).await.ok()
     })
     .await;
-    assert_eq!(again, first, "no clock made the answer expire");
+    assert_eq!(
+        again, first,
+        "clock skew should not expire the stored result"
+    );
     report(&load.compare(&trio).await);
     trio.0.stop_all().await;
 }

@@ -25,7 +25,7 @@ impl Shared {
     pub fn check(&self) -> usize {
         self.with(|registers| {
             if let Err((key, verdict)) = registers.check() {
-                panic!("what clients saw of {key} is {verdict}");
+                panic!("the history of {key} is {verdict}");
             }
             registers.ended()
         })
@@ -50,7 +50,7 @@ impl Shared {
                 _ => ("get", json!([key])),
             };
             let begun = self.with(|registers| registers.begin(function, &arguments));
-            let begun = begun.expect("it is a function of one key");
+            let begun = begun.expect("function should operate on a single key");
             let answer = if function == "get" {
                 caller.attempt(function, &arguments, None).await
             } else {

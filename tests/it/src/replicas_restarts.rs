@@ -20,7 +20,7 @@ async fn a_rolling_restart_under_load_fails_no_call() {
     let slowest = load.slowest();
     let said = load.compare(&trio).await;
     report(&format!(
-        "a rolling restart: {said}; slowest write {} ms",
+        "rolling restart: {said}; slowest write {} ms",
         slowest.as_millis()
     ));
     // A client whose host stops gets a connection error and moves to another host. No host may

@@ -37,7 +37,10 @@ async fn assert_polite(host: &TestHost) {
 
 async fn send(host: &TestHost, request: &[u8]) -> TcpStream {
     let mut stream = host.connect().await;
-    stream.write_all(request).await.expect("the host reads");
+    stream
+        .write_all(request)
+        .await
+        .expect("failed to send the request");
     stream
 }
 
@@ -88,7 +91,7 @@ async fn uploads_that_stand_still_do_not_keep_others_out() {
     let slow = (0..3).map(|_| host.get("/slow"));
     let [first, second, third] = <[_; 3]>::try_from(slow.collect::<Vec<_>>())
         .ok()
-        .expect("three were made");
+        .expect("there should be three futures");
     let (first, second, third) = tokio::join!(first, second, third);
     for reply in [first, second, third] {
         assert_eq!(reply.status, 200);
@@ -107,7 +110,10 @@ async fn a_slow_client_has_all_the_time_it_needs_as_long_as_it_moves() {
     let mut client = send(&host, head).await;
     // Twice the handler's time limit in total.
     for _ in 0..10 {
-        client.write_all(&[b'x'; 30_000]).await.expect("it is read");
+        client
+            .write_all(&[b'x'; 30_000])
+            .await
+            .expect("failed to send the body");
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     let reply = Reply::read(&mut client).await;
@@ -129,7 +135,7 @@ async fn an_answer_arrives_before_the_end_of_the_request_was_read() {
         client
             .write_all(&vec![b'x'; LENGTH])
             .await
-            .expect("all of it is taken");
+            .expect("host should accept the whole body");
         assert_eq!(Reply::read(&mut client).await.status, status);
     }
     assert_polite(&host).await;
@@ -145,7 +151,10 @@ async fn a_client_that_closes_its_sending_side_gets_its_answer() {
         b"GET /slow HTTP/1.0\r\n\r\n",
     ] {
         let mut client = send(&host, request).await;
-        client.shutdown().await.expect("it is open");
+        client
+            .shutdown()
+            .await
+            .expect("failed to shut down the stream");
         let reply = Reply::read(&mut client).await;
         assert_eq!(reply.status, 200);
         assert_parts(&reply.body, &["at last"]);
@@ -204,7 +213,7 @@ async fn a_host_with_few_files_serves_customers_and_peers_beside_thousands_of_id
     const IDLE: usize = 2_000;
     assert!(
         raise_open_files() > 2 * IDLE as u64,
-        "this test needs files of its own"
+        "this test needs a higher file descriptor limit"
     );
     let http = "http = { path = \"/\" }";
     let sections = placed("hello", "fixture-http-hello", &["alpha"], http);
@@ -214,15 +223,24 @@ async fn a_host_with_few_files_serves_customers_and_peers_beside_thousands_of_id
     let address = cluster.host("alpha").http;
     let mut idle = Vec::new();
     for _ in 0..IDLE {
-        idle.push(TcpStream::connect(address).await.expect("it listens"));
+        idle.push(
+            TcpStream::connect(address)
+                .await
+                .expect("failed to connect"),
+        );
     }
     // Connect directly, and through the other host, which needs new connections to alpha.
     for host in ["alpha", "beta"] {
         for _ in 0..20 {
             let address = cluster.host(host).http;
-            let mut client = TcpStream::connect(address).await.expect("it listens");
+            let mut client = TcpStream::connect(address)
+                .await
+                .expect("failed to connect");
             let request = b"GET / HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n";
-            client.write_all(request).await.expect("the host reads");
+            client
+                .write_all(request)
+                .await
+                .expect("failed to send the request");
             assert_eq!(Reply::read(&mut client).await.status, 200);
         }
     }
@@ -247,7 +265,7 @@ async fn a_browser_may_ask_whether_a_page_may_ask_while_others_are_refused() {
         ],
     );
     busy.clear();
-    until("all have left", async || {
+    until("no call is in flight", async || {
         (host.under_way("hello").await == (0, 0)).then_some(())
     })
     .await;

@@ -19,7 +19,7 @@ async fn started() -> Cluster {
 async fn get(cluster: &Cluster, path: &str) -> (u16, Value) {
     let address = cluster.host("alpha").http;
     let answer = client::request(&cluster.os, address, path, None, Duration::from_secs(10)).await;
-    let (status, value) = answer.expect("the shop answers");
+    let (status, value) = answer.expect("shop should respond");
     (status.as_u16(), value)
 }
 
@@ -31,7 +31,11 @@ fn clock(value: &Value) -> [u64; 4] {
         "fraud-detection",
         "suggestions",
     ]
-    .map(|service| value[service].as_u64().expect("every service has a count"))
+    .map(|service| {
+        value[service]
+            .as_u64()
+            .expect("every service should have a count")
+    })
 }
 
 fn happened_before(a: [u64; 4], b: [u64; 4]) -> bool {
@@ -44,18 +48,20 @@ async fn an_approved_order_has_a_history_and_events_in_the_order_of_their_clocks
     let (status, answer) = cluster
         .checkout("alpha", &good_order())
         .await
-        .expect("it answers");
+        .expect("host should respond");
     assert_eq!(
         (status, &answer["status"]),
         (200, &json!("Order Approved")),
         "{answer}"
     );
     assert_eq!(answer["suggestedBooks"].as_array().map(Vec::len), Some(3));
-    let id = answer["orderId"].as_str().expect("an order has an id");
+    let id = answer["orderId"].as_str().expect("order should have an ID");
     let (status, order) = get(&cluster, &format!("/orders/{id}")).await;
     assert_eq!(status, 200, "{order}");
     assert_eq!(order["history"][0]["status"], "approved");
-    let events = order["events"].as_array().expect("an order has events");
+    let events = order["events"]
+        .as_array()
+        .expect("order should have events");
     let of = |name: &str| {
         let event = events.iter().find(|event| event["event"] == name);
         clock(&event.unwrap_or_else(|| panic!("{name} is not in {order}"))["clock"])
@@ -85,7 +91,9 @@ async fn a_refusal_names_its_reason_and_the_service() {
     let cluster = started().await;
     let changed = |path: &str, value: Value| {
         let mut order = good_order();
-        *order.pointer_mut(path).expect("the order has it") = value;
+        *order
+            .pointer_mut(path)
+            .expect("order should have the field") = value;
         order
     };
     for (order, code, service) in [
@@ -120,7 +128,10 @@ async fn a_refusal_names_its_reason_and_the_service() {
             "fraud-detection",
         ),
     ] {
-        let (status, answer) = cluster.checkout("alpha", &order).await.expect("it answers");
+        let (status, answer) = cluster
+            .checkout("alpha", &order)
+            .await
+            .expect("host should respond");
         assert_eq!(
             (status, &answer["status"]),
             (200, &json!("Order Rejected")),
@@ -153,13 +164,13 @@ async fn each_service_that_is_missing_is_named_and_missed_no_longer_when_it_is_b
             cluster
                 .admin("alpha", &path, Some(&json!({})))
                 .await
-                .expect("alpha answers")
+                .expect("alpha should respond")
         };
         change("stop").await;
         let (status, answer) = cluster
             .checkout("alpha", &good_order())
             .await
-            .expect("it answers");
+            .expect("host should respond");
         assert_eq!(
             (status, &answer["error"]["code"]),
             (503, &json!("SERVICE_UNAVAILABLE")),
@@ -175,7 +186,7 @@ async fn each_service_that_is_missing_is_named_and_missed_no_longer_when_it_is_b
         let (status, _) = cluster
             .checkout("alpha", &good_order())
             .await
-            .expect("it answers");
+            .expect("host should respond");
         assert_eq!(status, 200);
     }
     cluster.terminate().await;
@@ -196,7 +207,7 @@ async fn services_refuse_events_of_orders_they_do_not_know() {
         let results = client
             .call_wave(service, function, &arguments, &CallOptions::default())
             .await
-            .expect("alpha answers");
+            .expect("alpha should respond");
         let wave = &results[0].wave;
         assert!(wave.starts_with("err(unknown-order("), "{wave}");
     }
@@ -207,11 +218,11 @@ async fn services_refuse_events_of_orders_they_do_not_know() {
 /// them.
 fn documented_orders() -> Vec<(Value, [bool; 2])> {
     let file = crate::paths::repository().join("tests/fraud-training/differences.md");
-    let text = std::fs::read_to_string(file).expect("the orders are documented");
+    let text = std::fs::read_to_string(file).expect("failed to read differences.md");
     let sections = text.split("\n### ").skip(1).filter_map(|section| {
         let order = section.split("```json\n").nth(1)?.split("```").next()?;
         let approves = |version: &str| section.contains(&format!("{version}: approved with"));
-        let order = serde_json::from_str(order).expect("a documented order is JSON");
+        let order = serde_json::from_str(order).expect("documented order should be JSON");
         Some((order, [approves("Version 1"), approves("Version 2")]))
     });
     sections.collect()
@@ -230,7 +241,10 @@ async fn the_two_fraud_models_decide_the_documented_orders_as_documented() {
     assert!(orders.iter().any(|(_, [first, second])| first != second));
     for (order, approved) in &orders {
         for (cluster, approved) in versions.iter().zip(approved) {
-            let (status, answer) = cluster.checkout("alpha", order).await.expect("it answers");
+            let (status, answer) = cluster
+                .checkout("alpha", order)
+                .await
+                .expect("host should respond");
             let expected = if *approved {
                 "Order Approved"
             } else {

@@ -20,7 +20,7 @@ async fn a_data_folder_is_moved_by_stopping_moving_and_starting() {
     hosts.serves("alpha").await;
     leader(&hosts, &["alpha"]).await;
     enqueue(&hosts, "alpha", "one").await;
-    until("there is a first value", async || {
+    until("the first revision exists", async || {
         let admin = hosts.address("alpha").admin;
         let state = client::request(&hosts.os, admin, "/v1/control", None, PATIENCE).await;
         let (_, state) = state.ok()?;
@@ -30,11 +30,11 @@ async fn a_data_folder_is_moved_by_stopping_moving_and_starting() {
     hosts.stop("alpha").await;
     let data = hosts.file.with_file_name("data");
     let moved = hosts.file.with_file_name("moved");
-    std::fs::rename(&data, &moved).expect("it can be moved");
+    std::fs::rename(&data, &moved).expect("failed to move the directory");
     // Replace the absolute path with one relative to the cluster file.
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let text = text.replace(&data.display().to_string(), "moved");
-    std::fs::write(&hosts.file, &text).expect("it can be written");
+    std::fs::write(&hosts.file, &text).expect("failed to write the cluster file");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     let file = hosts.file.display().to_string();
@@ -53,13 +53,13 @@ async fn a_host_with_another_name_does_not_begin_beside_what_it_kept() {
     leader(&hosts, &["alpha"]).await;
     enqueue(&hosts, "alpha", "one").await;
     hosts.stop("alpha").await;
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let renamed = text.replace("\"alpha\"", "\"beta\"");
-    std::fs::write(&hosts.file, renamed).expect("it can be written");
+    std::fs::write(&hosts.file, renamed).expect("failed to write the cluster file");
     hosts.launch("beta");
     let said = hosts.ended("beta").await;
     assert!(said.contains("write name = \"alpha\""), "{said}");
-    std::fs::write(&hosts.file, text).expect("it can be written");
+    std::fs::write(&hosts.file, text).expect("failed to write the cluster file");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     assert_eq!(depth(&hosts, "alpha").await, 1);
@@ -86,14 +86,15 @@ async fn a_cluster_of_which_no_host_can_start_ends_and_says_why() {
 #[tokio::test]
 async fn components_are_compiled_by_the_program_that_runs_whatever_became_of_its_file() {
     let (file, addresses) = write_config(&["alpha"], "");
-    let folder = file.parent().expect("it has one");
+    let folder = file.parent().expect("file should have a parent directory");
     let (program, wasm) = (folder.join("program"), folder.join("service.wasm"));
-    std::fs::copy(paths::program(), &program).expect("there is room");
-    let component = std::fs::read(paths::guest("fixture-neighbour")).expect("it was built");
-    std::fs::write(&wasm, &component).expect("there is room");
-    let text = std::fs::read_to_string(&file).expect("it was written");
+    std::fs::copy(paths::program(), &program).expect("failed to copy the binary");
+    let component =
+        std::fs::read(paths::guest("fixture-neighbour")).expect("guest should be built");
+    std::fs::write(&wasm, &component).expect("failed to write the component");
+    let text = std::fs::read_to_string(&file).expect("failed to read the cluster file");
     let service = "\n[service.neighbour]\nwasm = \"service.wasm\"\n";
-    std::fs::write(&file, text + service).expect("it can be written");
+    std::fs::write(&file, text + service).expect("failed to write the cluster file");
     let mut host = Command::new(&program)
         .arg("run")
         .arg(&file)
@@ -101,7 +102,7 @@ async fn components_are_compiled_by_the_program_that_runs_whatever_became_of_its
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .spawn()
-        .expect("the program starts");
+        .expect("failed to run the binary");
     let (os, admin) = (Os::real(), addresses[0].admin);
     let running = async || {
         let path = "/v1/status?scope=host";
@@ -113,16 +114,16 @@ async fn components_are_compiled_by_the_program_that_runs_whatever_became_of_its
         (service["state"] == "running").then_some(digest)
     };
     let before = until("the service runs", running).await;
-    std::fs::remove_file(&program).expect("it was copied");
+    std::fs::remove_file(&program).expect("failed to remove the binary");
     // The same component with a uniquely named custom section, so that it is not in the cache.
     let name = paths::unique("x");
-    let length = u8::try_from(name.len()).expect("it is short");
+    let length = u8::try_from(name.len()).expect("name length should fit in u8");
     let section = [&[0, length + 1, length], name.as_bytes()].concat();
-    std::fs::write(&wasm, [component, section].concat()).expect("there is room");
+    std::fs::write(&wasm, [component, section].concat()).expect("failed to write the component");
     for verb in ["stop", "start"] {
         let path = format!("/v1/services/neighbour/{verb}");
         let answer = client::request(&os, admin, &path, Some(&json!({})), PATIENCE).await;
-        let (status, answer) = answer.expect("the host answers");
+        let (status, answer) = answer.expect("host should respond");
         assert!(status.is_success(), "{answer}");
     }
     let after = until("the service runs again", running).await;
@@ -135,18 +136,18 @@ async fn compiled_code_that_was_damaged_is_made_again() {
     let mut hosts = Hosts::prepare(&["alpha"], KEYS, &queue(&["alpha"]));
     // Do not use the cache that all tests share.
     let compiled = hosts.folder(COMPILED_FOLDER);
-    std::fs::remove_file(&compiled).expect("it is a link");
+    std::fs::remove_file(&compiled).expect("failed to remove the symlink");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     hosts.stop("alpha").await;
-    let files = std::fs::read_dir(&compiled).expect("it was made");
+    let files = std::fs::read_dir(&compiled).expect("cache directory should exist");
     let files: Vec<_> = files.map(|file| file.expect("a file").path()).collect();
     assert!(
         files.len() >= 2,
-        "the queue and the consensus engine: {files:?}"
+        "expected the queue and the Raft component: {files:?}"
     );
     for (number, file) in files.iter().enumerate() {
-        let mut bytes = std::fs::read(file).expect("it can be read");
+        let mut bytes = std::fs::read(file).expect("failed to read the file");
         match number % 2 {
             0 => {
                 let middle = bytes.len() / 2;
@@ -154,7 +155,7 @@ async fn compiled_code_that_was_damaged_is_made_again() {
             }
             _ => bytes.truncate(bytes.len() / 2),
         }
-        std::fs::write(file, bytes).expect("it can be written");
+        std::fs::write(file, bytes).expect("failed to write the file");
     }
     hosts.launch("alpha");
     hosts.serves("alpha").await;

@@ -49,7 +49,7 @@ async fn ask(at: SocketAddr, verb: &str, key: &str, body: &[u8]) -> Option<(u16,
         Some((status, body.to_owned()))
     };
     let answered = tokio::time::timeout(PATIENCE, exchange).await;
-    answered.expect("it is answered, or the connection ends")
+    answered.expect("host should respond or close the connection")
 }
 
 /// Like `ask`, but the operation must succeed.
@@ -91,7 +91,7 @@ async fn count(at: SocketAddr, verb: &'static str, told: Arc<Told>) -> Vec<u64> 
     while !told.is_enough.load(Ordering::SeqCst) {
         match ask(at, verb, "visits", b"").await {
             Some((200, sum)) => {
-                sums.push(sum.parse().expect("a number"));
+                sums.push(sum.parse().expect("sum should be a number"));
                 told.answers.fetch_add(1, Ordering::SeqCst);
             }
             // A refused connection has no effect, but it cannot be distinguished from other
@@ -135,19 +135,23 @@ async fn visits_through_all_hosts_are_counted_while_leaders_are_killed() {
     told.is_enough.store(true, Ordering::SeqCst);
     let sums = clients.join_all().await.concat();
     let different: BTreeSet<&u64> = sums.iter().collect();
-    assert_eq!(different.len(), sums.len(), "no sum is answered twice");
+    assert_eq!(
+        different.len(),
+        sums.len(),
+        "no sum should be returned twice"
+    );
     let acknowledged = sums.len() as u64;
     let most = acknowledged + told.unknown.load(Ordering::SeqCst);
     let mut counts = BTreeSet::new();
     for host in HOSTS {
         let count = done(hosts.address(host).http, "get", "visits", b"").await;
-        counts.insert(count.parse::<u64>().expect("a number"));
+        counts.insert(count.parse::<u64>().expect("count should be a number"));
     }
-    let count = counts.pop_first().expect("three hosts answered");
-    assert!(counts.is_empty(), "all hosts see the same");
+    let count = counts.pop_first().expect("there should be a count");
+    assert!(counts.is_empty(), "all hosts should return the same count");
     assert!(
         (acknowledged..=most).contains(&count),
-        "{count} are counted, {acknowledged} were acknowledged, {most} asked for"
+        "count is {count}, but {acknowledged} were acknowledged and {most} attempted"
     );
     // The count survives a restart of all hosts.
     for host in HOSTS {
@@ -188,7 +192,9 @@ async fn what_a_store_cannot_do_is_an_error_that_the_component_handles() {
     let host = TestHost::start(&counting(1, "limits = { storage = \"1500KiB\" }")).await;
     let http = host.host.http;
     let refused = async |verb: &str, key: &str, body: &[u8], part: &str| {
-        let (status, text) = ask(http, verb, key, body).await.expect("it answers");
+        let (status, text) = ask(http, verb, key, body)
+            .await
+            .expect("host should respond");
         assert_eq!(status, 500, "{text}");
         assert!(text.starts_with("other: ") && text.contains(part), "{text}");
     };
@@ -226,7 +232,10 @@ async fn a_store_is_for_those_who_name_it() {
     let log = host.log("other").await.join("\n");
     assert!(log.contains("add to stores of [service.other]"), "{log}");
     let refused = host.call("counts.size", &["\"a\""]).await;
-    assert_eq!(refused.expect_err("it is refused").code, "not-granted");
+    assert_eq!(
+        refused.expect_err("call should be refused").code,
+        "not-granted"
+    );
     host.stop().await;
 }
 
@@ -236,7 +245,7 @@ async fn a_value_is_gone_when_its_time_to_live_is_over() {
     let http = host.host.http;
     done(http, "set", "a", b"1").await;
     assert_eq!(done(http, "get", "a", b"").await, "1");
-    until("it expires", async || {
+    until("the value expires", async || {
         (done(http, "get", "a", b"").await == "none").then_some(())
     })
     .await;
@@ -256,7 +265,7 @@ async fn components_of_the_first_draft_use_stores_too() {
         let called = host
             .client
             .call_json("shelf", function, &arguments, &options);
-        called.await.expect("it answers")["ok"].clone()
+        called.await.expect("call should succeed")["ok"].clone()
     };
     answer("set", json!(["", "k", "1"])).await;
     assert_eq!(answer("get", json!(["b", "k"])).await, "1");
@@ -276,7 +285,7 @@ async fn components_of_the_first_draft_use_stores_too() {
         }
     }
     let expected = (0..2_500).map(|number| json!(format!("{number:05}")));
-    assert!(keys.into_iter().eq(expected), "all keys, in their order");
+    assert!(keys.into_iter().eq(expected), "expected all keys in order");
     host.stop().await;
 }
 
@@ -289,12 +298,12 @@ async fn operators_look_at_keys_and_change_them() {
     let folder = hosts.file.with_file_name("preset.json");
     let preset = folder.display().to_string();
     let text = r#"{"greeting": "Tere", "limit": 3, "user/1": {"name": "Ann"}}"#;
-    std::fs::write(&preset, text).expect("there is room");
+    std::fs::write(&preset, text).expect("failed to write the file");
     let loaded = operate(&hosts, "alpha", &["store", "load", "counts", &preset]).await;
     assert_eq!(loaded["keys"], 3);
     assert_eq!(done(http, "get", "greeting", b"").await, "Tere");
     assert_eq!(done(http, "increment", "limit", b"").await, "4");
-    std::fs::write(&preset, [0xff, 0]).expect("there is room");
+    std::fs::write(&preset, [0xff, 0]).expect("failed to write the file");
     operate(
         &hosts,
         "alpha",
@@ -313,7 +322,7 @@ async fn operators_look_at_keys_and_change_them() {
     assert_eq!((code, &*value), (0, r#"{"name":"Ann"}"#));
     // The output of `list` can be loaded again.
     let (_, listed, _) = plain(&["list", "counts", "--values", "--json"]).await;
-    std::fs::write(&preset, &listed).expect("there is room");
+    std::fs::write(&preset, &listed).expect("failed to write the file");
     let deleted = operate(&hosts, "alpha", &["store", "delete", "counts", "logo", "x"]).await;
     assert_eq!(deleted["keys"], 1);
     operate(&hosts, "alpha", &["store", "load", "counts", &preset]).await;

@@ -26,20 +26,20 @@ async fn lines(keys: &str, until_said: &str) -> (TestHost, Vec<String>) {
 /// Creates an empty directory for one test.
 fn folder() -> PathBuf {
     let folder = paths::data().join("files").join(paths::unique("site"));
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("failed to create the directory");
     folder
 }
 
 async fn ask(host: &TestHost, function: &str, argument: &str) -> String {
     let argument = format!("{argument:?}");
     let answer = host.call(function, &[&argument]).await;
-    answer.expect("the guest answers").remove(0)
+    answer.expect("call should succeed").remove(0)
 }
 
 #[tokio::test]
 async fn a_service_has_the_variables_that_its_section_names() {
     let token = written("token", b"hidden\n");
-    let path = std::env::var("PATH").expect("every process here has one");
+    let path = std::env::var("PATH").expect("PATH should be set");
     let env = format!(
         "env = {{ REGION = \"north\", TOKEN = {{ file = \"{}\" }}, SEARCH = {{ env = \"PATH\" }} }}",
         token.display()
@@ -91,7 +91,9 @@ async fn a_service_reads_the_files_of_its_folder_and_changes_none() {
     }
     let secret = format!(
         "../{}.secret",
-        site.file_name().expect("it has one").display()
+        site.file_name()
+            .expect("path should have a file name")
+            .display()
     );
     for path in [
         &secret,
@@ -126,7 +128,7 @@ async fn a_service_reads_the_files_of_its_folder_and_changes_none() {
     let (host, _) = lines(&keys, "Read-only file system").await;
     host.stop().await;
     assert_eq!(
-        std::fs::read(site.join("index.html")).expect("it is there"),
+        std::fs::read(site.join("index.html")).expect("failed to read the file"),
         b"new"
     );
 }
@@ -156,15 +158,19 @@ async fn a_service_listens_by_udp_only_where_it_is_granted() {
 
     let grant = format!("grants = [\"listen-udp:{address}\"]");
     let (host, _) = lines(&format!("{answers}{grant}"), "listens").await;
-    let client = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    let client = UdpSocket::bind("127.0.0.1:0").expect("failed to bind");
     let patience = Some(Duration::from_secs(20));
-    client.set_read_timeout(patience).expect("it is set");
-    client.send_to(b"ping", &address).expect("it is sent");
+    client
+        .set_read_timeout(patience)
+        .expect("failed to set the timeout");
+    client.send_to(b"ping", &address).expect("failed to send");
     let answer = tokio::task::spawn_blocking(move || {
         let mut bytes = [0; 16];
-        let (length, _) = client.recv_from(&mut bytes).expect("it answers");
+        let (length, _) = client
+            .recv_from(&mut bytes)
+            .expect("service should respond");
         bytes[..length].to_vec()
     });
-    assert_eq!(answer.await.expect("no panic"), b"ping pong");
+    assert_eq!(answer.await.expect("task panicked"), b"ping pong");
     host.end().await;
 }

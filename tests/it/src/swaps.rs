@@ -41,7 +41,7 @@ pub async fn start_with(sections: &str) -> Cluster {
     for host in HOSTS {
         cluster.until_state(host, "running").await;
     }
-    until("all run the first value", async || {
+    until("all hosts run the first revision", async || {
         let state = cluster.admin("beta", "/v1/control", None).await?;
         (state["standings"].as_array()?.len() == HOSTS.len()).then_some(())
     })
@@ -64,17 +64,22 @@ async fn swap(cluster: &Cluster, at: &str, file: &Path) -> (i32, String) {
 /// Returns the digest and version number of the service on a host.
 pub async fn running(cluster: &Cluster, host: &str) -> (String, u64) {
     let path = "/v1/status?scope=host";
-    let status = cluster.admin(host, path, None).await.expect("it answers");
+    let status = cluster
+        .admin(host, path, None)
+        .await
+        .expect("host should respond");
     let services = status["services"].as_array().expect("a list");
     let service = services.iter().find(|it| it["name"] == SERVICE);
-    let version = &service.expect("it is placed here")["version"];
-    let ordinal = version["ordinal"].as_u64().expect("a number");
+    let version = &service.expect("service should be on this host")["version"];
+    let ordinal = version["ordinal"]
+        .as_u64()
+        .expect("ordinal should be a number");
     let digest = version["digest"].as_str().expect("it runs");
     (digest.to_owned(), ordinal)
 }
 
 pub fn digest(file: &Path) -> String {
-    component::digest(&std::fs::read(file).expect("it was built"))
+    component::digest(&std::fs::read(file).expect("guest should be built"))
 }
 
 #[tokio::test]
@@ -104,7 +109,7 @@ async fn twenty_swaps_under_load_fail_no_call_and_restart_no_host() {
         answers += visitor.end().await;
     }
     report(&format!(
-        "twenty swaps on three hosts: {answers} requests, all answered"
+        "twenty swaps on three hosts: {answers} requests, all successful"
     ));
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));
@@ -118,7 +123,7 @@ async fn a_cluster_that_is_up_takes_writes_and_swaps() {
     let (status, said) = cluster
         .checkout("beta", &good_order())
         .await
-        .expect("it is answered");
+        .expect("host should respond");
     assert_eq!(status, 200, "{said}");
     let (code, said) = swap(&cluster, "gamma", &paths::guest("fraud-detection-v2")).await;
     assert_eq!(code, 0, "{said}");
@@ -238,7 +243,10 @@ async fn what_fails_more_than_before_is_withdrawn_by_itself() {
             let (mut approved, mut failed) = (0_u32, 0_u32);
             while !is_enough.load(Ordering::SeqCst) {
                 let said = visit(address, "POST", &good_order().to_string()).await;
-                match said.expect("it is answered").starts_with("HTTP/1.1 200 ") {
+                match said
+                    .expect("host should respond")
+                    .starts_with("HTTP/1.1 200 ")
+                {
                     true => approved += 1,
                     false => failed += 1,
                 }
@@ -259,12 +267,12 @@ async fn what_fails_more_than_before_is_withdrawn_by_itself() {
     is_enough.store(true, Ordering::SeqCst);
     let (mut approved, mut failed) = (0, 0);
     while let Some(ended) = customers.join_next().await {
-        let (some, others) = ended.expect("no customer panicked");
+        let (some, others) = ended.expect("customer task panicked");
         approved += some;
         failed += others;
     }
     report(&format!(
-        "a bad component: {failed} of {} checkouts failed before it was withdrawn",
+        "bad component: {failed} of {} checkouts failed before it was withdrawn",
         approved + failed
     ));
     // Only one host's checkouts fail, and only briefly.

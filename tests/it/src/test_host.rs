@@ -53,7 +53,7 @@ impl Failure {
             | ClientError::Lost { .. }
             | ClientError::Timeout { .. }
             | ClientError::Arguments(_)
-            | ClientError::Protocol { .. } => panic!("the host answers: {error}"),
+            | ClientError::Protocol { .. } => panic!("host should respond: {error}"),
         }
     }
 }
@@ -93,7 +93,7 @@ pub async fn start(name: &str, file: &str) -> Result<(Host, Os), StartError> {
 
 /// Like `start`, with a custom `Os`.
 pub async fn start_on(os: Os, name: &str, file: &str) -> Result<(Host, Os), StartError> {
-    let config = Config::parse(Path::new("test.toml"), file).expect("the configuration is right");
+    let config = Config::parse(Path::new("test.toml"), file).expect("config should be valid");
     certificates::prepare(&config, &os)?;
     let options = host::Options {
         config: Arc::new(config),
@@ -111,7 +111,7 @@ impl TestHost {
     pub async fn start(services: &str) -> Self {
         Self::try_start(&paths::unique("host"), services)
             .await
-            .expect("the host starts")
+            .expect("host should start")
     }
 
     /// Like `start`, but returns the error if the host fails to start.
@@ -129,7 +129,7 @@ impl TestHost {
         let (host, os) = start_on(os, name, file).await?;
         let client = Client::connect(host.api, &os).await;
         Ok(Self {
-            client: client.expect("the host listens"),
+            client: client.expect("failed to connect"),
             host,
             os,
             folder: paths::data().join(name),
@@ -141,14 +141,14 @@ impl TestHost {
         let (status, value) =
             admin::client::request(&self.os, self.host.admin, path, body, PATIENCE)
                 .await
-                .expect("the admin interface answers");
+                .expect("admin interface should respond");
         if status.is_success() {
             return Ok(value);
         }
         let text = |key: &str| {
             value["error"][key]
                 .as_str()
-                .expect("errors have a code and a message")
+                .expect("error should have a code and a message")
                 .to_owned()
         };
         Err(Failure {
@@ -185,12 +185,14 @@ impl TestHost {
         let status = self
             .admin("/v1/status", None)
             .await
-            .expect("status answers");
-        let services = status["services"].as_array().expect("services are a list");
+            .expect("status should succeed");
+        let services = status["services"]
+            .as_array()
+            .expect("services should be an array");
         services
             .iter()
             .find(|service| service["name"] == name)
-            .expect("the service is configured")
+            .expect("service should be configured")
             .clone()
     }
 
@@ -199,14 +201,14 @@ impl TestHost {
         let log = self
             .admin(&format!("/v1/logs?service={service}"), None)
             .await
-            .expect("the log answers");
-        let lines = log["lines"].as_array().expect("lines are a list");
+            .expect("log request should succeed");
+        let lines = log["lines"].as_array().expect("lines should be an array");
         lines
             .iter()
             .map(|line| {
                 line["message"]
                     .as_str()
-                    .expect("lines have a message")
+                    .expect("line should have a message")
                     .to_owned()
             })
             .collect()
@@ -217,19 +219,21 @@ impl TestHost {
         let status = self
             .admin("/v1/status?scope=host", None)
             .await
-            .expect("status answers");
-        let services = status["services"].as_array().expect("services are a list");
+            .expect("status should succeed");
+        let services = status["services"]
+            .as_array()
+            .expect("services should be an array");
         let service = services
             .iter()
             .find(|part| part["name"] == service)
-            .expect("the service is configured");
+            .expect("service should be configured");
         let count = |key: &str| service[key].as_u64().expect("a count");
         (count("running"), count("waiting"))
     }
 
     /// Waits until a service has exactly this many running and queued calls.
     pub async fn until_under_way(&self, service: &str, running: u64, waiting: u64) {
-        let what = format!("{running} calls of {service} run and {waiting} wait");
+        let what = format!("{running} calls to {service} are running and {waiting} are queued");
         until(&what, async || {
             (self.under_way(service).await == (running, waiting)).then_some(())
         })
@@ -251,14 +255,17 @@ impl TestHost {
             .network
             .connect(self.host.http)
             .await
-            .expect("the host listens")
+            .expect("failed to connect")
     }
 
     /// Sends raw bytes to the HTTP listener and reads until the host closes. A reset counts as a
     /// close.
     pub async fn send_raw(&self, request: &[u8]) -> String {
         let mut stream = self.connect().await;
-        stream.write_all(request).await.expect("the host reads");
+        stream
+            .write_all(request)
+            .await
+            .expect("failed to send the request");
         read_raw(&mut stream).await
     }
 
@@ -277,7 +284,7 @@ impl TestHost {
 
     /// Drains and stops the host, and deletes its stored data.
     pub async fn stop(self) {
-        assert_eq!(self.end().await, 0, "no call was cut off");
+        assert_eq!(self.end().await, 0, "no call should be cut off");
     }
 
     /// Like `stop`, but returns the number of calls that were cut off.
@@ -292,7 +299,7 @@ async fn read_raw(stream: &mut TcpStream) -> String {
     let mut bytes = Vec::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut bytes)).await;
     // Ignore a reset: only the bytes received before it matter.
-    let _ = read.expect("the host answers in time");
+    let _ = read.expect("host should respond in time");
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
@@ -315,13 +322,13 @@ impl Reply {
     fn parse(text: &str) -> Self {
         let (head, body) = text
             .split_once("\r\n\r\n")
-            .unwrap_or_else(|| panic!("no HTTP answer: {text:?}"));
+            .unwrap_or_else(|| panic!("not an HTTP response: {text:?}"));
         let status = head
             .split(' ')
             .nth(1)
             .and_then(|status| status.parse().ok());
         Self {
-            status: status.expect("a status line"),
+            status: status.expect("response should have a status line"),
             head: head.to_ascii_lowercase(),
             body: body.to_owned(),
         }
@@ -339,7 +346,7 @@ impl Reply {
         let text = |key: &str| {
             value["error"][key]
                 .as_str()
-                .expect("errors have a code and a message")
+                .expect("error should have a code and a message")
                 .to_owned()
         };
         (text("code"), text("message"))
@@ -353,15 +360,15 @@ pub fn text_guest(name: &str) -> PathBuf {
         .join(format!("{name}.wat"));
     written(
         &format!("{name}.wasm"),
-        &wat::parse_file(&text).expect("the fixture is valid"),
+        &wat::parse_file(&text).expect("fixture should be valid WAT"),
     )
 }
 
 /// Writes these bytes to a uniquely named file, and returns its path.
 pub fn written(name: &str, bytes: &[u8]) -> PathBuf {
     let folder = paths::data().join("guests");
-    std::fs::create_dir_all(&folder).expect("the folder can be made");
+    std::fs::create_dir_all(&folder).expect("failed to create the directory");
     let path = folder.join(paths::unique("guest") + "-" + name);
-    std::fs::write(&path, bytes).expect("the file can be written");
+    std::fs::write(&path, bytes).expect("failed to write the file");
     path
 }

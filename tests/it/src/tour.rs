@@ -57,7 +57,7 @@ fn blocks(page: &str) -> Vec<Block<'_>> {
             (None, None) => {}
         }
     }
-    assert!(open.is_none(), "the last block of a page has no end");
+    assert!(open.is_none(), "the last block of a page is not closed");
     blocks
 }
 
@@ -121,9 +121,11 @@ fn files_in_the_manual_are_those_of_the_repository() {
 
 #[test]
 fn every_page_with_commands_is_typed() {
-    let folder = std::fs::read_dir(paths::repository().join("docs")).expect("there is a manual");
+    let folder = std::fs::read_dir(paths::repository().join("docs")).expect("failed to read docs");
     for page in folder {
-        let name = page.expect("it is read").file_name();
+        let name = page
+            .expect("failed to read the directory entry")
+            .file_name();
         let page = format!("docs/{}", name.display());
         let has_commands = blocks(&read(&page)).iter().any(|block| block.mark == "sh");
         assert!(!has_commands || PAGES.contains(&page.as_str()), "{page}");
@@ -137,12 +139,14 @@ async fn every_command_of_the_manual_does_what_it_says() {
     let path = format!(
         "{}:{}",
         paths::target().join("release").display(),
-        std::env::var("PATH").expect("there is a path")
+        std::env::var("PATH").expect("PATH should be set")
     );
     // The end of the hosts' log is shown if a command fails.
     let log = paths::target().join("tour.log");
-    let stdout = std::fs::File::create(&log).expect("a file can be made");
-    let stderr = stdout.try_clone().expect("it is open");
+    let stdout = std::fs::File::create(&log).expect("failed to create the log file");
+    let stderr = stdout
+        .try_clone()
+        .expect("failed to clone the log file handle");
     let mut host = Command::new(paths::program())
         .args(["run", "config/cluster.toml"])
         .current_dir(&root)
@@ -151,7 +155,7 @@ async fn every_command_of_the_manual_does_what_it_says() {
         .stderr(stderr)
         .kill_on_drop(true)
         .spawn()
-        .expect("the program starts");
+        .expect("failed to run the binary");
     let shell = async |command: &str| {
         let output = Command::new("bash")
             .args(["-c", command])
@@ -159,8 +163,8 @@ async fn every_command_of_the_manual_does_what_it_says() {
             .env("PATH", &path)
             .output();
         let output = tokio::time::timeout(COMMAND_MAX, output).await;
-        let output = output.unwrap_or_else(|_| panic!("{command}\ndoes not end"));
-        output.expect("bash is a program")
+        let output = output.unwrap_or_else(|_| panic!("{command}\ntimed out"));
+        output.expect("failed to run bash")
     };
     until("the bookshop is up", async || {
         shell("curl -sf localhost:8080/checkout -d @config/order.json localhost:8081/checkout localhost:8082/checkout")

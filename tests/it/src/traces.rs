@@ -15,7 +15,7 @@ const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 /// Finds the call to `function` in a trace.
 #[track_caller]
 fn step<'a>(way: &'a Value, function: &str) -> &'a Value {
-    let calls = way["calls"].as_array().expect("a way has calls");
+    let calls = way["calls"].as_array().expect("trace should have calls");
     let found = calls.iter().find(|call| call["function"] == function);
     found.unwrap_or_else(|| panic!("{function} is not in {way}"))
 }
@@ -23,7 +23,7 @@ fn step<'a>(way: &'a Value, function: &str) -> &'a Value {
 /// Buys a book and returns the order ID.
 async fn buy(cluster: &Cluster, host: &str, order: &Value) -> String {
     let answer = cluster.checkout(host, order).await;
-    let (status, answer) = answer.expect("the shop answers");
+    let (status, answer) = answer.expect("shop should respond");
     let id = answer["orderId"].as_str();
     id.unwrap_or_else(|| panic!("{status} {answer}")).to_owned()
 }
@@ -61,20 +61,24 @@ async fn an_order_is_followed_through_services_and_hosts() {
             (&elsewhere["host"], &elsewhere["service"]),
             (&json!("beta"), &json!("fraud-detection"))
         );
-        let number = |call: &Value, key: &str| call[key].as_u64().expect("a number");
+        let number =
+            |call: &Value, key: &str| call[key].as_u64().expect("field should be a number");
         let served = &elsewhere["served"];
         assert!(number(served, "start_us") >= number(elsewhere, "start_us"));
         assert!(number(served, "took_us") <= number(elsewhere, "took_us"));
         assert_eq!(step(&way, "record-decision")["host"], "alpha");
         let message = step(&way, "enqueue");
         assert_eq!(message["trace"], first["trace"], "{way}");
-        assert_eq!(message["depth"], 3, "it came from the decision: {way}");
+        assert_eq!(
+            message["depth"], 3,
+            "enqueue should be a child of the decision: {way}"
+        );
         assert_eq!(way["silent"], json!([]));
     }
     let by_trace = way(&cluster, "beta", &id).await["calls"][0]["trace"].clone();
     let path = format!("/v1/traces/{}", by_trace.as_str().expect("a text"));
     let found = cluster.admin("beta", &path, None).await;
-    step(&found.expect("beta answers"), "POST /checkout");
+    step(&found.expect("beta should respond"), "POST /checkout");
     cluster.terminate().await;
 }
 
@@ -112,7 +116,7 @@ async fn no_trace_says_anything_about_customers() {
     let rejected = buy(&cluster, "alpha", &order).await;
     order["creditCard"]["number"] = json!({ "a": "5105105105105101" });
     let refused = cluster.checkout("alpha", &order).await;
-    assert_eq!(refused.expect("it answers").0, 400);
+    assert_eq!(refused.expect("host should respond").0, 400);
     // Request paths can also contain customer data.
     for path in [
         "/ann.lee@example.org",
@@ -138,7 +142,7 @@ async fn no_trace_says_anything_about_customers() {
         let said = cluster
             .admin("alpha", &format!("/v1/traces{path}"), None)
             .await;
-        let said = said.expect("alpha answers");
+        let said = said.expect("alpha should respond");
         let mut found = Vec::new();
         texts(&said, &mut found);
         for text in &found {
@@ -147,7 +151,10 @@ async fn no_trace_says_anything_about_customers() {
         }
         seen += found.len();
     }
-    assert!(seen > 200, "{seen} texts are too few to say anything");
+    assert!(
+        seen > 200,
+        "{seen} strings are too few for a meaningful check"
+    );
     cluster.terminate().await;
 }
 
@@ -166,14 +173,20 @@ async fn a_trace_of_a_client_is_recorded_if_the_client_records_it() {
     let host = TestHost::start(&neighbour()).await;
     let path = format!("/v1/traces/{TRACE}");
     assert_eq!(ping(&host, "00").await, "00");
-    let missing = host.admin(&path, None).await.expect_err("nothing is known");
+    let missing = host
+        .admin(&path, None)
+        .await
+        .expect_err("trace should not be recorded");
     assert_failure(
         &missing,
         "not-found",
         &[TRACE, "telemetry.traces-per-second"],
     );
     assert_eq!(ping(&host, "01").await, "01");
-    let way = host.admin(&path, None).await.expect("it is recorded");
+    let way = host
+        .admin(&path, None)
+        .await
+        .expect("trace should be recorded");
     assert_eq!(step(&way, "ping")["caller"], "api");
     host.stop().await;
 }
@@ -185,17 +198,23 @@ async fn more_traces_than_may_are_not_recorded_and_none_if_none_may() {
         let file = cluster_file(&name, &neighbour());
         let file = format!("{file}\n[telemetry]\ntraces-per-second = {per_second}\n");
         let host = TestHost::try_start_file(&name, &file).await;
-        let host = host.expect("the host starts");
+        let host = host.expect("host should start");
         let started = std::time::Instant::now();
         for _ in 0..200 {
             ping(&host, "01").await;
         }
         let lists = host.admin("/v1/traces?limit=1000", None).await;
-        let lists = lists.expect("the host answers");
+        let lists = lists.expect("host should respond");
         let latest = lists["latest"].as_array().expect("a list").len() as u64;
         let allowed = most + started.elapsed().as_secs() * per_second;
-        assert!(latest <= allowed, "{latest} of {per_second} a second");
-        assert!(latest >= per_second, "{latest} of {per_second} a second");
+        assert!(
+            latest <= allowed,
+            "{latest} traces at {per_second} per second"
+        );
+        assert!(
+            latest >= per_second,
+            "{latest} traces at {per_second} per second"
+        );
         host.stop().await;
     }
 }
@@ -203,16 +222,18 @@ async fn more_traces_than_may_are_not_recorded_and_none_if_none_may() {
 #[tokio::test]
 async fn a_call_that_failed_is_listed_with_its_reason() {
     let host = hostile("").await;
-    host.call("hostile.trap", &[]).await.expect_err("it traps");
+    host.call("hostile.trap", &[])
+        .await
+        .expect_err("call should trap");
     let lists = host.admin("/v1/traces", None).await;
-    let failed = &lists.expect("the host answers")["failed"][0];
+    let failed = &lists.expect("host should respond")["failed"][0];
     assert_eq!(
         (&failed["function"], &failed["error"]),
         (&json!("trap"), &json!("trapped"))
     );
     let mistaken = host.admin("/v1/traces/a%2Fb", None).await;
     assert_failure(
-        &mistaken.expect_err("it is none"),
+        &mistaken.expect_err("trace ID should be invalid"),
         "invalid",
         &["no identity"],
     );

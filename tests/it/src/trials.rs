@@ -66,7 +66,7 @@ async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
 async fn every_language_returns_every_value_as_it_came_and_fails_in_words() {
     let data = paths::repository().join("target/marshalling/data");
     let _ = std::fs::remove_dir_all(&data);
-    std::fs::create_dir_all(&data).expect("the folder can be made");
+    std::fs::create_dir_all(&data).expect("failed to create the directory");
     share_compiled(&data);
     let hosts = [("alpha", 0), ("beta", 1)].map(|(name, place)| {
         let [http, peer, api, admin] =

@@ -25,11 +25,11 @@ struct Databases(Vec<(PathBuf, String)>);
 
 impl Databases {
     fn write(trio: &Trio) -> Self {
-        let bytes = std::fs::read(paths::guest("database")).expect("it was built");
+        let bytes = std::fs::read(paths::guest("database")).expect("guest should be built");
         let one = |name: u8| {
             let bytes = [bytes.as_slice(), &[0, 2, 1, name]].concat();
             let file = trio.file.with_file_name(format!("database-{name}.wasm"));
-            std::fs::write(&file, &bytes).expect("it can be written");
+            std::fs::write(&file, &bytes).expect("failed to write the component");
             (file, component::digest(&bytes))
         };
         Self((b'a'..=b'b').map(one).collect())
@@ -154,7 +154,7 @@ async fn asked(cluster: &Cluster, through: &str, function: &str, arguments: Valu
     };
     let function = format!("tally.{function}");
     let answer = call_with(cluster, through, &function, &arguments, &options).await;
-    answer.expect("it is answered")
+    answer.expect("call should succeed")
 }
 
 async fn swap(cluster: &Cluster, guest: &str) -> (i32, String) {
@@ -173,7 +173,7 @@ async fn a_version_makes_the_state_of_the_one_before_its_own_while_others_count(
             let mut counts = Vec::new();
             while !is_over.load(Ordering::SeqCst) {
                 let count = asked(&cluster, host, "count", json!([])).await;
-                counts.push(count.as_u64().expect("a number"));
+                counts.push(count.as_u64().expect("count should be a number"));
             }
             counts
         });
@@ -185,7 +185,7 @@ async fn a_version_makes_the_state_of_the_one_before_its_own_while_others_count(
             let (mut last, mut looks) = (0, 0);
             while !is_over.load(Ordering::SeqCst) {
                 let total = asked(&cluster, host, "total", json!([])).await;
-                let total = total.as_u64().expect("a number");
+                let total = total.as_u64().expect("total should be a number");
                 assert!(total >= last, "{host}: {total} after {last}");
                 (last, looks) = (total, looks + 1);
             }
@@ -198,22 +198,22 @@ async fn a_version_makes_the_state_of_the_one_before_its_own_while_others_count(
     let looks: u64 = lookers.join_all().await.into_iter().sum();
     let mut counts = Vec::new();
     while let Some(some) = counters.join_next().await {
-        counts.extend(some.expect("no count failed"));
+        counts.extend(some.expect("no count should fail"));
     }
     counts.sort_unstable();
     let last = counts.len() as u64;
     assert_eq!(counts, (1..=last).collect::<Vec<_>>());
     // Reads work without a prior write.
     for host in HOSTS {
-        until("the count is there", async || {
+        until("the total matches", async || {
             (asked(&cluster, host, "total", json!([])).await == last).then_some(())
         })
         .await;
     }
     report(&format!(
-        "a tally was migrated among {last} counts and {looks} looks"
+        "tally migrated during {last} increments and {looks} reads"
     ));
-    let cluster = Arc::into_inner(cluster).expect("nobody counts any more");
+    let cluster = Arc::into_inner(cluster).expect("all clients should have finished");
     cluster.terminate().await;
 }
 
@@ -252,12 +252,13 @@ async fn a_host_that_comes_back_with_the_version_before_shows_nobody_what_was_mi
     let cluster = tally().await;
     assert_eq!(asked(&cluster, "alpha", "count", json!([])).await, 1);
     let gamma = cluster.until_state("gamma", "running").await;
-    let pid = u32::try_from(gamma["pid"].as_u64().expect("it runs")).expect("a process");
+    let pid =
+        u32::try_from(gamma["pid"].as_u64().expect("it runs")).expect("pid should fit in u32");
     kill(pid, "STOP").await;
     let file = paths::guest("fixture-tally-next").display().to_string();
     let (code, said) = command(&cluster, "alpha", &["swap", "tally", &file, "--no-wait"]).await;
     assert_eq!(code, 0, "{said}");
-    let digest = component::digest(&std::fs::read(&file).expect("it was built"));
+    let digest = component::digest(&std::fs::read(&file).expect("guest should be built"));
     for host in ["alpha", "beta"] {
         until(&format!("{host} runs the next version"), async || {
             let status = cluster.admin(host, "/v1/status?scope=host", None).await?;
@@ -296,30 +297,30 @@ async fn a_daemon_is_told_to_finish_and_the_next_one_runs_after_it() {
         let arguments = json!(["beats", name]);
         let options = CallOptions::default();
         let got = call_with(&cluster, "alpha", "shelf.get", &arguments, &options).await;
-        let got = got.expect("it is answered");
+        let got = got.expect("call should succeed");
         got["ok"]
             .as_str()
-            .map_or(0, |beats| beats.parse().expect("a number"))
+            .map_or(0, |beats| beats.parse().expect("count should be a number"))
     };
-    until("the daemon beats", async || {
+    until("the daemon has sent heartbeats", async || {
         (beats("round").await > 3).then_some(())
     })
     .await;
-    let bytes = std::fs::read(paths::guest("fixture-daemon")).expect("it was built");
+    let bytes = std::fs::read(paths::guest("fixture-daemon")).expect("guest should be built");
     let file = cluster.file.with_file_name("daemon-next.wasm");
     // A custom section, as above.
     std::fs::write(&file, [bytes.as_slice(), &[0, 2, 1, b'n']].concat())
-        .expect("it can be written");
+        .expect("failed to write the component");
     let file = file.display().to_string();
     let (code, said) = command(&cluster, "beta", &["swap", "daemon", &file]).await;
     assert_eq!(code, 0, "{said}");
     // The first daemon finishes cleanly, exactly once.
-    until("the first one has finished", async || {
+    until("the first daemon has finished", async || {
         (beats("end").await == 1).then_some(())
     })
     .await;
     let so_far: u64 = beats("round").await;
-    until("the next one beats", async || {
+    until("the next daemon sends a heartbeat", async || {
         (beats("round").await > so_far).then_some(())
     })
     .await;
@@ -327,10 +328,10 @@ async fn a_daemon_is_told_to_finish_and_the_next_one_runs_after_it() {
     let status = cluster
         .admin("alpha", "/v1/status", None)
         .await
-        .expect("it answers");
+        .expect("host should respond");
     let services = status["services"].as_array().expect("a list");
     let daemon = services.iter().find(|it| it["name"] == "daemon");
-    let daemon = &daemon.expect("it is there")["daemons"][0];
+    let daemon = &daemon.expect("daemon should be listed")["daemons"][0];
     assert_eq!(daemon["state"], "running", "{daemon}");
     let file = paths::guest("fixture-daemon").display().to_string();
     let canary = ["swap", "daemon", &file, "--canary", "5%"];

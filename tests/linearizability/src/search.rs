@@ -32,7 +32,7 @@ impl<O: fmt::Debug> fmt::Display for Verdict<O> {
             Self::Linearizable => f.write_str("linearizable"),
             Self::Not { explained, next } => write!(
                 f,
-                "not linearizable: after {explained:?} the results of none of {next:?} are possible"
+                "not linearizable: after {explained:?}, no result in {next:?} is possible"
             ),
             Self::Unknown => write!(f, "not decided after {STEPS_MAX} steps"),
         }

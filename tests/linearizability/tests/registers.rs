@@ -9,7 +9,10 @@ fn one_by_one(calls: &[(&str, Value, Value)]) -> bool {
     let mut registers = Registers::default();
     for (function, arguments, result) in calls {
         let begun = registers.begin(function, arguments);
-        registers.end(&begun.expect("a function of one key"), result);
+        registers.end(
+            &begun.expect("function should operate on a single key"),
+            result,
+        );
     }
     registers.check().is_ok()
 }
@@ -39,19 +42,19 @@ fn results_of_one_client_are_those_of_the_calls_before() {
     ]));
     assert!(
         !one_by_one(&[set(1, 3), get(&Value::Null)]),
-        "the value is lost"
+        "a lost value should be rejected"
     );
     assert!(
         !one_by_one(&[set(1, 3), get(&entry(2, 3))]),
-        "another value"
+        "a wrong value should be rejected"
     );
     assert!(
         !one_by_one(&[set(1, 3), get(&entry(1, 4))]),
-        "another revision"
+        "a wrong revision should be rejected"
     );
     assert!(
         !one_by_one(&[set(1, 3), set(2, 3)]),
-        "a revision comes twice"
+        "a repeated revision should be rejected"
     );
     let delete = |result: Value| ("delete", json!(["key"]), json!({ "ok": result }));
     assert!(one_by_one(&[
@@ -62,7 +65,7 @@ fn results_of_one_client_are_those_of_the_calls_before() {
     ]));
     assert!(
         !one_by_one(&[set(1, 3), delete(Value::Null)]),
-        "there was something"
+        "delete should have found the value"
     );
     let update = |result: Value| ("update", json!(["key", [5]]), json!({ "ok": result }));
     assert!(one_by_one(&[
@@ -71,7 +74,10 @@ fn results_of_one_client_are_those_of_the_calls_before() {
         update(json!(4)),
         get(&entry(5, 4))
     ]));
-    assert!(!one_by_one(&[update(json!(4))]), "there was nothing");
+    assert!(
+        !one_by_one(&[update(json!(4))]),
+        "update of an absent key should be rejected"
+    );
 }
 
 #[test]
@@ -88,15 +94,15 @@ fn a_value_is_swapped_for_the_one_that_was_expected() {
     ]));
     assert!(
         !one_by_one(&[set(1, 3), swap(Some(2), json!({ "ok": 4 }))]),
-        "it has another revision"
+        "swap should fail on a different revision"
     );
     assert!(
         !one_by_one(&[set(1, 3), swap(Some(3), conflict(entry(1, 3)))]),
-        "it has that revision"
+        "swap should succeed on the expected revision"
     );
     assert!(
         !one_by_one(&[set(1, 3), swap(Some(2), conflict(Value::Null))]),
-        "it has something"
+        "the conflict should report the current value"
     );
 }
 
@@ -109,7 +115,7 @@ fn a_write_whose_end_is_not_known_may_be_seen_from_any_moment_on_and_stays() {
         for found in seen {
             let begun = registers.begin("get", &json!(["key"]));
             registers.end(
-                &begun.expect("a function of one key"),
+                &begun.expect("function should operate on a single key"),
                 &json!({ "ok": found }),
             );
         }
@@ -119,7 +125,8 @@ fn a_write_whose_end_is_not_known_may_be_seen_from_any_moment_on_and_stays() {
     assert_eq!(check(&[Value::Null]), Ok(()));
     let wrong = [&[entry(1, 3), Value::Null][..], &[entry(1, 3), entry(1, 4)]];
     for seen in wrong {
-        let (key, verdict) = check(seen).expect_err("it goes back, or changes by itself");
+        let (key, verdict) =
+            check(seen).expect_err("a value should not revert or change without a write");
         assert_eq!(key, "key");
         assert!(matches!(verdict, Verdict::Not { .. }), "{verdict}");
     }
@@ -131,16 +138,16 @@ fn keys_have_nothing_to_do_with_each_other_and_what_was_refused_counts_for_nothi
     let write = registers.begin("set", &json!(["a", [1]]));
     let read = registers.begin("get", &json!(["b"]));
     registers.end(
-        &read.expect("a function of one key"),
+        &read.expect("function should operate on a single key"),
         &json!({ "ok": null }),
     );
     registers.end(
-        &write.expect("a function of one key"),
+        &write.expect("function should operate on a single key"),
         &json!({ "err": "out-of-bounds" }),
     );
     let read = registers.begin("get", &json!(["a"]));
     registers.end(
-        &read.expect("a function of one key"),
+        &read.expect("function should operate on a single key"),
         &json!({ "ok": null }),
     );
     assert_eq!(registers.check(), Ok(()));

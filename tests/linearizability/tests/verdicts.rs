@@ -153,7 +153,7 @@ fn what_is_wrong_is_shown() {
         call(Op::Read(Some(0)), 5, 6),
     ];
     let Verdict::Not { explained, next } = check::<Cell>(&calls) else {
-        panic!("a write is lost");
+        panic!("the lost write should be detected");
     };
     assert_eq!(explained, [Op::Write(0), Op::Write(1)]);
     assert_eq!(next, [Op::Read(Some(0))]);
@@ -213,10 +213,10 @@ fn cargo(arguments: &[&str]) -> String {
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .output()
-        .expect("cargo runs");
+        .expect("failed to run cargo");
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "cargo {arguments:?}: {error}");
-    String::from_utf8(output.stdout).expect("cargo prints UTF-8")
+    String::from_utf8(output.stdout).expect("cargo output should be UTF-8")
 }
 
 /// Returns the directory of the etcd histories, inside the other checker's package.
@@ -225,7 +225,7 @@ fn folder() -> PathBuf {
     let version = cargo(&["-vV"]);
     let mut lines = version.lines();
     let host = lines.find_map(|line| line.strip_prefix("host: "));
-    let host = host.expect("cargo knows its platform");
+    let host = host.expect("cargo should report its host platform");
     let metadata = cargo(&[
         "metadata",
         "--format-version",
@@ -233,12 +233,14 @@ fn folder() -> PathBuf {
         "--filter-platform",
         host,
     ]);
-    let metadata: Value = serde_json::from_str(&metadata).expect("cargo prints JSON");
-    let packages = metadata["packages"].as_array().expect("a list of packages");
+    let metadata: Value = serde_json::from_str(&metadata).expect("cargo metadata should be JSON");
+    let packages = metadata["packages"]
+        .as_array()
+        .expect("packages should be an array");
     let package = packages
         .iter()
         .find(|package| package["name"] == "todc-utils");
-    let manifest = &package.expect("a dependency")["manifest_path"];
+    let manifest = &package.expect("todc-utils should be a dependency")["manifest_path"];
     PathBuf::from(manifest.as_str().expect("a path")).with_file_name("tests/linearizability/etcd")
 }
 
@@ -281,7 +283,9 @@ fn calls_of(text: &str) -> Vec<Call<Op>> {
                 calls.push(call(operation, moment, None));
             }
             ":ok" | ":fail" => {
-                let call = &mut calls[open.remove(&process).expect("it was called")];
+                let call = &mut calls[open
+                    .remove(&process)
+                    .expect("process should have an open call")];
                 call.ended = Some(moment);
                 call.operation = match call.operation {
                     Op::Read(_) => Op::Read(numbers.first().copied()),
@@ -313,25 +317,25 @@ fn jepsens_histories_of_etcd_have_their_known_verdicts() {
     let folder = folder();
     for number in (0..=102).filter(|number| *number != 95) {
         let path = folder.join(format!("etcd_{number:03}.log"));
-        let text = std::fs::read_to_string(&path).expect("the package has it");
+        let text = std::fs::read_to_string(&path).expect("failed to read the history");
         let is_linearizable = LINEARIZABLE.contains(&number);
         let calls = calls_of(&text);
         assert!(
             calls.len() > 50,
-            "number {number} has {} calls",
+            "history {number} has {} calls",
             calls.len()
         );
         let verdict = check::<Cell>(&calls);
         assert_eq!(
             verdict == Verdict::Linearizable,
             is_linearizable,
-            "number {number}: {verdict}"
+            "history {number}: {verdict}"
         );
         let theirs = history_from_log(path.display().to_string());
         assert_eq!(
             WGLChecker::<EtcdSpecification>::is_linearizable(theirs),
             is_linearizable,
-            "number {number}, by the other checker"
+            "history {number}, according to the other checker"
         );
     }
 }

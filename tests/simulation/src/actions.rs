@@ -50,7 +50,7 @@ pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
             story::tell(guests, options, failure);
         }
         println!(
-            "{}: the host ended before each of {actions} actions, {} times with a violation",
+            "{}: crashed the host before each of {actions} actions, {} with a violation",
             kind.name(),
             failures.len()
         );

@@ -37,7 +37,7 @@ fn main() -> ExitCode {
 /// Returns `true` if everything passed.
 fn run(options: &Options) -> Result<bool> {
     let config = Config::read(&options.config, |path| std::fs::read_to_string(path))?;
-    let this = std::env::current_exe().context("cannot tell where this program is")?;
+    let this = std::env::current_exe().context("cannot determine the path of this binary")?;
     // Cargo puts binaries and components in different subdirectories of the target directory.
     let target = this.ancestors().nth(2).unwrap_or(Path::new("target"));
     let target = options.target.clone().unwrap_or(target.to_owned());

@@ -125,7 +125,10 @@ impl Options {
 }
 
 fn seeds(text: &str) -> Result<Range<u64>, String> {
-    let number = |text: &str| text.parse().map_err(|_| format!("{text:?} is no number"));
+    let number = |text: &str| {
+        text.parse()
+            .map_err(|_| format!("{text:?} is not a number"))
+    };
     match text.split_once("..") {
         Some((low, high)) => Ok(number(low)?..number(high)?),
         None => number(text).map(|only: u64| only..only.saturating_add(1)),
@@ -136,7 +139,7 @@ fn hosts(text: &str) -> Result<usize, String> {
     let number = text.parse().ok();
     number
         .filter(|hosts| (1..=HOSTS_MAX).contains(hosts))
-        .ok_or_else(|| format!("{text:?} is no number from 1 to {HOSTS_MAX}"))
+        .ok_or_else(|| format!("{text:?} is not a number from 1 to {HOSTS_MAX}"))
 }
 
 fn faults(text: &str) -> Result<Faults, String> {
@@ -158,7 +161,7 @@ fn faults(text: &str) -> Result<Faults, String> {
             "network" => faults.network = true,
             "pauses" => faults.pauses = true,
             "removals" => faults.removals = true,
-            other => return Err(format!("there is no fault {other:?}")),
+            other => return Err(format!("unknown fault {other:?}")),
         }
     }
     Ok(faults)
@@ -167,7 +170,7 @@ fn faults(text: &str) -> Result<Faults, String> {
 fn mutant(text: &str) -> Result<Bug, String> {
     Bug::find(text).ok_or_else(|| {
         let names: Vec<&str> = Bug::all().into_iter().map(Bug::name).collect();
-        format!("there is none; there are {}", names.join(", "))
+        format!("unknown mutant; expected one of {}", names.join(", "))
     })
 }
 
@@ -202,7 +205,7 @@ mod tests {
     fn seeds_are_a_range_or_one() {
         assert_eq!(seeds("3..7"), Ok(3..7));
         assert_eq!(seeds("12"), Ok(12..13));
-        assert_eq!(seeds("3-7"), Err("\"3-7\" is no number".into()));
+        assert_eq!(seeds("3-7"), Err("\"3-7\" is not a number".into()));
     }
 
     #[test]
@@ -215,7 +218,7 @@ mod tests {
             assert_eq!(faults(text).map(faults_text), Ok(text.to_owned()));
         }
         assert_eq!(faults("all"), Ok(Faults::ALL));
-        assert_eq!(faults("fire"), Err("there is no fault \"fire\"".into()));
+        assert_eq!(faults("fire"), Err("unknown fault \"fire\"".into()));
     }
 
     #[test]

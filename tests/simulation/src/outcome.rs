@@ -92,7 +92,7 @@ impl Sums {
     /// Formats the totals as text.
     pub fn text(&self) -> String {
         format!(
-            "{} calls, {} entries, {} elections, {} messages, {} states taken over, {} disks lost, {} replicas removed, {} older looks, {} ends of hosts, {} checkpoints, {} without room, {} refusals, {} damaged disks, {} s of simulated time, {:.0} times real time on a core; {:.0} calls in a minute of a core",
+            "{} calls, {} entries, {} elections, {} messages, {} snapshots installed, {} disks lost, {} replicas removed, {} reads of older state, {} host crashes, {} checkpoints, {} saves on a full disk, {} refusals, {} damaged disks, {} s of simulated time, {:.0} times real time on a core; {:.0} calls per core-minute",
             self.answered,
             self.entries,
             self.elections,

@@ -112,7 +112,7 @@ pub fn on_all_cores(
             if !is_quiet && told.elapsed() >= PROGRESS {
                 told = Instant::now();
                 let begun = next.load(Ordering::Relaxed).min(plans.len() as u64);
-                eprintln!("{begun} of {} simulations begun", plans.len());
+                eprintln!("{begun} of {} simulations started", plans.len());
             }
         }
     });

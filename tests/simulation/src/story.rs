@@ -23,7 +23,7 @@ pub fn tell(guests: &Guests, options: &Options, failure: &Failure) {
         format!(" --mutant {}", mutant.name())
     });
     println!(
-        "see it again: cargo xtask simulate --config {} --seeds {} --hosts {} --workload {} --faults {} --calls {} --clients {}{mutant}",
+        "to reproduce: cargo xtask simulate --config {} --seeds {} --hosts {} --workload {} --faults {} --calls {} --clients {}{mutant}",
         options.config.display(),
         plan.seed,
         plan.hosts,
@@ -33,7 +33,7 @@ pub fn tell(guests: &Guests, options: &Options, failure: &Failure) {
         plan.clients,
     );
     if let Some(action) = plan.crash_at {
-        println!("with the host ending before action {action}: --every-action");
+        println!("with the host crashing before action {action}: --every-action");
     }
 }
 

@@ -57,7 +57,7 @@ pub fn install(root: &Path) -> Result<PathBuf> {
     if !is_installed(&folder)
         && !succeeds(program(&folder, "npm", &["ci", "--no-audit", "--no-fund"]))?
     {
-        bail!("what the tests need cannot be installed");
+        bail!("cannot install the tests' dependencies");
     }
     Ok(folder)
 }
@@ -86,9 +86,9 @@ fn chromium(root: &Path) -> Result<String> {
     let installed = succeeds(program(root, "apt-get", &["update"]))?
         && succeeds(program(root, "apt-get", &install))?;
     if !installed {
-        bail!("there is no Chromium and apt-get cannot install it; install it by hand");
+        bail!("Chromium is missing and apt-get cannot install it; install it manually");
     }
-    find(root).context("Chromium is installed, but not on the path")
+    find(root).context("Chromium is installed, but not on PATH")
 }
 
 fn find(root: &Path) -> Option<String> {

@@ -63,15 +63,15 @@ pub fn watch(mut command: Command, stream: Stream, mut each: impl FnMut(&str)) -
         .with_context(|| format!("cannot run {}", command.get_program().display()))?;
     let lines: Box<dyn BufRead> = match stream {
         Stream::Output => Box::new(BufReader::new(
-            child.stdout.take().expect("it was asked for"),
+            child.stdout.take().expect("stdout should be piped"),
         )),
         Stream::Error => Box::new(BufReader::new(
-            child.stderr.take().expect("it was asked for"),
+            child.stderr.take().expect("stderr should be piped"),
         )),
     };
     for line in lines.split(b'\n') {
         // A test may print anything, so a line may not be UTF-8.
-        let line = String::from_utf8_lossy(&line.context("cannot read what the program prints")?)
+        let line = String::from_utf8_lossy(&line.context("cannot read the command's output")?)
             .into_owned();
         each(&line);
         println!("{line}");

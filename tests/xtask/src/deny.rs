@@ -11,7 +11,7 @@ use std::path::Path;
 pub fn run(root: &Path) -> Result<bool> {
     if output(cargo(root, &["deny", "--version"])).is_none() {
         bail!(
-            "cargo-deny is not installed; run `cargo install --locked cargo-deny`, or take it from its releases page"
+            "cargo-deny is not installed; run `cargo install --locked cargo-deny`, or download it from its releases page"
         );
     }
     succeeds(cargo(root, &["deny", "check"]))

@@ -73,7 +73,7 @@ fn ensure_target(root: &Path, target: &str) -> Result<()> {
         Ok(true) => Ok(()),
         Ok(false) => bail!("the target {target} is missing; run `rustup target add {target}`"),
         Err(error) => Err(error.context(format!(
-            "the target {target} is missing and rustup cannot add it; install it by hand"
+            "the target {target} is missing and rustup cannot add it; install it manually"
         ))),
     }
 }

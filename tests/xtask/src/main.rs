@@ -29,16 +29,16 @@ use suite::Extent;
 const USAGE: &str = "\
 cargo xtask COMMAND
 
-  test [STEP …]   every check, or only some of its steps; prints what each took, and at last `N passed, N failed`
-                  --quick: after a change of one file · --all: also what rarely finds anything new
-  simulate …      the services that keep state on a simulated host, from seeds: --seeds A..B --faults LIST --mutants --every-action --help
-  tidy [--json]   the rules of this repository that no compiler knows
-  build-guests    the components, the fixtures and the guests in Python, as WebAssembly (needs Python 3)
-  package [KIND]   what people install, into target/dist: tarball, deb, image, crate (all of them by default)
-  check-api       the shop's HTTP interface against its description (needs Python 3 and the built program)
-  test-browser    the shop page in Chromium (needs Node 20 and the built program)
-  test-metrics    the metrics, alerts and dashboard with a real Prometheus (needs curl and the built program)
-  deny            licences, advisories and sources of all dependencies (needs cargo-deny)";
+  test [STEP …]   run all checks or the named steps; prints each step's duration, then `N passed, N failed`
+                  --quick: a subset for small changes · --all: also checks that rarely find anything new
+  simulate …      run the stateful services on simulated hosts: --seeds A..B --faults LIST --mutants --every-action --help
+  tidy [--json]   check the repository rules that the compiler cannot enforce
+  build-guests    build the components, fixtures and Python guests as WebAssembly (needs Python 3)
+  package [KIND]  build packages into target/dist: tarball, deb, image, crate (all by default)
+  check-api       test the shop's HTTP API against its description (needs Python 3 and the built binary)
+  test-browser    test the shop page in Chromium (needs Node 20 and the built binary)
+  test-metrics    test the metrics, alerts and dashboard with a real Prometheus (needs curl and the built binary)
+  deny            check the licences, advisories and sources of all dependencies (needs cargo-deny)";
 
 fn main() -> ExitCode {
     match run() {
@@ -83,10 +83,10 @@ fn run() -> Result<bool> {
 /// Returns the repository root that xtask was built from, so that `cargo xtask` works in any
 /// subdirectory.
 fn root() -> Result<PathBuf> {
-    let manifest = std::env::var_os("CARGO_MANIFEST_DIR").context("start it as `cargo xtask`")?;
+    let manifest = std::env::var_os("CARGO_MANIFEST_DIR").context("run this as `cargo xtask`")?;
     let root = PathBuf::from(manifest)
         .ancestors()
         .nth(2)
         .map(PathBuf::from);
-    root.context("the folder of xtask is two below the root")
+    root.context("xtask should be two directories below the root")
 }

@@ -81,8 +81,8 @@ pub fn run(root: &Path) -> Result<bool> {
             answer = asks(&expression);
         }
         match answer {
-            Some(_) => println!("has figures: {expression}"),
-            None => eprintln!("has no figures: {expression}"),
+            Some(_) => println!("has data: {expression}"),
+            None => eprintln!("has no data: {expression}"),
         }
         is_right &= answer.is_some();
     }
@@ -103,12 +103,12 @@ fn tools(root: &Path, folder: &Path) -> Result<PathBuf> {
     if tools.join("promtool").is_file() {
         return Ok(tools);
     }
-    fs::create_dir_all(folder).context("cannot make a folder for Prometheus")?;
+    fs::create_dir_all(folder).context("cannot create a directory for Prometheus")?;
     let script = "apt-get update && apt-get download prometheus && dpkg-deb --extract prometheus_*.deb . && rm prometheus_*.deb";
     let is_there =
         succeeds(program(folder, "sh", &["-c", script]))? && tools.join("promtool").is_file();
     if !is_there {
-        bail!("there is no Prometheus and apt-get cannot fetch it; install it by hand");
+        bail!("Prometheus is missing and apt-get cannot fetch it; install it manually");
     }
     Ok(tools)
 }
@@ -132,12 +132,12 @@ impl Prometheus {
             config = config.replace(&format!("127.0.0.1:{number}"), &admin.to_string());
         }
         let (file, data) = (folder.join("prometheus.yml"), folder.join("data"));
-        fs::write(&file, config).context("cannot write the configuration of Prometheus")?;
+        fs::write(&file, config).context("cannot write the Prometheus configuration")?;
         if data.exists() {
-            fs::remove_dir_all(&data).context("cannot remove what Prometheus kept")?;
+            fs::remove_dir_all(&data).context("cannot remove the old Prometheus data")?;
         }
         let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-        let log = File::create(folder.join("log")).context("cannot write the log of Prometheus")?;
+        let log = File::create(folder.join("log")).context("cannot create the Prometheus log")?;
         let arguments = [
             format!("--config.file={}", file.display()),
             format!("--storage.tsdb.path={}", data.display()),
@@ -168,8 +168,11 @@ impl Drop for Prometheus {
 /// panel.
 fn expressions(root: &Path) -> Result<Vec<String>> {
     let text = fs::read_to_string(root.join(DASHBOARD))?;
-    let dashboard: Value = serde_json::from_str(&text).context("the dashboard is no JSON")?;
-    let panels = dashboard["panels"].as_array().context("it has no panels")?;
+    let dashboard: Value =
+        serde_json::from_str(&text).context("the dashboard is not valid JSON")?;
+    let panels = dashboard["panels"]
+        .as_array()
+        .context("the dashboard has no panels")?;
     let targets = panels
         .iter()
         .filter_map(|panel| panel["targets"].as_array());

@@ -22,7 +22,10 @@ const KINDS: [&str; 4] = ["tarball", "deb", "image", "crate"];
 /// A kind is unknown, something does not compile, or a tool is missing.
 pub fn run(root: &Path, kinds: &[&str]) -> Result<bool> {
     if let Some(kind) = kinds.iter().find(|kind| !KINDS.contains(*kind)) {
-        bail!("there is no {kind}; there are {}", KINDS.join(", "));
+        bail!(
+            "unknown package kind {kind}; expected one of {}",
+            KINDS.join(", ")
+        );
     }
     let Some(program) = Program::build(root)? else {
         return Ok(false);
@@ -62,7 +65,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
         }
         return Ok(());
     }
-    let folder = to.parent().context("a file is in a folder")?;
+    let folder = to.parent().context("the file has no parent directory")?;
     std::fs::create_dir_all(folder).with_context(context)?;
     std::fs::copy(from, to).map(drop).with_context(context)
 }

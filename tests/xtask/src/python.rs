@@ -37,15 +37,15 @@ pub fn environment(root: &Path, name: &str, requirements: &str) -> Result<PathBu
     );
     let made = succeeds(make).context("Python 3 is missing; install python3 and python3-venv")?;
     if !made {
-        bail!("Python cannot make an environment; install python3-venv");
+        bail!("Python cannot create a virtual environment; install python3-venv");
     }
     if !succeeds(install)? {
         bail!(
-            "what {requirements} asks for cannot be installed: {}",
+            "cannot install the packages in {requirements}: {}",
             wanted.trim()
         );
     }
-    fs::write(&installed, wanted).context("cannot note what is installed")?;
+    fs::write(&installed, wanted).context("cannot record the installed packages")?;
     Ok(environment)
 }
 
@@ -54,6 +54,5 @@ pub fn environment(root: &Path, name: &str, requirements: &str) -> Result<PathBu
 /// # Errors
 /// The path is not UTF-8.
 pub fn text(path: &Path) -> Result<&str> {
-    path.to_str()
-        .context("the path of the repository is not UTF-8")
+    path.to_str().context("the repository path is not UTF-8")
 }

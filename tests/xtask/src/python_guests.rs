@@ -43,7 +43,7 @@ pub fn build(root: &Path, target: &Path, components: &Path) -> Result<bool> {
         if !componentize(root, guest, &built, &component)? {
             return Ok(false);
         }
-        fs::write(&noted, inputs).context("cannot note what was built")?;
+        fs::write(&noted, inputs).context("cannot record the build inputs")?;
     }
     Ok(true)
 }
@@ -53,7 +53,7 @@ fn componentize(root: &Path, guest: &Guest, built: &Path, component: &Path) -> R
     let componentize = environment(root, "componentize-py", &requirements)?;
     // Build in a copy, because Python writes bytecode next to its sources.
     let source = built.join("source");
-    fs::create_dir_all(&source).with_context(|| format!("cannot make {}", source.display()))?;
+    fs::create_dir_all(&source).with_context(|| format!("cannot create {}", source.display()))?;
     let app = root.join(FOLDER).join(guest.folder).join("app.py");
     fs::copy(&app, source.join("app.py"))
         .with_context(|| format!("cannot copy {}", app.display()))?;

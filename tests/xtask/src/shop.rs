@@ -42,15 +42,15 @@ impl Shop {
         let target = Workspace::read(root)?.target().to_owned();
         let program = target.join("release").join(crate::workspace::PROGRAM);
         if !program.is_file() {
-            bail!("the program is not built; run `cargo build --release`");
+            bail!("the binary is not built; run `cargo build --release`");
         }
         let folder = target.join(name);
-        fs::create_dir_all(&folder).context("cannot make a folder for the shop")?;
+        fs::create_dir_all(&folder).context("cannot create a directory for the shop")?;
         let data = folder.join("data");
-        forget(&data).context("cannot clear the folder of the shop")?;
+        forget(&data).context("cannot clear the shop's data directory")?;
         let (cluster, [address, api], admins) = on_free_ports(root, name)?;
         let log = folder.join("log");
-        let output = File::create(&log).context("cannot write the log of the shop")?;
+        let output = File::create(&log).context("cannot create the shop's log")?;
         let process = Command::new(&program)
             .arg("run")
             .arg(&cluster)
@@ -58,7 +58,11 @@ impl Shop {
             .arg(data)
             .current_dir(root)
             .stdin(Stdio::null())
-            .stdout(output.try_clone().context("cannot share the log")?)
+            .stdout(
+                output
+                    .try_clone()
+                    .context("cannot clone the log file handle")?,
+            )
             .stderr(output)
             .spawn();
         let mut shop = Self {
@@ -95,10 +99,10 @@ impl Shop {
         let begin = Instant::now();
         while !self.serves() {
             if let Some(status) = self.process.try_wait()? {
-                bail!("the shop ended with {status}; {} says why", log.display());
+                bail!("the shop exited with {status}; see {}", log.display());
             }
             if begin.elapsed() > START_MAX {
-                bail!("the shop does not serve; {} may say why", log.display());
+                bail!("the shop did not start serving; see {}", log.display());
             }
             std::thread::sleep(ASK_EVERY);
         }
@@ -151,7 +155,7 @@ fn forget(data: &Path) -> std::io::Result<()> {
 /// to find the workspace to build from.
 fn on_free_ports(root: &Path, name: &str) -> Result<(PathBuf, [SocketAddr; 2], Vec<SocketAddr>)> {
     let original = root.join(CLUSTER);
-    fs::create_dir_all(root.join("target")).context("cannot make the folder target")?;
+    fs::create_dir_all(root.join("target")).context("cannot create the target directory")?;
     let text = fs::read_to_string(&original)
         .with_context(|| format!("cannot read {}", original.display()))?;
     // Hold all listeners at the same time, so that the ports are distinct.

@@ -123,10 +123,7 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
     } else {
         for name in names {
             let Some(step) = Step::named(name) else {
-                bail!(
-                    "there is no step {name}; those that there are: {}",
-                    Step::names()
-                );
+                bail!("unknown step {name}; expected one of: {}", Step::names());
             };
             finished.push(here(step));
         }
@@ -137,7 +134,7 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
         println!("{finished}");
         totals += finished.totals;
     }
-    println!("in all {:.0} s", begin.elapsed().as_secs_f64());
+    println!("total {:.0} s", begin.elapsed().as_secs_f64());
     println!("{totals}");
     Ok(totals.failed == 0)
 }

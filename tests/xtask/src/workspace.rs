@@ -53,12 +53,13 @@ impl Workspace {
             &["metadata", "--no-deps", "--format-version", "1"],
         ));
         Self::parse(
-            &printed.context("cannot read the workspace; `cargo metadata --no-deps` says why")?,
+            &printed
+                .context("cannot read the workspace; run `cargo metadata --no-deps` to see why")?,
         )
     }
 
     fn parse(metadata: &str) -> Result<Self> {
-        serde_json::from_str(metadata).context("cannot read what `cargo metadata` prints")
+        serde_json::from_str(metadata).context("cannot parse the output of `cargo metadata`")
     }
 
     /// Returns cargo's target directory.
@@ -155,7 +156,7 @@ mod tests {
             package("xtask", "tests/xtask", "bin", &[]),
         ];
         Workspace::parse(&json!({ "packages": packages, "workspace_root": "/clone", "target_directory": "/clone/target" }).to_string())
-            .expect("it is as cargo prints it")
+            .expect("metadata should parse")
     }
 
     #[test]

@@ -13,7 +13,7 @@ fn at(database: &Map, now_ms: u64) -> Customers<&Map> {
 pub fn ann(database: &Map) -> String {
     let customers = at(database, 0);
     let registered = customers.register(" Ann ", "Ann@example.com", PASSWORD, ([1; 16], [1; 32]));
-    alone(registered).expect("she is new").token
+    alone(registered).expect("the address is not taken").token
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn an_address_has_one_account() {
     };
     assert_eq!(together(vec![register(), register()]), [true, false]);
     assert_eq!(together(vec![register()]), [false]);
-    let count = alone((&database).get(COUNT)).expect("it is there");
+    let count = alone((&database).get(COUNT)).expect("the read succeeds");
     assert_eq!(count.map(|count| number(&count.value)), Some(1));
 }
 

@@ -21,7 +21,7 @@ fn book(count: u64) -> Memory {
 
 /// Returns the last verified entry and the problem, if any.
 fn verify(keys: &Memory, after: Option<u64>) -> (u64, Option<String>) {
-    let report = Book(keys).verify(after).expect("it is readable");
+    let report = Book(keys).verify(after).expect("the log is readable");
     assert_eq!(report.is_intact, report.problem.is_none());
     (report.upto, report.problem)
 }
@@ -30,7 +30,7 @@ fn verify(keys: &Memory, after: Option<u64>) -> (u64, Option<String>) {
 fn facts_are_listed_in_their_order_and_in_parts() {
     let keys = book(5);
     let part = |after, limit| {
-        let page = Book(&keys).list(after, limit).expect("it is readable");
+        let page = Book(&keys).list(after, limit).expect("the log is readable");
         let entries = page.entries.into_iter();
         let numbers: Vec<u64> = entries
             .inspect(|entry| assert_eq!(entry.fact, fact(entry.number)))
@@ -49,7 +49,7 @@ fn facts_are_listed_in_their_order_and_in_parts() {
 fn an_empty_book_is_intact() {
     let report = Book(&Memory::default())
         .verify(None)
-        .expect("it is readable");
+        .expect("the log is readable");
     let expected = Report {
         is_intact: true,
         first: 1,
@@ -71,7 +71,7 @@ fn a_long_book_is_verified_in_parts() {
 
 #[test]
 fn every_byte_that_is_changed_is_found() {
-    let entry = book(3).get(&key(2)).expect("it is there");
+    let entry = book(3).get(&key(2)).expect("the entry exists");
     for place in 0..entry.len() {
         let keys = book(3);
         let mut entry = entry.clone();
@@ -95,7 +95,7 @@ fn what_is_left_out_or_put_in_between_is_found() {
     check(|keys| assert!(keys.delete(&key(3))), "entry 3 is missing");
     check(|keys| assert!(keys.delete(&key(5))), "entry 5 is missing");
     let put_second_for_third = |keys: &Memory| {
-        let second = keys.get(&key(2)).expect("it is there");
+        let second = keys.get(&key(2)).expect("the entry exists");
         keys.set(&key(3), &second);
     };
     check(put_second_for_third, "entry 3 was changed");
@@ -118,7 +118,7 @@ fn what_is_archived_makes_room_and_the_rest_still_fits_it() {
     let hash = |number: u64| {
         let page = Book(&keys)
             .list(Some(number - 1), 1)
-            .expect("it is readable");
+            .expect("the log is readable");
         page.entries[0].hash.clone()
     };
     let (third, last) = (hash(3_000), hash(4_500));
@@ -159,7 +159,7 @@ fn a_full_book_takes_no_more_until_something_is_archived() {
     }
     assert_eq!(book.append(vec![fact(1)]), Err(Refusal::Full));
     assert!(last > 200, "{last}");
-    let page = book.list(Some(99), 1).expect("it is readable");
+    let page = book.list(Some(99), 1).expect("the log is readable");
     assert_eq!(book.archive(100, &page.entries[0].hash), Ok(()));
     assert_eq!(book.append(vec![fact(1)]), Ok(last + 1));
 }

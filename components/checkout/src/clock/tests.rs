@@ -43,7 +43,7 @@ proptest! {
     fn happened_before_is_a_partial_order(a in clocks(), b in clocks(), c in clocks()) {
         let less = [a < b, b < a];
         prop_assert!(a.partial_cmp(&a) == Some(Ordering::Equal));
-        prop_assert!(less != [true, true], "not both ways");
+        prop_assert!(less != [true, true], "asymmetric");
         if a < b && b < c {
             prop_assert!(a < c, "transitive");
         }

@@ -75,7 +75,8 @@ fn progress(clock: VectorClock, done: &[(Event, VectorClock)]) -> Progress {
 }
 
 fn begin(store: &Memory) -> VectorClock {
-    init(store, SERVICE, "1-2", &progress(clock(2, 0), &[]), b"data").expect("there is room")
+    init(store, SERVICE, "1-2", &progress(clock(2, 0), &[]), b"data")
+        .expect("the store has capacity")
 }
 
 fn verify(
@@ -217,7 +218,7 @@ fn an_order_that_is_handed_over_twice_keeps_its_answers() {
 fn an_order_in_another_form_is_unknown_and_is_replaced() {
     let store = Memory::default();
     let put = |bytes: &[u8]| store.put_if("order/1-2", None, bytes, TTL_MS);
-    put(b"\x02something else").expect("there is room");
+    put(b"\x02something else").expect("the store has capacity");
     let first = progress(clock(3, 0), &[]);
     assert_eq!(
         verify(&store, Event::VerifyItems, &first),
@@ -268,7 +269,7 @@ fn an_order_that_always_changes_is_given_up() {
     begin(&store);
     let touch: Interrupt = |store| {
         let mut values = store.values.borrow_mut();
-        let value = values.get_mut("order/1-2").expect("the order is there");
+        let value = values.get_mut("order/1-2").expect("the order exists");
         value.1 += 1_000;
     };
     *store.interrupts.borrow_mut() = vec![touch; ATTEMPTS_MAX as usize];

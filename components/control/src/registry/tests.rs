@@ -30,7 +30,7 @@ fn refused(memory: &Memory, base: u64, applied: Applied, expected: Refusal) {
     let before = memory.clone();
     let refused = Registry::new(memory).apply(base, applied, 9);
     assert_eq!(refused, Err(expected));
-    assert_eq!(*memory, before, "a refusal changes nothing");
+    assert_eq!(*memory, before, "a refusal must not change anything");
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn a_file_replaces_the_one_that_its_applier_knew() {
     assert_eq!((&*current.config, &*current.applied_by), ("two", "ann"));
     let services: Vec<_> = current.components.iter().map(|it| &*it.service).collect();
     assert_eq!(services, ["a", "b"]);
-    assert_eq!(registry.at(1).expect("it is kept").config, "one");
+    assert_eq!(registry.at(1).expect("the file is retained").config, "one");
     assert_eq!(registry.at(3), None);
 }
 

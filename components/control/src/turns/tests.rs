@@ -31,7 +31,7 @@ fn a_turn_that_is_not_given_back_ends_after_two_minutes() {
     assert_eq!(turns.take("b", 3, 3, 121_000), Ok(()));
     // A late report does not end another host's turn.
     assert!(turns.report("a", 3, Outcome::Running, 121_001));
-    let turn = turns.current(121_001).expect("b has it");
+    let turn = turns.current(121_001).expect("b has the turn");
     assert_eq!(
         (&*turn.host, turn.since_ms, turn.until_ms),
         ("b", 121_000, 241_000)
@@ -74,7 +74,10 @@ fn a_turn_is_for_the_revision_in_force() {
     let busy = Err(TurnRefusal::Busy("a".into()));
     assert_eq!(turns.take("b", 4, 4, 1_001), busy);
     assert_eq!(turns.take("a", 4, 4, 1_002), Ok(()));
-    assert_eq!(turns.current(1_002).expect("a has it").since_ms, 1_002);
+    assert_eq!(
+        turns.current(1_002).expect("a has the turn").since_ms,
+        1_002
+    );
 }
 
 #[test]

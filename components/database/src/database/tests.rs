@@ -14,16 +14,16 @@ mod transactions;
 const HISTORY: u64 = 100;
 
 fn open(keys: &Memory) -> Database<'_, Memory> {
-    Database::open(keys).expect("nobody damaged it")
+    Database::open(keys).expect("the storage is intact")
 }
 
 fn set(keys: &Memory, key: &str, value: &[u8]) -> u64 {
     let revision = open(keys).set(key, value.to_vec(), HISTORY);
-    revision.expect("it keeps to all bounds")
+    revision.expect("the call is within the limits")
 }
 
 fn get(keys: &Memory, key: &str) -> Option<Entry> {
-    open(keys).get(key.into()).expect("nobody damaged it")
+    open(keys).get(key.into()).expect("the storage is intact")
 }
 
 fn entry(key: &str, value: &[u8], created_revision: u64, revision: u64, version: u64) -> Entry {

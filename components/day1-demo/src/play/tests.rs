@@ -65,7 +65,7 @@ impl Outside for &mut Local {
 fn now<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(result) => result,
-        Poll::Pending => panic!("nothing here waits"),
+        Poll::Pending => panic!("the future must be ready"),
     }
 }
 
@@ -107,7 +107,10 @@ fn over_many_seeds_one_message_of_twenty_is_lost_and_the_mean_delay_is_30_ms() {
     }
     assert!(delays_ms.iter().all(|delay_ms| DELAY_MS.contains(delay_ms)));
     let sent = delays_ms.len() as f64;
-    assert_eq!(sent, 100_000.0, "two, two to all, and one to who is left");
+    assert_eq!(
+        sent, 100_000.0,
+        "per run: two sends, a broadcast to two nodes, and one to the remaining node"
+    );
     let loss = f64::from(lost) / sent;
     assert!(
         (loss - 0.05).abs() < 5.0 * (0.05 * 0.95 / sent).sqrt(),

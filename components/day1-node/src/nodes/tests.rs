@@ -22,7 +22,7 @@ fn a_node_that_recovers_has_what_it_had_or_what_the_others_have() {
         assert_eq!(nodes.replicate("colour", "red"), Ok(3));
         nodes.fail("Node-1").unwrap();
         assert_eq!(nodes.replicate("colour", "blue"), Ok(2));
-        assert!(nodes.is_consistent("colour"), "it is not asked");
+        assert!(nodes.is_consistent("colour"), "the failed node is ignored");
         nodes.recover("Node-1", is_resynchronised).unwrap();
         assert_eq!(nodes.is_consistent("colour"), is_resynchronised);
         assert_eq!(nodes.replicate("colour", "green"), Ok(3));
@@ -33,7 +33,7 @@ fn a_node_that_recovers_has_what_it_had_or_what_the_others_have() {
 #[test]
 fn a_value_that_only_some_have_is_not_consistent() {
     let mut nodes = three();
-    assert!(nodes.is_consistent("colour"), "nobody has it");
+    assert!(nodes.is_consistent("colour"), "no node has the key");
     nodes.fail("Node-0").unwrap();
     nodes.replicate("colour", "red").unwrap();
     nodes.recover("Node-0", false).unwrap();

@@ -50,7 +50,7 @@ pub fn threshold(text: Option<&str>) -> Result<f64, String> {
     match text.trim().parse() {
         Ok(value) if (0.0..=1.0).contains(&value) => Ok(value),
         Ok(_) | Err(_) => Err(format!(
-            "the threshold of fraud is a number from 0 to 1, not {text:?}"
+            "the fraud threshold must be a number from 0 to 1, not {text:?}"
         )),
     }
 }

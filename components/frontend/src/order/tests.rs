@@ -45,12 +45,12 @@ fn check_refused(pointer: &str, value: Value, expected: &str) {
 /// Parses `body` and compares one part of the order with `expected`.
 #[track_caller]
 fn check<T: PartialEq + std::fmt::Debug>(body: Value, part: impl Fn(&Order) -> T, expected: T) {
-    assert_eq!(part(&read(&body).expect("every type is right")), expected);
+    assert_eq!(part(&read(&body).expect("all types are valid")), expected);
 }
 
 #[test]
 fn reads_every_field() {
-    let order = read(&full()).expect("every type is right");
+    let order = read(&full()).expect("all types are valid");
     assert_eq!(
         format!("{order:?}"),
         concat!(

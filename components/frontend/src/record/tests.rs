@@ -67,7 +67,8 @@ fn record(assessment: Option<Assessment>, statuses: &[Status]) -> Value {
             .collect(),
     };
     let shipment = Ok(None);
-    serde_json::to_value(Record::from(&Known { record, shipment })).expect("records are JSON")
+    serde_json::to_value(Record::from(&Known { record, shipment }))
+        .expect("records serialize to JSON")
 }
 
 #[test]
@@ -131,7 +132,7 @@ fn an_order_that_was_sent_has_its_parcel() {
     let record = serde_json::to_value(Record::from(&Known { record, shipment }));
     let leg = |state: &str| json!({"state": state, "at": "1970-01-01T00:00:02.000Z"});
     assert_eq!(
-        record.expect("records are JSON")["shipment"],
+        record.expect("records serialize to JSON")["shipment"],
         json!({"trackingNumber": "BX1", "legs": [leg("announced"), leg("picked-up")]})
     );
 }

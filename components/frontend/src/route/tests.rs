@@ -14,7 +14,7 @@ fn check_file(path: &str, content_type: &str) {
     for method in ["GET", "HEAD"] {
         match find(method, path) {
             Ok(Route::File(file)) => assert_eq!(file.content_type, content_type),
-            other => panic!("{path} leads to {other:?}"),
+            other => panic!("{path} routes to {other:?}"),
         }
     }
 }

@@ -108,7 +108,7 @@ fn a_cookie_is_secure_where_the_request_was() {
 #[test]
 fn a_browser_forgets_a_token_at_once() {
     let reply = forget(Reply::json(200, &1), &headers(""));
-    let (_, cookie) = reply.headers.last().expect("it has headers");
+    let (_, cookie) = reply.headers.last().expect("the reply has headers");
     assert_eq!(
         cookie,
         "bookshop-session=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"
@@ -118,7 +118,7 @@ fn a_browser_forgets_a_token_at_once() {
 #[test]
 fn an_ended_session_only_identifies_the_client_at_its_next_log_in() {
     let reply = forget(Reply::done(), &headers("cookie: bookshop-session=abc"));
-    let (_, cookie) = reply.headers.last().expect("it has headers");
+    let (_, cookie) = reply.headers.last().expect("the reply has headers");
     assert!(cookie.starts_with("bookshop-client=abc;"), "{cookie}");
     let later = headers("cookie: bookshop-client=abc");
     assert_eq!(

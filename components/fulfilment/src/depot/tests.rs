@@ -6,7 +6,7 @@ fn pass<K: Keys>(keys: &K, alarms: &Alarms, ms: u64) {
     let until_ms = alarms.now_ms.get() + ms;
     while let Some(due_ms) = alarms.next_due_ms().filter(|due_ms| *due_ms <= until_ms) {
         alarms.now_ms.set(due_ms);
-        let (order_id, _) = alarms.take_due().expect("one is due");
+        let (order_id, _) = alarms.take_due().expect("a timer is due");
         let depot = Depot::open(keys, alarms, due_ms);
         let moved = depot.move_on(&Courier::default(), &order_id);
         assert!(moved.is_ok_and(|state| state.is_some()));
@@ -26,7 +26,7 @@ fn a_parcel_gets_there_by_itself_and_is_sent_once() {
     let ship = || {
         let depot = Depot::open(&keys, &alarms, alarms.now_ms.get());
         let shipped = depot.ship(&courier, "1", ShippingMethod::Express);
-        shipped.expect("he takes it")
+        shipped.expect("the courier accepts the parcel")
     };
     let first = ship();
     assert_eq!(steps(&first), [(State::Announced, 0)]);
@@ -72,7 +72,8 @@ fn the_cost_of_a_parcel_is_kept_while_it_travels() {
 fn a_refusal_stands_also_if_the_courier_has_changed_his_mind() {
     let (keys, alarms) = (Memory::default(), Alarms::default());
     let depot = Depot::open(&keys, &alarms, 0);
-    let strict = Courier::read(&[("refusal-rate".into(), "1".into())]).expect("it makes sense");
+    let strict =
+        Courier::read(&[("refusal-rate".into(), "1".into())]).expect("the configuration is valid");
     for courier in [strict, Courier::default()] {
         let refused = depot.ship(&courier, "1", ShippingMethod::Standard);
         assert!(matches!(refused, Err(ShippingError::Refused(_))));
@@ -96,9 +97,9 @@ fn delivered_parcels_make_room_and_others_do_not() {
         )
     };
     let full = (0..1_000).find(|order| ship(*order).is_err());
-    let full = full.expect("there is no room for so many");
+    let full = full.expect("the storage fills up");
     assert_eq!(ship(full), Err(overloaded()));
-    assert!(ship(0).is_ok(), "it is on its way already");
+    assert!(ship(0).is_ok(), "the parcel is already in transit");
     pass(&keys, &alarms, 60_000);
     assert!(ship(full).is_ok() && ship(full + 1).is_ok());
     let depot = Depot::open(&keys, &alarms, 0);
@@ -121,7 +122,9 @@ fn an_order_is_shipped_once_however_many_others_pass_it() {
     let ship = |order_id: &str, revision| {
         let (courier, method) = (Courier::default(), ShippingMethod::Standard);
         let shipped = depot().ship_pinned(&courier, order_id, method, revision);
-        shipped.expect("there is room").map(|it| it.tracking_number)
+        shipped
+            .expect("the storage has capacity")
+            .map(|it| it.tracking_number)
     };
     let others = |revisions: std::ops::Range<u64>| {
         for revision in revisions {

@@ -29,15 +29,15 @@ fn reserve(shop: &Shared, books: &[(&str, u64)], guard: &Guard) -> Result<Vote, 
 }
 
 fn available(shop: &Shared, book_id: &str) -> u64 {
-    let levels = alone(Stock(shop).levels()).expect("the database works");
+    let levels = alone(Stock(shop).levels()).expect("the database call succeeds");
     let level = levels.iter().find(|level| level.book_id == book_id);
-    level.expect("it is in the catalogue").available
+    level.expect("the book is in the catalogue").available
 }
 
 #[test]
 fn a_shop_that_was_never_asked_has_the_stock_of_the_catalogue() {
     let shop = Shared::default();
-    let levels = alone(Stock(&shop).levels()).expect("the database works");
+    let levels = alone(Stock(&shop).levels()).expect("the database call succeeds");
     let books = catalogue::books().iter();
     let expected: Vec<_> = books.map(|book| (book.id, u64::from(book.stock))).collect();
     let levels: Vec<_> = levels
@@ -143,7 +143,7 @@ fn an_order_of_every_book_fits_into_one_transaction() {
     assert_eq!(reserve(&shop, &books, &begun), Ok(Vote::Yes));
     assert_eq!(available(&shop, books[0].0), 0);
     assert_eq!(alone(Stock(&shop).sell("1")), Ok(()));
-    let together = alone(Stock(&shop).sold_together()).expect("the database works");
+    let together = alone(Stock(&shop).sold_together()).expect("the database call succeeds");
     assert_eq!(together.len(), 45);
 }
 
@@ -162,7 +162,7 @@ fn pairs_are_counted_once_for_each_order_and_the_most_frequent_come_first() {
         assert_eq!(alone(Stock(&shop).sell(order_id)), Ok(()));
         assert_eq!(alone(Stock(&shop).sell(order_id)), Ok(()));
     }
-    let pairs = alone(Stock(&shop).sold_together()).expect("the database works");
+    let pairs = alone(Stock(&shop).sold_together()).expect("the database call succeeds");
     let pairs: Vec<_> = pairs
         .iter()
         .map(|pair| (pair.book_id.as_str(), pair.other_id.as_str(), pair.times))

@@ -183,7 +183,7 @@ proptest! {
         }
         let present = present(&keys);
         prop_assert!(needed.iter().all(|number| present.contains(number)));
-        let entry = |number: &u32| entry_bytes(&key(*number), &keys.get(&key(*number)).expect("it is present"));
+        let entry = |number: &u32| entry_bytes(&key(*number), &keys.get(&key(*number)).expect("the entry exists"));
         prop_assert_eq!(ledger.total().bytes, present.iter().map(entry).sum::<u64>());
         let lines = keys.scan(&[QUEUE], Some(&[QUEUE + 1]), 100, Direction::Forward);
         prop_assert_eq!(lines.len(), present.len());

@@ -18,7 +18,7 @@ struct Script {
 
 fn letter(work: Work) -> char {
     let place = Work::ALL.iter().position(|other| *other == work);
-    ['V', 'F', 'S', 'a', 'b', 'c', 'd', 'e', 'f'][place.expect("it is one of all")]
+    ['V', 'F', 'S', 'a', 'b', 'c', 'd', 'e', 'f'][place.expect("the step is in Work::ALL")]
 }
 
 impl Script {
@@ -31,7 +31,7 @@ impl Script {
             let (rounds, word) = match fields[1..] {
                 [word] => (1, word),
                 [rounds, word] => (rounds.parse().expect("a number"), word),
-                _ => panic!("{part} is no part of a script"),
+                _ => panic!("invalid script item {part}"),
             };
             let letter = fields[0].chars().next().expect("a letter");
             answers
@@ -67,7 +67,7 @@ impl Script {
             return match word {
                 "accepts" => Ok(self.accepted(service, progress)),
                 "fails" => Err(EventError::Call(CallError::Cancelled)),
-                other => panic!("init cannot be answered with {other}"),
+                other => panic!("{other} is not a valid result for init"),
             };
         };
         match word {
@@ -90,7 +90,7 @@ impl Script {
                 event,
                 missing: vec![Event::Suggest],
             })),
-            other => panic!("unknown answer {other}"),
+            other => panic!("unknown result {other}"),
         }
     }
 
@@ -258,7 +258,7 @@ fn the_final_clock_covers_every_event_and_each_service_that_has_the_order() {
         assert_eq!(
             ended.holders,
             &Service::ALL[1..],
-            "all have it after {script}"
+            "all services hold the order after {script}"
         );
         for done in &ended.events {
             assert!(done.clock < ended.clock, "{script}: {done:?}");
@@ -278,7 +278,7 @@ fn clocks_tell_the_order_of_events_and_which_of_them_overlap() {
     let (_, ended) = run_script("");
     let clock = |event: Event| {
         let done = ended.events.iter().find(|done| done.event == event);
-        done.expect("it is done").clock
+        done.expect("the event is done").clock
     };
     for event in Event::ALL {
         for before in event.after() {

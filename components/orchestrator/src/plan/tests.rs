@@ -111,7 +111,7 @@ fn before(letter: char) -> &'static str {
         'd' => "FVb",
         'e' => "FVabcd",
         'f' => "SFVabcde",
-        other => panic!("no such part: {other}"),
+        other => panic!("no such step: {other}"),
     }
 }
 

@@ -279,7 +279,7 @@ impl Shop {
         if self.trouble.is_refused {
             return Answer::Refused("There is no such street.".into());
         }
-        assert_eq!(self.money, Money::Shop, "it is shipped unpaid");
+        assert_eq!(self.money, Money::Shop, "an unpaid order was shipped");
         self.parcels += u32::from(is_new);
         Answer::Done
     }
@@ -312,7 +312,7 @@ impl Shop {
         }
         assert_eq!(
             self.sold, 0,
-            "books are reserved for an order that has them"
+            "books were reserved for an order that has already bought them"
         );
         if self.reserved == 0 && self.available < COPIES {
             return Answer::Refused("There are not enough copies.".into());

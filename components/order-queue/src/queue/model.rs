@@ -89,7 +89,7 @@ impl Model {
         let expires_at_ms = self.now_ms + self.settings.lease_ms;
         let token = self.next_token;
         self.next_token += 1;
-        let entry = self.entries.get_mut(&number).expect("it is ready");
+        let entry = self.entries.get_mut(&number).expect("the order is ready");
         entry.attempts += 1;
         entry.state = EntryState::Leased(Holding {
             token,
@@ -121,7 +121,7 @@ impl Model {
     fn leased(&mut self, token: u64) -> Result<&mut Entry, LeaseError> {
         let leases = self.leases();
         let (number, _) = leases.get(&token).ok_or(LeaseError::StaleToken)?;
-        Ok(self.entries.get_mut(number).expect("it is leased"))
+        Ok(self.entries.get_mut(number).expect("the order is leased"))
     }
 
     fn extend(&mut self, token: u64) -> Result<u64, LeaseError> {
@@ -135,7 +135,7 @@ impl Model {
 
     fn ack(&mut self, token: u64) -> Result<String, LeaseError> {
         let number = self.leased(token)?.number;
-        let entry = self.entries.remove(&number).expect("it is leased");
+        let entry = self.entries.remove(&number).expect("the order is leased");
         Ok(entry.order.order_id)
     }
 
@@ -163,8 +163,8 @@ impl Model {
     }
 
     fn went_off(&mut self, timer: &str) -> WentOff {
-        let (kind, number) = timer.split_once('/').expect("it has a number");
-        let number = number.parse().expect("it is a number");
+        let (kind, number) = timer.split_once('/').expect("the timer key has a number");
+        let number = number.parse().expect("the suffix is a number");
         if kind == "ready" {
             let now_ms = self.now_ms;
             return match self.entries.get_mut(&number) {
@@ -178,8 +178,10 @@ impl Model {
         match self.leases().get(&number) {
             Some((_, expires_at_ms)) if *expires_at_ms <= self.now_ms => {
                 let worker = "worker".to_owned();
-                let reason = format!("the lease of {worker} ran out");
-                let (order_id, returned) = self.nack(number, &reason).expect("it is out");
+                let reason = format!("the lease of {worker} expired");
+                let (order_id, returned) = self
+                    .nack(number, &reason)
+                    .expect("the lease is outstanding");
                 WentOff::RanOut {
                     order_id,
                     worker,
@@ -329,10 +331,12 @@ impl Pair {
             }
             Step::Dequeue => {
                 let before = keys.clone();
-                let lease = queue.dequeue(&settings, "worker").expect("it is readable");
+                let lease = queue
+                    .dequeue(&settings, "worker")
+                    .expect("the queue is readable");
                 assert!(
                     lease.is_some() || *keys == before,
-                    "nothing is written for nothing"
+                    "an empty dequeue must not write"
                 );
                 assert_eq!(lease, model.dequeue("worker"));
             }
@@ -370,7 +374,11 @@ impl Pair {
                         break;
                     };
                     let went_off = queue.went_off(&settings, &timer);
-                    assert_ne!(went_off, Ok(WentOff::Nothing), "{timer} is for something");
+                    assert_ne!(
+                        went_off,
+                        Ok(WentOff::Nothing),
+                        "{timer} must have an effect"
+                    );
                     assert_eq!(went_off, Ok(model.went_off(&timer)));
                 }
             }
@@ -418,9 +426,9 @@ impl Pair {
         let oldest = model.entries.values().find(|entry| !is_dead(entry));
         let age_ms = oldest.map(|entry| model.now_ms - entry.enqueued_at_ms);
         assert_eq!(queue.oldest_age_ms(), Ok(age_ms));
-        assert_eq!(*keys, before, "a question writes nothing");
+        assert_eq!(*keys, before, "a query must not write");
 
-        let remembered = queue.totals().expect("they are readable").remembered as usize;
+        let remembered = queue.totals().expect("the totals are readable").remembered as usize;
         let ready = model.ready().len();
         let stored = 2 * model.entries.len() + ready + leases.len() + 2 * remembered;
         let has_totals = usize::from(model.next_number > 1);
@@ -431,7 +439,7 @@ impl Pair {
 fn all(page: impl Fn(Option<u64>) -> Result<Page, Unreadable>) -> Vec<Entry> {
     let (mut entries, mut after) = (Vec::new(), None);
     loop {
-        let part = page(after).expect("it is readable");
+        let part = page(after).expect("the queue is readable");
         entries.extend(part.entries);
         after = part.next;
         if after.is_none() {

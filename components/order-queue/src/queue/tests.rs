@@ -33,7 +33,7 @@ impl Shop {
 
     fn dequeue_as(&self, worker: &str) -> Option<Lease> {
         let lease = self.queue().dequeue(&self.settings, worker);
-        lease.expect("it is readable")
+        lease.expect("the queue is readable")
     }
 
     fn nack(&self, token: u64) -> Result<Returned, LeaseError> {
@@ -50,7 +50,7 @@ impl Shop {
             .filter(|due_ms| *due_ms <= until_ms)
         {
             self.alarms.now_ms.set(due_ms);
-            let (timer, _) = self.alarms.take_due().expect("one is due");
+            let (timer, _) = self.alarms.take_due().expect("a timer is due");
             let went_off = self.queue().went_off(&self.settings, &timer);
             assert_ne!(went_off, Ok(WentOff::Nothing));
         }
@@ -61,7 +61,7 @@ impl Shop {
     fn drain(&self) -> Vec<String> {
         let leases = std::iter::from_fn(|| self.dequeue());
         leases
-            .map(|lease| self.queue().ack(lease.token).expect("it is ours"))
+            .map(|lease| self.queue().ack(lease.token).expect("the lease is valid"))
             .collect()
     }
 }
@@ -91,7 +91,7 @@ fn the_faster_go_first_and_equals_in_the_order_in_which_they_came() {
         ("n2", NextDay),
         ("e2", Express),
     ] {
-        shop.enqueue(id, method).expect("there is room");
+        shop.enqueue(id, method).expect("the queue has capacity");
     }
     assert_eq!(shop.drain(), ["n1", "n2", "e1", "e2", "s1", "s2"]);
     assert_eq!(shop.drain(), [""; 0]);
@@ -105,7 +105,7 @@ fn the_size_of_a_basket_does_not_matter() {
         let queue = shop.queue();
         queue
             .enqueue(&shop.settings, order, id)
-            .expect("there is room");
+            .expect("the queue has capacity");
     }
     assert_eq!(shop.drain(), ["small 1", "large", "small 2"]);
 }
@@ -114,11 +114,11 @@ fn the_size_of_a_basket_does_not_matter() {
 fn an_order_that_waits_counts_as_one_of_the_next_priority_and_does_not_starve() {
     let check = |standard_waits_ms, express_waits_ms, expected: [&str; 3]| {
         let shop = Shop::default();
-        shop.enqueue("s", Standard).expect("there is room");
+        shop.enqueue("s", Standard).expect("the queue has capacity");
         shop.pass(standard_waits_ms - express_waits_ms);
-        shop.enqueue("e", Express).expect("there is room");
+        shop.enqueue("e", Express).expect("the queue has capacity");
         shop.pass(express_waits_ms);
-        shop.enqueue("n", NextDay).expect("there is room");
+        shop.enqueue("n", NextDay).expect("the queue has capacity");
         assert_eq!(
             shop.drain(),
             expected,
@@ -162,7 +162,7 @@ fn a_full_queue_refuses_until_an_order_is_gone() {
     assert_eq!(shop.enqueue("1", NextDay), Ok(1));
     assert_eq!(shop.enqueue("2", Standard), Ok(2));
     assert_eq!(shop.enqueue("3", Standard), Err(EnqueueError::Full(2)));
-    let token = shop.dequeue().expect("one is ready").token;
+    let token = shop.dequeue().expect("an order is ready").token;
     assert_eq!(shop.nack(token), Ok(Returned::Dead));
     assert_eq!(shop.enqueue("3", Standard), Err(EnqueueError::Full(2)));
     assert_eq!(shop.queue().discard("1"), Ok(()));
@@ -172,13 +172,13 @@ fn a_full_queue_refuses_until_an_order_is_gone() {
 #[test]
 fn an_order_whose_worker_is_silent_goes_to_the_next_and_the_first_is_told() {
     let shop = Shop::default();
-    shop.enqueue("1", Standard).expect("there is room");
-    let first = shop.dequeue_as("one").expect("one is ready");
+    shop.enqueue("1", Standard).expect("the queue has capacity");
+    let first = shop.dequeue_as("one").expect("an order is ready");
     assert_eq!((first.attempt, first.expires_at_ms), (1, 30_000));
     shop.pass(30_499);
     assert_eq!(shop.dequeue_as("two"), None);
     shop.pass(1);
-    let second = shop.dequeue_as("two").expect("it has returned");
+    let second = shop.dequeue_as("two").expect("the order was requeued");
     assert_eq!(second.attempt, 2);
     assert!(second.token > first.token);
     assert_eq!(shop.queue().ack(first.token), Err(LeaseError::StaleToken));
@@ -192,8 +192,8 @@ fn an_order_whose_worker_is_silent_goes_to_the_next_and_the_first_is_told() {
 #[test]
 fn a_lease_that_has_run_out_counts_until_its_order_has_returned() {
     let shop = Shop::default();
-    shop.enqueue("1", Standard).expect("there is room");
-    let lease = shop.dequeue().expect("one is ready");
+    shop.enqueue("1", Standard).expect("the queue has capacity");
+    let lease = shop.dequeue().expect("an order is ready");
     shop.alarms.now_ms.set(90_000);
     assert_eq!(shop.dequeue(), None);
     let extended = shop.queue().extend(&shop.settings, lease.token);
@@ -204,8 +204,8 @@ fn a_lease_that_has_run_out_counts_until_its_order_has_returned() {
 #[test]
 fn a_lease_is_never_made_shorter() {
     let mut shop = Shop::default();
-    shop.enqueue("1", Standard).expect("there is room");
-    let lease = shop.dequeue().expect("one is ready");
+    shop.enqueue("1", Standard).expect("the queue has capacity");
+    let lease = shop.dequeue().expect("an order is ready");
     shop.settings.lease_ms = 1_000;
     let extend = || shop.queue().extend(&shop.settings, lease.token);
     assert_eq!(extend(), Ok(30_000));
@@ -216,13 +216,13 @@ fn a_lease_is_never_made_shorter() {
 #[test]
 fn an_order_waits_longer_after_each_failure_and_is_dead_after_the_last() {
     let shop = Shop::default();
-    shop.enqueue("1", Standard).expect("there is room");
+    shop.enqueue("1", Standard).expect("the queue has capacity");
     let mut waits = Vec::new();
     let dead_at_ms = loop {
-        let lease = shop.dequeue().expect("it is ready");
+        let lease = shop.dequeue().expect("the order is ready");
         assert_eq!(lease.attempt as usize, waits.len() + 1);
         let now_ms = shop.alarms.now_ms.get();
-        match shop.nack(lease.token).expect("it is ours") {
+        match shop.nack(lease.token).expect("the lease is valid") {
             Returned::Delayed(until_ms) => waits.push(until_ms - now_ms),
             Returned::Dead => break now_ms,
         }
@@ -231,8 +231,8 @@ fn an_order_waits_longer_after_each_failure_and_is_dead_after_the_last() {
     assert_eq!(waits, [500, 1_000, 2_000, 4_000]);
     shop.pass(3_600_000);
     assert_eq!(shop.dequeue(), None);
-    let dead = shop.queue().find("1").expect("it is readable");
-    let dead = dead.expect("it is in the queue");
+    let dead = shop.queue().find("1").expect("the queue is readable");
+    let dead = dead.expect("the order is in the queue");
     assert_eq!(dead.state, EntryState::Dead(dead_at_ms));
     assert_eq!((dead.attempts, dead.reason.as_deref()), (5, Some("no")));
 }
@@ -243,14 +243,14 @@ fn a_dead_order_is_redriven_to_its_place_with_all_attempts_or_discarded() {
         attempts_max: 1,
         ..Settings::default()
     });
-    shop.enqueue("1", Standard).expect("there is room");
-    shop.enqueue("2", Standard).expect("there is room");
+    shop.enqueue("1", Standard).expect("the queue has capacity");
+    shop.enqueue("2", Standard).expect("the queue has capacity");
     assert_eq!(shop.queue().redrive("1"), Err(DeadError::NotDead));
     assert_eq!(shop.queue().redrive("3"), Err(DeadError::NotDead));
-    let lease = shop.dequeue().expect("one is ready");
+    let lease = shop.dequeue().expect("an order is ready");
     assert_eq!(shop.nack(lease.token), Ok(Returned::Dead));
     assert_eq!(shop.queue().redrive("1"), Ok(()));
-    let again = shop.dequeue().expect("it is ready");
+    let again = shop.dequeue().expect("the order is ready");
     assert_eq!((again.order.order_id.as_str(), again.attempt), ("1", 1));
     assert_eq!(shop.nack(again.token), Ok(Returned::Dead));
     assert_eq!(shop.queue().discard("1"), Ok(()));
@@ -266,14 +266,14 @@ fn whoever_has_the_exclusive_queue_has_it_until_the_lease_is_over() {
         ..Settings::default()
     });
     for id in ["1", "2", "3"] {
-        shop.enqueue(id, Standard).expect("there is room");
+        shop.enqueue(id, Standard).expect("the queue has capacity");
     }
     let acked = shop.dequeue_as("one").expect("the queue is free");
     assert_eq!(shop.dequeue_as("two"), None);
     assert_eq!(shop.queue().ack(acked.token), Ok("1".into()));
     let nacked = shop.dequeue_as("two").expect("the queue is free");
     assert_eq!(shop.dequeue_as("one"), None);
-    shop.nack(nacked.token).expect("it is ours");
+    shop.nack(nacked.token).expect("the lease is valid");
     let silent = shop.dequeue_as("one").expect("the queue is free");
     assert_eq!(silent.order.order_id, "3");
     shop.pass(29_999);
@@ -285,13 +285,13 @@ fn whoever_has_the_exclusive_queue_has_it_until_the_lease_is_over() {
 #[test]
 fn a_reason_that_is_too_long_is_cut() {
     let shop = Shop::default();
-    shop.enqueue("1", Standard).expect("there is room");
-    let token = shop.dequeue().expect("one is ready").token;
+    shop.enqueue("1", Standard).expect("the queue has capacity");
+    let token = shop.dequeue().expect("an order is ready").token;
     let queue = shop.queue();
     queue
         .nack(&shop.settings, token, &"x".repeat(2_000))
-        .expect("it is ours");
-    let entry = queue.find("1").expect("it is readable");
+        .expect("the lease is valid");
+    let entry = queue.find("1").expect("the queue is readable");
     let reason = entry.and_then(|entry| entry.reason);
     assert_eq!(reason.map(|reason| reason.len()), Some(REASON_BYTES_MAX));
 }
@@ -299,8 +299,8 @@ fn a_reason_that_is_too_long_is_cut() {
 #[test]
 fn what_another_version_wrote_is_refused_and_left_alone() {
     let shop = Shop::default();
-    shop.enqueue("1", Standard).expect("there is room");
-    let lease = shop.dequeue().expect("one is ready");
+    shop.enqueue("1", Standard).expect("the queue has capacity");
+    let lease = shop.dequeue().expect("an order is ready");
     let stored = shop.keys.clone();
     for key in stored
         .0
@@ -338,7 +338,9 @@ fn a_queue_whose_storage_is_nearly_full_takes_no_order_and_gives_all_that_it_has
     };
     assert_eq!(refused, EnqueueError::Full(queued));
     for _ in 0..queued {
-        let lease = queue.dequeue(&settings, "worker").expect("it is readable");
+        let lease = queue
+            .dequeue(&settings, "worker")
+            .expect("the queue is readable");
         let lease = lease.expect("an order is ready");
         let usage = keys.usage();
         assert!(usage.bytes <= usage.bytes_max, "{usage:?}");

@@ -45,7 +45,7 @@ pub fn rejected() -> Outcome {
 }
 
 fn get(book: &Book<'_, Memory>, id: &str) -> Option<OrderRecord> {
-    book.get(id).expect("it is readable")
+    book.get(id).expect("the order is readable")
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_decision_begins_an_orders_history() {
     assert_eq!(book.record(&order("1", approved())), Ok(None));
     assert_eq!(book.record(&order("2", rejected())), Ok(None));
     let status = |id| {
-        let record = get(&book, id).expect("it was recorded");
+        let record = get(&book, id).expect("the order was recorded");
         let [change] = record.history.try_into().expect("one change");
         assert_eq!(
             (change.at_ms, change.service.as_str()),
@@ -106,7 +106,7 @@ fn a_change_is_added_to_the_history_at_its_time() {
         Ok(false)
     );
     assert_eq!(get(&book, "2"), None);
-    let record = get(&book, "1").expect("it was recorded");
+    let record = get(&book, "1").expect("the order was recorded");
     assert_eq!(record.order, order("1", approved()));
     let expected = Change {
         status: Status::Failed,
@@ -127,7 +127,7 @@ fn the_newest_orders_come_first_and_in_parts() {
         assert_eq!(book.record(&order(id, approved())), Ok(None));
     }
     let list = |before| {
-        let page = book.newest(before, 2).expect("it is readable");
+        let page = book.newest(before, 2).expect("the orders are readable");
         let orders = page.orders.into_iter();
         let ids = orders.map(|record| record.order.decision.order_id);
         (ids.collect::<Vec<_>>(), page.next)
@@ -135,7 +135,7 @@ fn the_newest_orders_come_first_and_in_parts() {
     let (first, next) = list(None);
     assert_eq!(first, ["3", "2"]);
     assert_eq!(
-        list(Some(next.expect("there is more"))),
+        list(Some(next.expect("there is a next page"))),
         (vec!["1".into()], None)
     );
 }
@@ -176,7 +176,7 @@ fn no_part_of_an_order_is_taken_for_the_whole() {
     let keys = Memory::default();
     let book = Book::open(&keys, 1_000);
     assert_eq!(book.record(&order("1", rejected())), Ok(None));
-    let bytes = keys.get(b"o1").expect("it was recorded");
+    let bytes = keys.get(b"o1").expect("the order was recorded");
     for length in 0..bytes.len() {
         assert!(form::from_bytes(&bytes[..length]).is_err());
     }
@@ -301,6 +301,6 @@ fn only_the_beginning_of_a_huge_rejected_basket_is_kept() {
     huge.items = vec![huge.items[0].clone(); 500];
     let book = Book::open(&keys, 1_000);
     assert_eq!(book.record(&huge), Ok(None));
-    let items = get(&book, "1").expect("it was recorded").order.items;
+    let items = get(&book, "1").expect("the order was recorded").order.items;
     assert_eq!((items.len(), items[0].name.len()), (100, 200));
 }

@@ -51,13 +51,13 @@ impl Shop {
     fn decide(&self, order: &DecidedOrder) -> Option<Notice> {
         let handover = self.handover();
         assert_eq!(handover.book.record(order), Ok(None));
-        handover.send(order).expect("it is readable")
+        handover.send(order).expect("the order is readable")
     }
 
     /// Delivers the queue's reply for an order.
     fn reply(&self, id: &str, reply: &str) -> Vec<Notice> {
         let notices = self.handover().on_reply(id, Ok(reply.into()));
-        notices.expect("it is readable")
+        notices.expect("the order is readable")
     }
 
     /// Advances the time and fires due timers.
@@ -76,10 +76,10 @@ impl Shop {
 
     /// Returns the status, service and reason of an order's last change.
     fn last(&self, id: &str) -> (Status, String, Option<String>) {
-        let record = self.handover().book.get(id).expect("it is readable");
-        let OrderRecord { history, .. } = record.expect("it was recorded");
+        let record = self.handover().book.get(id).expect("the order is readable");
+        let OrderRecord { history, .. } = record.expect("the order was recorded");
         let last = history.into_iter().next_back();
-        let last = last.expect("there is the decision");
+        let last = last.expect("the history contains the decision");
         (last.status, last.service, last.reason)
     }
 }
@@ -120,7 +120,11 @@ fn an_order_that_cannot_be_sent_stays_approved_and_is_seen_to_have_failed() {
     );
     let failed = (Status::Failed, "orders".into(), Some(reason.into()));
     assert_eq!(shop.last("1"), failed);
-    let record = shop.handover().book.get("1").expect("it is readable");
+    let record = shop
+        .handover()
+        .book
+        .get("1")
+        .expect("the order is readable");
     assert_eq!(record.map(|record| record.order), Some(order));
 }
 
@@ -152,8 +156,12 @@ fn orders_wait_while_the_queue_is_full_and_go_on_in_their_order() {
     for id in ["3", "2", "5", "4"] {
         assert!(shop.reply(id, NO_ROOM).is_empty() || id == "4" || id == "5");
     }
-    let record = shop.handover().book.get("2").expect("it is readable");
-    assert_eq!(record.expect("it was recorded").history.len(), 2);
+    let record = shop
+        .handover()
+        .book
+        .get("2")
+        .expect("the order is readable");
+    assert_eq!(record.expect("the order was recorded").history.len(), 2);
     shop.pass(PAUSE_MS);
     assert_eq!(shop.sent(), ["2", "3", "4", "5"]);
     // Each accepted order triggers the next.

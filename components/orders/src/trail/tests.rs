@@ -21,9 +21,15 @@ impl Outbox for Sent {
         if self.is_broken.get() {
             return Err("no service exports it".into());
         }
-        let (facts,): (Vec<serde_json::Value>,) = serde_json::from_str(json).expect("it is JSON");
+        let (facts,): (Vec<serde_json::Value>,) =
+            serde_json::from_str(json).expect("the arguments are JSON");
         let texts = facts.iter().map(|fact| {
-            let text = |name: &str| fact[name].as_str().expect("it is a text").to_owned();
+            let text = |name: &str| {
+                fact[name]
+                    .as_str()
+                    .expect("the field is a string")
+                    .to_owned()
+            };
             assert!(fact["at-ms"].is_u64());
             format!("{} {}", text("order-id"), text("what"))
         });
@@ -124,12 +130,12 @@ fn what_the_audit_does_not_take_waits_longer_each_time_and_is_told_in_its_order(
     let shop = Shop::<Memory>::default();
     shop.sent.is_broken.set(true);
     shop.decide(0..2);
-    let notice = shop.pass(PAUSE_MS).expect("the operator hears of it");
+    let notice = shop.pass(PAUSE_MS).expect("the first failure is reported");
     assert!(notice.contains("no service exports it"), "{notice}");
     for pause_ms in [1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000] {
-        let due_ms = shop.alarms.next_due_ms().expect("it is tried again");
+        let due_ms = shop.alarms.next_due_ms().expect("a retry is scheduled");
         assert_eq!(due_ms - shop.alarms.now_ms.get(), pause_ms);
-        assert_eq!(shop.pass(pause_ms), None, "the operator knows");
+        assert_eq!(shop.pass(pause_ms), None, "later failures are not reported");
     }
     shop.sent.is_broken.set(false);
     shop.pass(PAUSE_MAX_MS);

@@ -13,12 +13,12 @@ fn yes() -> Result<Vote, PaymentError> {
 }
 
 fn state<K: Keys>(book: &Book<K>, order_id: &str) -> Option<State> {
-    let charge = book.get(order_id).expect("it is readable");
+    let charge = book.get(order_id).expect("the payment is readable");
     charge.map(|charge| charge.state)
 }
 
 fn configured(key: &str, value: &str) -> Networks {
-    Networks::read(&[(key.into(), value.into())]).expect("it makes sense")
+    Networks::read(&[(key.into(), value.into())]).expect("the configuration is valid")
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn an_order_is_charged_once_whatever_is_repeated() {
     }
     assert_eq!(book.prepare(&networks, "1", 500, 3), yes());
     assert_eq!(book.abort("1", 3), Err(PaymentError::StaleToken));
-    let sums = book.totals().expect("it is readable");
+    let sums = book.totals().expect("the totals are readable");
     assert_eq!(
         (sums.prepared, sums.committed, sums.committed_cents),
         (0, 1, 500)
@@ -51,7 +51,7 @@ fn an_order_is_charged_once_whatever_is_repeated() {
         book.prepare(&networks, "1", 500, 3),
         Err(PaymentError::StaleToken)
     );
-    let sums = book.totals().expect("it is readable");
+    let sums = book.totals().expect("the totals are readable");
     assert_eq!(
         (sums.refunded, sums.refunded_cents, sums.committed_cents),
         (1, 500, 500)
@@ -110,7 +110,7 @@ fn an_attempt_that_asks_for_another_amount_is_refused_and_a_later_one_gets_it() 
     let other = book.prepare(&networks, "1", 600, 1);
     assert!(matches!(other, Err(PaymentError::Call(_))));
     assert_eq!(book.prepare(&networks, "1", 600, 2), yes());
-    let sums = book.totals().expect("it is readable");
+    let sums = book.totals().expect("the totals are readable");
     assert_eq!(
         (sums.prepared, sums.prepared_cents, sums.aborted),
         (1, 600, 1)
@@ -135,7 +135,7 @@ fn a_network_that_did_not_answer_is_asked_to_let_go() {
     let [maestral, bora] = said.as_slice() else {
         panic!("{said:?}");
     };
-    assert!(maestral.contains("maestral (simulated) is asked to let go") && bora.contains("bora"));
+    assert!(maestral.contains("maestral (simulated) is asked to release") && bora.contains("bora"));
     assert_eq!(book.totals().map(|sums| sums.prepared), Ok(0));
 }
 
@@ -173,7 +173,7 @@ fn the_oldest_payments_make_room_but_none_that_is_open_and_the_sums_stay() {
     );
     let full =
         (500..1_000).find(|order| book.prepare(&networks, &order.to_string(), 10, 1) != yes());
-    let full = full.expect("there is no room for so many");
+    let full = full.expect("the storage fills up");
     assert_eq!(book.prepare(&networks, "new", 10, 1), Err(overloaded()));
     assert_eq!(book.abort("new", 1), Ok(()));
     assert_eq!(state(&book, "500"), Some(State::Prepared));
@@ -293,7 +293,7 @@ proptest! {
                     given_back[order] = paid[order];
                 }
             }
-            let sums = book.totals().expect("it is readable");
+            let sums = book.totals().expect("the totals are readable");
             prop_assert_eq!(sums.prepared_cents, held.iter().sum::<u64>());
             prop_assert_eq!(sums.committed_cents, paid.iter().sum::<u64>());
             prop_assert_eq!(sums.refunded_cents, given_back.iter().sum::<u64>());

@@ -55,7 +55,7 @@ pub fn run(cluster: &mut Cluster, count: u64) {
         }
     }
     let agree = cluster.until(PATIENCE_MS, Cluster::agrees);
-    assert!(agree, "they do not agree: {}", cluster.describe());
+    assert!(agree, "the replicas do not agree: {}", cluster.describe());
     let before = cluster.last_committed();
     let is_new = (0..10).any(|_| commits(cluster, before));
     assert!(is_new, "nothing new is committed: {}", cluster.describe());
@@ -158,7 +158,10 @@ fn change(cluster: &mut Cluster, newest: &mut u64) {
         changes.push(one(ChangeKind::AddVoter, *learner));
     }
     if members.voters.len() > 2 && cluster.random.chance(50) {
-        let voter = cluster.random.pick(&members.voters).expect("there are");
+        let voter = cluster
+            .random
+            .pick(&members.voters)
+            .expect("there are voters");
         changes.push(one(ChangeKind::Remove, voter));
     }
     if cluster.random.chance(30) {

@@ -61,7 +61,7 @@ impl Disk {
     }
 
     fn place(&self, index: u64) -> usize {
-        usize::try_from(index - self.base.0 - 1).expect("few entries")
+        usize::try_from(index - self.base.0 - 1).expect("the log is short")
     }
 
     pub fn entry(&self, index: u64) -> &Entry {

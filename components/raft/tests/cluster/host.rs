@@ -87,7 +87,7 @@ impl Host {
         self.replica = None;
         // Some of the in-flight writes reach the disk.
         while !self.saves.is_empty() && random.chance(50) {
-            let (_, save) = self.saves.pop_front().expect("there is one");
+            let (_, save) = self.saves.pop_front().expect("a save is pending");
             self.write(&save);
         }
         self.saves.clear();
@@ -182,7 +182,7 @@ impl Host {
     pub fn passed(&mut self, now_ms: u64, random: &mut Random) -> Vec<Event> {
         let mut events = vec![];
         while self.saves.front().is_some_and(|(at, _)| *at <= now_ms) && !self.is_stuck {
-            let (_, save) = self.saves.pop_front().expect("there is one");
+            let (_, save) = self.saves.pop_front().expect("a save is pending");
             self.write(&save);
             events.push(Event::Persisted(save.token));
         }
@@ -207,7 +207,7 @@ impl Host {
                 Due::Changed(changed) => {
                     assert_eq!(
                         changed.index, memory.applied,
-                        "it comes right after its entry"
+                        "a membership change directly follows its entry"
                     );
                     memory.members = changed.members;
                 }
@@ -250,7 +250,11 @@ impl Host {
     }
 
     pub fn commit(&mut self, first: u64, last: u64) -> Vec<(u64, u64, Vec<u8>)> {
-        assert_eq!(first, self.handed + 1, "handed out twice, or left out");
+        assert_eq!(
+            first,
+            self.handed + 1,
+            "an entry was handed out twice or skipped"
+        );
         self.handed = last;
         self.due.extend((first..=last).map(Due::Entry));
         let memory = self.memory.borrow();

@@ -3,7 +3,11 @@
 //! Invariants are checked where they could break: one leader per term, no conflicting committed
 //! entries, nothing applied twice or skipped, and no read that misses an earlier commit.
 
-#![allow(dead_code, missing_docs, reason = "each test uses a part of it")]
+#![allow(
+    dead_code,
+    missing_docs,
+    reason = "each test uses only part of this module"
+)]
 
 pub mod chaos;
 pub mod disk;
@@ -78,7 +82,7 @@ impl Cluster {
     pub fn led(count: u64, seed: u64) -> (Self, u64) {
         let mut cluster = Self::new(count, seed);
         assert!(cluster.until(1000, Self::agrees), "no leader");
-        let leader = cluster.leader().expect("it agrees");
+        let leader = cluster.leader().expect("the cluster has a leader");
         (cluster, leader)
     }
 
@@ -102,12 +106,12 @@ impl Cluster {
     }
 
     pub fn host(&mut self, id: u64) -> &mut Host {
-        self.hosts.get_mut(&id).expect("there is such a host")
+        self.hosts.get_mut(&id).expect("the host exists")
     }
 
     /// Crashes a replica. Some or all of its unfinished writes are lost.
     pub fn kill(&mut self, id: u64) {
-        let host = self.hosts.get_mut(&id).expect("there is such a host");
+        let host = self.hosts.get_mut(&id).expect("the host exists");
         host.kill(&mut self.random);
         self.net.forget(id);
     }
@@ -170,7 +174,7 @@ impl Cluster {
         self.now_ms += 1;
         let now_ms = self.now_ms;
         for id in self.living() {
-            let host = self.hosts.get_mut(&id).expect("it lives");
+            let host = self.hosts.get_mut(&id).expect("the host exists");
             let mut events = host.passed(now_ms, &mut self.random);
             let messages = self.net.due(id, now_ms);
             for message in &messages {
@@ -239,7 +243,7 @@ impl Cluster {
             if let Some(trace) = &mut self.trace {
                 trace.push(format!("{} {id} {action:?}", self.now_ms));
             }
-            let host = self.hosts.get_mut(&id).expect("it spoke");
+            let host = self.hosts.get_mut(&id).expect("the host exists");
             match action {
                 Action::Send(message) => self.net.send(message, self.now_ms, &mut self.random),
                 Action::Standing(standing) => {

@@ -32,7 +32,7 @@ impl Scene {
 
     fn set(&self, key: &str, value: &[u8]) {
         let set = self.store().set(&[(key.to_owned(), value.to_vec())]);
-        set.expect("there is room");
+        set.expect("the store has capacity");
     }
 
     fn get(&self, key: &str) -> Option<Bytes> {
@@ -105,12 +105,12 @@ fn a_full_store_refuses_in_words_and_lets_delete_and_shrink() {
     scene.set("a", &[1; 900]);
     scene.set("b", &[1; 900]);
     let set = |key: &str, size| scene.store().set(&[(key.to_owned(), vec![1; size])]);
-    set("c", 900).expect("there is room");
-    let refused = set("d", 1_100).expect_err("there is none");
+    set("c", 900).expect("the store has capacity");
+    let refused = set("d", 1_100).expect_err("the store is full");
     assert!(refused.contains("limits.storage"), "{refused}");
     assert_eq!(scene.get("d"), None);
-    set("a", 100).expect("it shrinks");
-    set("d", 900).expect("there is room again");
+    set("a", 100).expect("the value shrinks");
+    set("d", 900).expect("the store has capacity again");
 }
 
 #[test]
@@ -244,7 +244,7 @@ fn keys_that_expire_together_are_gone_together() {
     scene.alarms.now_ms.set(1_000);
     assert!(scene.alarms.take_due().is_some());
     scene.store().expire();
-    assert!(scene.pairs() > 1, "they are not removed at once");
+    assert!(scene.pairs() > 1, "they are not all removed in one call");
     assert_eq!(scene.get("2999"), None);
     assert_eq!(scene.store().delete(&["2998".to_owned()]), 0);
     let mut page = scene.store().scan("", None, 100);

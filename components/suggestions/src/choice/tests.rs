@@ -49,10 +49,10 @@ fn what_is_sold_together_counts_like_what_was_bought_before() {
 
 #[test]
 fn then_comes_what_has_the_same_author_and_then_what_is_of_the_same_genre() {
-    let emma = catalogue::find("emma").expect("it is there");
-    let persuasion = catalogue::find("persuasion").expect("it is there");
-    let middlemarch = catalogue::find("middlemarch").expect("it is there");
-    let dracula = catalogue::find("dracula").expect("it is there");
+    let emma = catalogue::find("emma").expect("the book is in the catalogue");
+    let persuasion = catalogue::find("persuasion").expect("the book is in the catalogue");
+    let middlemarch = catalogue::find("middlemarch").expect("the book is in the catalogue");
+    let dracula = catalogue::find("dracula").expect("the book is in the catalogue");
     let affinity = |book, bought: &[(&str, u64)]| affinity(book, &[emma], bought);
     let ranks = [
         affinity(dracula, &[(dracula.id, 2)]),

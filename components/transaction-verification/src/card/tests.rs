@@ -86,8 +86,8 @@ fn a_cvv_has_3_or_4_digits() {
 fn with_check_digit(digits: &str) -> String {
     let numbers = (0..10).map(|check| format!("{digits}{check}"));
     let mut valid = numbers.filter(|number| is_number(number));
-    let number = valid.next().expect("one of ten check digits is right");
-    assert_eq!(valid.next(), None, "and no other");
+    let number = valid.next().expect("one of the ten check digits is valid");
+    assert_eq!(valid.next(), None, "only one check digit is valid");
     number
 }
 
@@ -96,7 +96,7 @@ fn with_digit_changed(number: &str, place: usize, by: u8) -> String {
     let mut digits = number.as_bytes().to_vec();
     let place = place % digits.len();
     digits[place] = (digits[place] - b'0' + by) % 10 + b'0';
-    String::from_utf8(digits).expect("digits are text")
+    String::from_utf8(digits).expect("digits are valid UTF-8")
 }
 
 proptest! {
@@ -117,7 +117,7 @@ proptest! {
         let (left, right) = (number[place], number[place + 1]);
         number.swap(place, place + 1);
         let hidden = left == right || matches!((left, right), (b'0', b'9') | (b'9', b'0'));
-        let number = String::from_utf8(number).expect("digits are text");
+        let number = String::from_utf8(number).expect("digits are valid UTF-8");
         prop_assert_eq!(is_number(&number), hidden);
     }
 

@@ -20,7 +20,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, thiserror::Error)]
 enum AskError {
     /// Nothing listens on the host's admin address, so the host has no faults either.
-    #[error("it does not run")]
+    #[error("it is not running")]
     Absent,
     /// The host refused the request or did not respond.
     #[error("{0}")]
@@ -66,7 +66,7 @@ pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, Admin
     if plan.is_empty() {
         let example = json!({ "from": "alpha", "to": "beta" });
         return Err(AdminError::Invalid(format!(
-            "no link is named; name one, for example {example}"
+            "no links specified; specify at least one, for example {example}"
         )));
     }
     let part = |links| Injection {
@@ -85,7 +85,7 @@ pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, Admin
     for (host, answer) in ask(admin, "/v1/chaos?scope=host", questions).await {
         match answer {
             Ok(Done { lines: more }) => lines.extend(more),
-            Err(failure) => failed.push(format!("not on {}: {failure}", name(admin, host))),
+            Err(failure) => failed.push(format!("failed on {}: {failure}", name(admin, host))),
         }
     }
     outcome(lines, failed)
@@ -121,12 +121,12 @@ pub async fn heal(admin: &Admin, healing: &Healing) -> Result<Value, AdminError>
             Ok(Done { lines: more }) => lines.extend(more),
             Err(AskError::Absent) => {}
             Err(failure @ AskError::Failed(_)) => {
-                failed.push(format!("not on {}: {failure}", name(admin, host)));
+                failed.push(format!("failed on {}: {failure}", name(admin, host)));
             }
         }
     }
     if lines.is_empty() && failed.is_empty() {
-        lines.push("there was no fault to heal".to_owned());
+        lines.push("no faults to heal".to_owned());
     }
     outcome(lines, failed)
 }
@@ -158,7 +158,7 @@ pub async fn service(
     }
     control::on_peer(admin, host, service, change)
         .await
-        .map_err(|reason| AdminError::Refused(format!("not on {}: {reason}", host.name)))?;
+        .map_err(|reason| AdminError::Refused(format!("failed on {}: {reason}", host.name)))?;
     let message = format!("service {service} {} on {}", change.done(), host.name);
     Ok(json!({ "message": message }))
 }
@@ -195,7 +195,7 @@ async fn ask<T: DeserializeOwned>(
             Ok(Ok((status, value))) => Err(AskError::Failed(
                 value["error"]["message"]
                     .as_str()
-                    .map_or_else(|| format!("it answers {status}"), ToOwned::to_owned),
+                    .map_or_else(|| format!("it responded with {status}"), ToOwned::to_owned),
             )),
             Ok(Err(ClientError::Connect { .. })) => Err(AskError::Absent),
             Ok(Err(error @ (ClientError::Timeout { .. } | ClientError::Protocol { .. }))) => {

@@ -26,10 +26,10 @@ pub async fn host(admin: &Admin, host: &str) -> Result<Value, AdminError> {
     if host == admin.host.as_str() {
         admin
             .log
-            .warn(None, "killed by an operator, to see what the others do");
+            .warn(None, "killed by an operator to simulate a crash");
         let clock = Arc::clone(&admin.os.clock);
         task::spawn(async move { end(clock.as_ref()).await }).release();
-        return Ok(json!({ "message": format!("{host} ends without a word") }));
+        return Ok(json!({ "message": format!("killing {host} without a graceful shutdown") }));
     }
     let path = format!("/v1/chaos/hosts/{host}/kill");
     let asked = admin.place(&admin.config.hosts[place]);

@@ -69,7 +69,7 @@ impl Cluster {
     async fn ask(&self, host: usize, path: &str, body: Option<Value>) -> String {
         let within = Duration::from_secs(10);
         let answer = client::request(&self.os, self.addresses[host], path, body.as_ref(), within);
-        let (status, value) = answer.await.expect("an answer");
+        let (status, value) = answer.await.expect("a response");
         let text = value["message"].as_str();
         let text = text.or_else(|| value["error"]["message"].as_str());
         format!(
@@ -107,7 +107,7 @@ fn config(admins: &[SocketAddr], chaos: &str) -> Config {
         })
         .collect();
     let text = format!("[cluster]\nname = \"test\"\n{hosts}{chaos}");
-    Config::parse(Path::new("config/cluster.toml"), &text).expect("a good file")
+    Config::parse(Path::new("config/cluster.toml"), &text).expect("a valid cluster file")
 }
 
 /// A dispatcher with no services.
@@ -121,7 +121,7 @@ impl Dispatch for NoCalls {
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "the folder is gone before any simulation could ask for it"
+    reason = "the directory is removed before any simulation could access it"
 )]
 async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) -> (Admin, Task<()>) {
     let log = Log::new(host.as_str(), Arc::clone(&os.clock));
@@ -131,7 +131,7 @@ async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) ->
     let folder = format!("bookshop-door-{:016x}", os.entropy.next());
     let folder = std::env::temp_dir().join(folder);
     let door = crate::admin::Door::of(&folder, &config.cluster, os).expect("a token");
-    std::fs::remove_dir_all(folder).expect("it was made");
+    std::fs::remove_dir_all(folder).expect("the directory exists");
     let admin = Admin {
         config: Arc::clone(config),
         host: host.clone(),
@@ -182,7 +182,9 @@ async fn supervisor(
         log: log.clone(),
         os: os.clone(),
     };
-    supervisor::start(options).await.expect("it starts")
+    supervisor::start(options)
+        .await
+        .expect("the supervisor starts")
 }
 
 fn link(from: &str, to: &str) -> Value {

@@ -157,12 +157,12 @@ fn election(
         lane: step.host.clone(),
         at_us: step.at_us - lost_us,
         text: match (step.role.as_str(), step.serves, &step.leader) {
-            ("leader", true, _) => "takes writes".into(),
+            ("leader", true, _) => "accepts writes".into(),
             ("leader", false, _) => format!("leads term {}", step.term),
-            ("candidate", _, _) => format!("asks: term {}?", step.term),
+            ("candidate", _, _) => format!("campaigns for term {}", step.term),
             (_, _, Some(leader)) => format!("follows {leader}"),
             (_, _, None) if step.term == term => format!("in term {term}"),
-            (_, _, None) => "misses its leader".into(),
+            (_, _, None) => "lost its leader".into(),
         },
         kind: if step.role == "leader" { "good" } else { "" },
     };

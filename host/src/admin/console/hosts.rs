@@ -84,8 +84,8 @@ fn state(said: &str, answers: bool) -> (&'static str, Option<&'static str>) {
         ("stopping", _) => ("stopping", None),
         (_, true) => ("running", None),
         ("starting", false) => ("starting", None),
-        ("restarting", false) => ("down", Some("ended, and is started again")),
-        (_, false) => ("down", Some("does not answer")),
+        ("restarting", false) => ("down", Some("exited and is restarting")),
+        (_, false) => ("down", Some("is not responding")),
     }
 }
 

@@ -67,7 +67,7 @@ impl Console {
         let permit = Arc::clone(&self.seats).try_acquire_owned();
         let permit = permit.map_err(|_none| {
             AdminError::Busy(format!(
-                "{CONSOLES_MAX} consoles of this host are open, and it serves no more; close one, or open the console of another host"
+                "this host has reached its limit of {CONSOLES_MAX} open consoles; close one, or open the console of another host"
             ))
         })?;
         // The current state may be stale, so the subscriber starts with the next one, requested

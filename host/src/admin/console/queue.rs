@@ -111,13 +111,14 @@ impl Depths {
 /// - [`AdminError::Refused`]: the call to the queue failed.
 pub async fn decide(admin: &Admin, verb: &str, decision: &Decision) -> Result<Value, AdminError> {
     let queue = find(admin);
-    let queue = queue.ok_or_else(|| AdminError::NotFound("no service is a queue".into()))?;
+    let queue =
+        queue.ok_or_else(|| AdminError::NotFound("no service implements a queue".into()))?;
     let called = queue.call(admin, verb, json!([decision.id]), DECISION_WITHIN);
     called.await.map_err(AdminError::Refused)?;
     let done = if verb == "redrive" {
-        "is in the queue again"
+        "was requeued"
     } else {
-        "is discarded"
+        "was discarded"
     };
     Ok(json!({ "message": format!("{} {done}", decision.id) }))
 }
@@ -235,7 +236,7 @@ impl Queue<'_> {
         };
         let types = self.slot.types();
         let types = types.and_then(|types| types.get(&name).cloned());
-        let types = types.ok_or_else(|| format!("{name} is gone"))?;
+        let types = types.ok_or_else(|| format!("{name} no longer exists"))?;
         let values = address::arguments(&types, &arguments.to_string())?;
         let deadline = admin.os.clock.monotonic().saturating_add(within);
         let (entropy, hops_max) = (admin.os.entropy.as_ref(), admin.config.cluster.hops_max);
@@ -263,7 +264,7 @@ fn said(types: &FunctionType, answer: &Payload) -> Result<Value, String> {
     let value = value.unwrap_or_default();
     match (value.get("ok"), value.get("err")) {
         (Some(said), _) => Ok(said.clone()),
-        (None, Some(error)) => Err(format!("{} answers {error}", types.name)),
+        (None, Some(error)) => Err(format!("{} returned the error {error}", types.name)),
         (None, None) => Ok(value),
     }
 }

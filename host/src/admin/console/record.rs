@@ -110,7 +110,7 @@ mod tests {
         }
         let steps = record.steps();
         assert_eq!(steps.len(), 1 + STEPS_MAX);
-        assert_eq!(steps[0].service, "audit", "others do not push it out");
+        assert_eq!(steps[0].service, "audit", "other services do not evict it");
         assert_eq!(steps.last().map(|step| step.term), Some(299));
         assert_eq!(steps[1].term, 300 - STEPS_MAX as u64);
     }

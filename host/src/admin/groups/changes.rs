@@ -90,20 +90,20 @@ pub async fn here(
         Verb::Add => (
             Change::Add(host.clone()),
             format!(
-                "{host} gets a new replica of {service}, which has a vote once it has caught up"
+                "adding a new replica of {service} on {host}; it becomes a voter once it has caught up"
             ),
         ),
         Verb::Remove => (
             Change::KeepOut(host.clone()),
             format!(
-                "{host} has no replica of {service} any more, and gets none before `bookshop-host group add {service} {host}`; what it has stays on its disk"
+                "removed the replica of {service} on {host}; the host stays out of the group until `bookshop-host group add {service} {host}`, and its data remains on disk"
             ),
         ),
     };
     let changed = group.change(change).await;
     changed.map_err(|reason| {
         AdminError::Refused(format!(
-            "the members of {service} are not changed: {reason}"
+            "cannot change the membership of {service}: {reason}"
         ))
     })?;
     Ok(json!({ "message": done, "service": service, "host": host.to_string() }))

@@ -57,15 +57,20 @@ impl Replica {
             let from = &fetching.from;
             return match &fetching.problem {
                 Some(problem) => format!("{host} cannot fetch the state from {from}: {problem}"),
-                None => format!("{host} fetches the state from {from}{}", amount(fetching)),
+                None => format!(
+                    "{host} is fetching the state from {from}{}",
+                    amount(fetching)
+                ),
             };
         }
         match (self.role.as_str(), self.applied) {
-            (_, _) if self.diverged.is_some() => format!("{host} differs from the others"),
-            ("unreachable", _) => format!("{host} has no replica yet, or does not answer"),
-            ("removed", _) => format!("{host} has no replica, since it was removed"),
+            (_, _) if self.diverged.is_some() => {
+                format!("{host} has diverged from the other replicas")
+            }
+            ("unreachable", _) => format!("{host} has no replica yet or is not responding"),
+            ("removed", _) => format!("{host} has no replica because it was removed"),
             ("learner", Some(applied)) if applied > 0 && applied + BEHIND_MAX >= newest => {
-                format!("{host} is about to get a vote")
+                format!("{host} is about to become a voter")
             }
             (_, applied) => {
                 let behind = newest.saturating_sub(applied.unwrap_or(0));

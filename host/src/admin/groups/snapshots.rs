@@ -70,9 +70,8 @@ pub async fn everywhere(admin: &Admin, service: &str) -> Result<Snapshots, Admin
             )
             .await;
             asked.and_then(|value| {
-                serde_json::from_value(value).map_err(|error| {
-                    AdminError::Refused(format!("it answered something else: {error}"))
-                })
+                serde_json::from_value(value)
+                    .map_err(|error| AdminError::Refused(format!("unexpected response: {error}")))
             })
         };
         let (positions, error) = match taken {
@@ -211,7 +210,7 @@ pub async fn chunk(admin: &Admin, service: &str, asked: ChunkAsked) -> Result<Va
         .await;
     }
     let after = asked.after.as_deref().map(hex::decode).transpose();
-    let after = after.map_err(|error| AdminError::Invalid(format!("the key: {error}")))?;
+    let after = after.map_err(|error| AdminError::Invalid(format!("invalid key: {error}")))?;
     let view = admin.pins.view(&pin_name(service), asked.index);
     let view = view.map_err(|error| AdminError::Refused(error.to_string()))?;
     let part = view.chunk(after.map(Bytes::from).as_ref(), CHUNK_BYTES, in_hexadecimal);

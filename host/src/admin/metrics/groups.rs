@@ -26,40 +26,40 @@ pub fn replicas(page: &mut Page, groups: &[ReplicaPart]) {
         ),
         (
             "bookshop_group_term",
-            "The newest term that it knows; it rises with each election.",
+            "Latest term known to the replica; increases with each election.",
             |it| it.term,
         ),
         (
             "bookshop_group_applied_entries",
-            "Entries that it has applied.",
+            "Entries applied by the replica.",
             |it| it.status.position,
         ),
         (
             "bookshop_group_state_bytes",
-            "What the service stores in it.",
+            "Size of the service's data in the replica.",
             |it| it.status.data_bytes,
         ),
         (
             "bookshop_group_answers_bytes",
-            "What the answers to idempotency keys take.",
+            "Size of the results stored for idempotency keys.",
             |it| it.status.session_bytes,
         ),
-        ("bookshop_group_timers", "Timers that are set.", |it| {
+        ("bookshop_group_timers", "Pending timers.", |it| {
             it.status.timers
         }),
         (
             "bookshop_group_messages",
-            "Messages of the outbox on their way.",
+            "Pending outbox messages.",
             |it| it.status.messages,
         ),
         (
             "bookshop_group_disk_full",
-            "Whether the disk has no room for what it is to keep.",
+            "Whether the replica's disk is full.",
             |it| u64::from(it.status.is_disk_full),
         ),
         (
             "bookshop_group_diverged",
-            "Whether its state was found to differ from that of the others.",
+            "Whether the replica's state has diverged from the other replicas.",
             |it| u64::from(it.status.diverged.is_some()),
         ),
     ];
@@ -86,7 +86,7 @@ pub async fn lags(page: &mut Page, admin: &Admin) {
     }
     let mut family = page.gauge(
         "bookshop_group_lag_entries",
-        "Entries of the leader that the replica on another host has not, told by the host that leads.",
+        "Entries by which a remote replica trails the leader, reported by the leader.",
     );
     for (group, member) in &known {
         let others = member.lag.filter(|_| member.host != admin.host.as_str());
@@ -94,7 +94,7 @@ pub async fn lags(page: &mut Page, admin: &Admin) {
     }
     let mut family = page.gauge(
         "bookshop_group_replica_active",
-        "Whether the leader has heard of the replica on another host lately.",
+        "Whether the leader has recently received a message from the remote replica.",
     );
     for (group, member) in &known {
         let others = member.active.filter(|_| member.host != admin.host.as_str());

@@ -15,7 +15,7 @@ pub fn results(page: &mut Page, services: &[ServicePart]) {
     let here = || services.iter().filter(|it| it.state != "elsewhere");
     let mut up = page.gauge(
         "bookshop_service_up",
-        "Whether a service that is placed on this host takes calls here.",
+        "Whether a service placed on this host accepts calls here.",
     );
     for service in here() {
         up.is(&named(service), u8::from(service.state == "running"));
@@ -25,21 +25,21 @@ pub fn results(page: &mut Page, services: &[ServicePart]) {
         page,
         [
             "bookshop_service_calls_total",
-            "Calls of a service on this host, failed ones included.",
+            "Calls to a service on this host, including failed calls.",
         ],
         [
             "bookshop_service_errors_total",
-            "Calls without an answer: refused, late, trapped.",
+            "Calls that produced no result: refused, timed out or trapped.",
         ],
         [
             "bookshop_service_duration_seconds",
-            "How long the calls of a service took that were answered.",
+            "Duration of calls that produced a result.",
         ],
         &figures,
     );
     let mut faults = page.counter(
         "bookshop_service_faults_total",
-        "Calls without an answer for which the service is to blame.",
+        "Failed calls caused by the service itself.",
     );
     for (labels, figures) in &figures {
         faults.is(labels, figures.faults);
@@ -65,15 +65,15 @@ pub fn links(page: &mut Page, links: &[Calls]) {
         page,
         [
             "bookshop_link_calls_total",
-            "Calls from one service, or a way in, to a service, as the caller sees them.",
+            "Calls from a service or entry point to a service, as seen by the caller.",
         ],
         [
             "bookshop_link_errors_total",
-            "Those that brought no answer.",
+            "Calls that produced no result, as seen by the caller.",
         ],
         [
             "bookshop_link_duration_seconds",
-            "How long callers waited for their answers.",
+            "Time that callers waited for a result.",
         ],
         &figures,
     );
@@ -108,18 +108,18 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
         .filter(|it| it.state != "elsewhere")
         .collect();
     let gauges: Table<ServicePart> = &[
-        ("bookshop_service_calls_running", "Calls under way.", |it| {
+        ("bookshop_service_calls_running", "Calls in flight.", |it| {
             it.running.into()
         }),
         (
             "bookshop_service_calls_waiting",
-            "Calls that wait for their turn.",
+            "Calls waiting for admission.",
             |it| it.waiting.into(),
         ),
     ];
     let gauges = gauges.iter().chain(&[(
         "bookshop_service_memory_bytes",
-        "Memory that the instances of a service have, those included that wait for their next call.",
+        "Memory used by a service's instances, including idle ones.",
         (|it| it.counters.memory_bytes) as fn(&ServicePart) -> u64,
     )]);
     for (name, help, of) in gauges {
@@ -128,14 +128,14 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
     }
     let mut stored = page.gauge(
         "bookshop_service_storage_bytes",
-        "What a service stores here.",
+        "Size of a service's stored data on this host.",
     );
     for service in &here {
         stored.may_be(&named(service), service.storage.map(|it| it.bytes));
     }
     let mut limit = page.gauge(
         "bookshop_service_storage_limit_bytes",
-        "What it may store: limits.storage.",
+        "A service's storage limit (limits.storage).",
     );
     for service in &here {
         limit.may_be(&named(service), service.storage.map(|it| it.limit));
@@ -143,22 +143,22 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
     let counters: Table<CountersSnapshot> = &[
         (
             "bookshop_service_instances_total",
-            "Instances of a component that were created.",
+            "Component instances created.",
             |it| it.instances,
         ),
         (
             "bookshop_service_commands_total",
-            "Commands, and handlers of timers and answers, that ran on replicated state.",
+            "Commands, timer handlers and response handlers run on replicated state.",
             |it| it.commands,
         ),
         (
             "bookshop_service_consensus_messages_total",
-            "Messages that replicas of a service sent to others.",
+            "Consensus messages sent by a service's replicas.",
             |it| it.consensus_messages,
         ),
         (
             "bookshop_service_messages_delivered_total",
-            "Messages of an outbox that were delivered and answered.",
+            "Outbox messages delivered and answered.",
             |it| it.messages_delivered,
         ),
     ];
@@ -169,7 +169,7 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
     }
     let mut cpu = page.counter(
         "bookshop_service_cpu_seconds_total",
-        "Time of processors that the instances of a service took.",
+        "CPU time used by a service's instances.",
     );
     for service in &here {
         let time = Duration::from_nanos(service.counters.cpu_ns);
@@ -177,7 +177,7 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
     }
     let mut given_up = page.counter(
         "bookshop_service_messages_given_up_total",
-        "Messages of an outbox that were given up: sent again they would fail again.",
+        "Outbox messages abandoned because a retry would fail again.",
     );
     here.iter()
         .for_each(|it| given_up.is(&named(it), it.given_up));
@@ -192,11 +192,14 @@ pub fn pool(page: &mut Page, admin: &Admin) {
     };
     page.gauge(
         "bookshop_pool_instances",
-        "Instances of components that exist now, at work or kept for their next call.",
+        "Existing component instances, both busy and idle.",
     )
     .is(&[], pool.component_instances());
-    page.gauge("bookshop_pool_memories", "Linear memories that they have.")
-        .is(&[], pool.memories());
+    page.gauge(
+        "bookshop_pool_memories",
+        "Linear memories of those instances.",
+    )
+    .is(&[], pool.memories());
     let idle = [
         pool.unused_memory_bytes_resident(),
         pool.unused_table_bytes_resident(),
@@ -204,7 +207,7 @@ pub fn pool(page: &mut Page, admin: &Admin) {
     ];
     page.gauge(
         "bookshop_pool_idle_bytes",
-        "Memory that is kept for instances to come.",
+        "Resident memory retained for future instances.",
     )
     .is(&[], idle.iter().sum::<usize>());
 }

@@ -34,7 +34,7 @@ const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 pub fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     let address = process::variable(VARIABLE).filter(|address| !address.is_empty())?;
     let parsed = address.parse::<SocketAddr>();
-    let parsed = parsed.map_err(|_| io::Error::other("write IP:PORT, for example 0.0.0.0:9100"));
+    let parsed = parsed.map_err(|_| io::Error::other("expected IP:PORT, for example 0.0.0.0:9100"));
     match parsed.and_then(|address| admin.os.network.listen(address)) {
         Ok(listener) => {
             let accepting = Accepting::new(listener, admin.os.clone(), admin.log.clone());

@@ -11,7 +11,7 @@ use super::{CASES, CallError};
 fn the_cases_are_those_of_the_interface_in_its_order() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("wit/platform");
     let mut resolve = Resolve::default();
-    let (package, _) = resolve.push_dir(&folder).expect("the interfaces are right");
+    let (package, _) = resolve.push_dir(&folder).expect("valid WIT");
     let interface = resolve.packages[package].interfaces["call-error"];
     let variant = resolve.interfaces[interface].types["call-error"];
     let TypeDefKind::Variant(variant) = &resolve.types[variant].kind else {

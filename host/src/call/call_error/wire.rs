@@ -15,10 +15,10 @@ use std::time::Duration;
 pub enum WireError {
     /// The code is not a call error code. The response reports another failure, such as an invalid
     /// request.
-    #[error("{0:?} is not the code of a failed call")]
+    #[error("{0:?} is not a call error code")]
     Code(String),
     /// The code is known, but a required field is missing.
-    #[error("an error {code} needs {part}")]
+    #[error("error {code} requires {part}")]
     Part {
         /// The code.
         code: String,
@@ -110,8 +110,8 @@ pub fn from_json(json: &Value) -> Result<CallError, WireError> {
         let text = json[key].as_str().ok_or_else(|| missing(part))?;
         Ok(text.to_owned())
     };
-    let service = || text("service", "\"service\": a text");
-    let message = || text("message", "\"message\": a text");
+    let service = || text("service", "\"service\": a string");
+    let message = || text("message", "\"message\": a string");
     Ok(match code {
         "not-found" => CallError::NotFound {
             service: service()?,
@@ -130,7 +130,7 @@ pub fn from_json(json: &Value) -> Result<CallError, WireError> {
             retry_after: json["retry_after_ms"]
                 .as_u64()
                 .map(Duration::from_millis)
-                .ok_or_else(|| missing("\"retry_after_ms\": a whole number"))?,
+                .ok_or_else(|| missing("\"retry_after_ms\": an integer"))?,
         },
         "deadline-exceeded" => CallError::DeadlineExceeded {
             service: service()?,
@@ -149,7 +149,7 @@ pub fn from_json(json: &Value) -> Result<CallError, WireError> {
                 .ok_or_else(|| missing("\"maybe_executed\": true or false"))?,
         },
         "redirected" => CallError::Redirected {
-            to: text("to", "\"to\": a text")?,
+            to: text("to", "\"to\": a string")?,
         },
         "hop-limit" => CallError::HopLimit {
             service: service()?,

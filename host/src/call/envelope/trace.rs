@@ -30,7 +30,7 @@ const SAMPLED: u8 = 1;
 /// The string is not a valid `traceparent`. The standard requires the receiver to start a new
 /// trace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not a traceparent of W3C Trace Context")]
+#[error("not a valid W3C Trace Context traceparent")]
 pub struct NotATrace;
 
 /// `VERSION-TRACE-SPAN-FLAGS`: 2, 32, 16 and 2 digits. Later versions may append fields after

@@ -72,7 +72,7 @@ pub async fn wait(
         let status = status(config, admin, os).await;
         if status.is_blind(config) {
             console::line(&format!(
-                "copies of {} are made by themselves; `bookshop-host group members SERVICE` shows how far they are on the machine of a host that has one",
+                "replicas of {} are created automatically; to see progress, run `bookshop-host group members SERVICE` on a machine that has a replica",
                 services.join(", ")
             ));
             return Ok(());
@@ -90,14 +90,14 @@ pub async fn wait(
             }
             let (service, wanted) = (&group.service, group.copies_wanted);
             if wanted > 0 && group.is_complete() {
-                console::line(&format!("{service} has its {wanted} copies"));
+                console::line(&format!("{service} has all {wanted} replicas"));
                 services.retain(|other| other != service);
                 continue;
             }
             let missing = group.missing().join("; ");
             let copies = group.copies;
             lines.push(format!(
-                "{service} has {copies} of {wanted} copies: {missing}"
+                "{service} has {copies} of {wanted} replicas: {missing}"
             ));
         }
         if !lines.is_empty() && lines != said && now >= say_at {
@@ -110,11 +110,11 @@ pub async fn wait(
         }
         if now >= until {
             let missing = match lines.is_empty() {
-                true => format!("no host says how far {} is", services.join(", ")),
+                true => format!("no host reports the progress of {}", services.join(", ")),
                 false => lines.join("\n"),
             };
             return Err(Failure::under_way(format!(
-                "all hosts run it, but copies are still missing; they are made by themselves, and `bookshop-host group members SERVICE` shows how far they are\n{missing}"
+                "all hosts run the revision, but some replicas are still missing; they are created automatically, and `bookshop-host group members SERVICE` shows their progress\n{missing}"
             )));
         }
         sleep(os.clock.as_ref(), POLL).await;
@@ -146,7 +146,7 @@ mod tests {
             format!("[[host]]\nname = \"{name}\"\nhttp = \"127.0.0.1:{}\"\npeer = \"127.0.0.1:{}\"\napi = \"127.0.0.1:{}\"\nadmin = \"127.0.0.1:{}\"\n", ports[0], ports[1], ports[2], ports[3])
         });
         let text = format!("[cluster]\nname = \"shop\"\n{}{services}", hosts.concat());
-        Config::parse(Path::new("shop.toml"), &text).expect("a good file")
+        Config::parse(Path::new("shop.toml"), &text).expect("a valid cluster file")
     }
 
     #[test]

@@ -18,7 +18,7 @@ pub async fn put_in_force(path: &Path, admin: Admin, os: &Os) {
         Ok(Some(said)) => said,
         Ok(None) => return,
         Err(failure) => format!(
-            "{} was not applied, and the hosts run on with the active file:\n{}",
+            "{} was not applied, and the hosts keep running the active file:\n{}",
             path.display(),
             failure.messages().join("\n")
         ),
@@ -42,7 +42,7 @@ async fn compare(path: &Path, admin: Admin, os: &Os) -> Result<Option<String>, F
         if proposal.is(&value) {
             let file = path.display();
             return Ok(Some(format!(
-                "{file} is revision {}; revision {}, by {}, is active. To go back: bookshop-host apply {file}",
+                "{file} is revision {}; revision {}, by {}, is active. To roll back: bookshop-host apply {file}",
                 value.revision, current.revision, current.applied_by
             )));
         }
@@ -58,7 +58,7 @@ async fn compare(path: &Path, admin: Admin, os: &Os) -> Result<Option<String>, F
     );
     let file = path.display();
     let since = format!(
-        "{file} is not the active file (revision {}):",
+        "{file} differs from the active file (revision {}):",
         current.revision
     );
     console::line(&format!("{since}\n{}", shown.join("\n")));

@@ -196,7 +196,7 @@ impl Proposal {
                 .await?;
             if kept.digest != *digest {
                 return Err(Failure::failed(format!(
-                    "{} changed meanwhile; nothing was applied, try again",
+                    "{} changed after it was read; nothing was applied, try again",
                     file.display()
                 )));
             }

@@ -42,7 +42,7 @@ pub async fn wait(before: &Config, after: &Config, os: &Os) {
         sleep(os.clock.as_ref(), POLL).await;
     }
     console::line(&format!(
-        "the data of {} is not deleted yet; hosts delete it once all reachable hosts run this revision and this version of the program",
+        "the data of {} has not been deleted yet; hosts delete it once all reachable hosts run this revision and this version of bookshop-host",
         left.join(", ")
     ));
 }

@@ -87,14 +87,14 @@ pub async fn warn(active: &Value, after: &Config, admin: &Admin, os: &Os) {
     }
     let Ok(status) = admin.get::<Status>(os, "/v1/status", ANSWER_WITHIN).await else {
         return console::line(
-            "warning: limits.storage is lowered, and the host did not say how much is stored",
+            "warning: limits.storage is being lowered, but the host did not report the current usage",
         );
     };
     for (name, limit) in lowered {
         if let Some(bytes) = status.bytes(name).filter(|bytes| *bytes > limit) {
             let (bytes, limit) = (output::size(bytes), size::format(limit));
             console::line(&format!(
-                "warning: {name} stores {bytes}, more than its new limits.storage of {limit}; calls that need more room fail until it has deleted enough or the limit is raised"
+                "warning: {name} stores {bytes}, more than its new limits.storage of {limit}; calls that need more space will fail until enough data is deleted or the limit is raised"
             ));
         }
     }

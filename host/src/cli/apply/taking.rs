@@ -110,12 +110,12 @@ async fn wait(
         let progress = progress(config, revision, &standings);
         if !std::mem::replace(&mut is_begun, true) && !progress.missing.is_empty() {
             let hosts = progress.missing.join(", ");
-            console::line(&format!("{hosts} fetch and compile what is new"));
+            console::line(&format!("fetching and compiling new components on {hosts}"));
         }
         for host in &progress.ready {
             if were_ready.insert(host.clone()) {
                 console::line(&format!(
-                    "{host} is ready for revision {revision}, and waits for its turn"
+                    "{host} is ready for revision {revision} and waiting for its turn"
                 ));
             }
         }
@@ -126,9 +126,9 @@ async fn wait(
         }
         if let Some((host, reason)) = progress.failed.first() {
             let stays = match said.is_empty() {
-                true => "the others stay as they are".into(),
+                true => "the other hosts are unchanged".into(),
                 false => format!(
-                    "{} switched to it before; to go back: bookshop-host apply --revision {}",
+                    "{} already switched to it; to roll back: bookshop-host apply --revision {}",
                     said.into_iter().collect::<Vec<_>>().join(", "),
                     revision.saturating_sub(1)
                 ),
@@ -142,7 +142,7 @@ async fn wait(
         }
         if os.clock.monotonic() >= until {
             return Err(Failure::failed(format!(
-                "revision {revision} is active, but {} did not switch to it within {} s; `bookshop-host revisions` shows how far they are",
+                "revision {revision} is active, but {} did not switch to it within {} s; `bookshop-host revisions` shows their progress",
                 (progress.ready.into_iter().chain(progress.missing))
                     .collect::<Vec<_>>()
                     .join(", "),
@@ -216,7 +216,7 @@ mod tests {
             format!("[[host]]\nname = \"{name}\"\nhttp = \"127.0.0.1:{}\"\npeer = \"127.0.0.1:{}\"\napi = \"127.0.0.1:{}\"\nadmin = \"127.0.0.1:{}\"\n", ports[0], ports[1], ports[2], ports[3])
         });
         let text = format!("[cluster]\nname = \"shop\"\n{}", hosts.concat());
-        let config = Config::parse(Path::new("shop.toml"), &text).expect("a good file");
+        let config = Config::parse(Path::new("shop.toml"), &text).expect("a valid cluster file");
         let standing = |host: &str, revision, outcome| Standing {
             host: host.into(),
             revision,

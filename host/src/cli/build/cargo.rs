@@ -66,7 +66,7 @@ pub fn made(
     let disk = os.disk.as_ref();
     if disk.modified(wasm).is_err() {
         return Made::Not(format!(
-            "cargo built the package {package}, but no {}; wasm has to be the file that cargo writes: the package's name with _ for -, and .wasm",
+            "cargo built the package {package}, but {} does not exist; wasm must name the file that cargo writes: the package name with - replaced by _, plus .wasm",
             wasm.display()
         ));
     }
@@ -143,7 +143,7 @@ pub async fn ensure_target(
             .last()
             .unwrap_or("no reason given")
             .to_owned(),
-        Err(error) => format!("rustup cannot be run: {error}"),
+        Err(error) => format!("cannot run rustup: {error}"),
     };
     Err(BuildError::Target {
         target: TARGET,
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn flags_for_native_programs_do_not_reach_components() {
         let cargo = cargo(Path::new("."), Path::new("target"), "orders");
-        let cargo = cargo.expect("there is a current folder");
+        let cargo = cargo.expect("the current directory exists");
         for variable in ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS"] {
             assert!(cargo.without.contains(&variable), "{variable}");
         }

@@ -121,10 +121,12 @@ async fn attempt(
     let watched = watched::look(disk, &build.watch);
     if let Some(path) = watched.missing {
         let path = path.display();
-        return Err(Some(format!("there is no {path}, which build.watch names")));
+        return Err(Some(format!(
+            "{path}, listed in build.watch, does not exist"
+        )));
     }
     if watched.is_cut_off {
-        let why = "it has more files than can be watched; name in build.watch what it is made from";
+        let why = "too many files to watch; list the component's sources in build.watch";
         return Err(Some(why.to_owned()));
     }
     let missing = |command| tools::missing(disk, command, &build.folder).map(tools::remedy);
@@ -153,7 +155,7 @@ async fn attempt(
     }
     if disk.modified(wasm).is_err() {
         return Err(Some(format!(
-            "its command ended well, but wrote no {}; correct build.output, or the command",
+            "the build command succeeded but did not write {}; fix build.output or the command",
             wasm.display()
         )));
     }

@@ -18,7 +18,7 @@ pub enum BuildError {
         known: String,
     },
     /// There is no cargo workspace.
-    #[error("cannot build: there is no Cargo.toml in {}, the folder above that of the cluster file", .folder.display())]
+    #[error("cannot build: no Cargo.toml in {}, the parent of the cluster file's directory", .folder.display())]
     NoWorkspace {
         /// The directory that was searched.
         folder: PathBuf,
@@ -32,7 +32,7 @@ pub enum BuildError {
     },
     /// The compiler cannot compile to WebAssembly.
     #[error(
-        "the Rust target {target} is missing and could not be added ({reason}); run `rustup target add {target}` in the folder of the workspace"
+        "the Rust target {target} is missing and could not be added ({reason}); run `rustup target add {target}` in the workspace directory"
     )]
     Target {
         /// The target.
@@ -48,7 +48,7 @@ pub enum BuildError {
         source: io::Error,
     },
     /// wasmtime cannot start on this machine.
-    #[error("cannot start the engine: {0}")]
+    #[error("cannot start wasmtime: {0}")]
     Engine(String),
     /// A built-in component cannot be written to where hosts load it from.
     #[error(transparent)]
@@ -57,7 +57,7 @@ pub enum BuildError {
     #[error(transparent)]
     Fetch(#[from] FetchError),
     /// Some of the cluster's components failed to build.
-    #[error("cannot build {0}; the reason is above")]
+    #[error("cannot build {0}; see the errors above")]
     Components(String),
 }
 

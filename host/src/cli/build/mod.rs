@@ -275,7 +275,7 @@ async fn wasm(
     for (service, build, reason) in stale {
         let (wasm, name) = (service.wasm_path(target), service.name.to_string());
         let made = match build {
-            Build::Command(_) => commands.remove(&name).expect("all of them ran"),
+            Build::Command(_) => commands.remove(&name).expect("every command has run"),
             Build::Cargo(package) => {
                 let now = UNIX_EPOCH + os.clock.wall();
                 if !packages.contains_key(package.as_str()) {

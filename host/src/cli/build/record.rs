@@ -72,7 +72,7 @@ impl Record {
     /// Writes the record. Failures are ignored, because a later build falls back on modification
     /// times.
     pub fn write(&self, disk: &dyn Disk, wasm: &Path) {
-        let text = serde_json::to_vec(self).expect("it is made of texts");
+        let text = serde_json::to_vec(self).expect("the record contains only strings");
         let _ = disk.write_atomic(&Self::path(wasm), &text);
     }
 }
@@ -90,7 +90,7 @@ pub fn touch(
     let warning = |file: PathBuf| {
         let error = disk.set_modified(&file, now).err()?;
         Some(format!(
-            "warning: {} changed but is older than the last build, so a compiler may skip it; cannot update its time: {error}",
+            "warning: {} changed but is older than the last build, so a compiler may skip it; cannot update its modification time: {error}",
             file.display()
         ))
     };

@@ -85,16 +85,16 @@ mod tests {
                 *now += 1;
                 *most = (*most).max(*now);
             };
-            begin(&mut running.lock().expect("no test panics here"));
+            begin(&mut running.lock().expect("the lock is not poisoned"));
             for _ in 0..10 - number {
                 task::yield_now().await;
             }
-            running.lock().expect("no test panics here").0 -= 1;
+            running.lock().expect("the lock is not poisoned").0 -= 1;
             number
         };
         let done = together((0..7).map(&work).collect(), 3).await;
         assert_eq!(done, [0, 1, 2, 3, 4, 5, 6]);
-        assert_eq!(*running.lock().expect("no test panics here"), (0, 3));
+        assert_eq!(*running.lock().expect("the lock is not poisoned"), (0, 3));
         assert!(together((0..0).map(work).collect(), 3).await.is_empty());
     }
 }

@@ -32,8 +32,8 @@ impl fmt::Display for Reason {
         let short = |path: &PathBuf| direct(path).display().to_string();
         match self {
             Self::Missing => formatter.write_str("missing"),
-            Self::NoRecord => formatter.write_str("cargo's record of it is missing"),
-            Self::Removed(path) => write!(formatter, "{} is gone", short(path)),
+            Self::NoRecord => formatter.write_str("cargo's dep-info file is missing"),
+            Self::Removed(path) => write!(formatter, "{} was removed", short(path)),
             Self::Changed(path) => write!(formatter, "{} changed", short(path)),
             Self::Command => formatter.write_str("build.command changed"),
         }
@@ -189,7 +189,7 @@ fn record_sources(record: &str) -> Vec<PathBuf> {
     let mut paths = vec![String::new()];
     let mut characters = sources.chars().peekable();
     while let Some(character) = characters.next() {
-        let last = paths.last_mut().expect("there is one from the start");
+        let last = paths.last_mut().expect("the list starts non-empty");
         match character {
             '\\' if characters.next_if_eq(&' ').is_some() => last.push(' '),
             ' ' => paths.push(String::new()),
@@ -289,7 +289,7 @@ mod tests {
     #[test]
     #[allow(
         clippy::disallowed_methods,
-        reason = "a test of real files makes a folder for them and removes it"
+        reason = "this test creates and removes a real directory"
     )]
     fn files_of_a_real_folder_are_found_and_compared() {
         let folder = std::env::temp_dir().join(format!("bookshop-stale-{}", std::process::id()));

@@ -9,12 +9,12 @@ use std::time::Duration;
 /// Creates an empty directory private to this process.
 #[allow(
     clippy::disallowed_methods,
-    reason = "a test of real files makes a folder for them"
+    reason = "tests on real files need a real directory"
 )]
 pub fn folder(name: &str) -> PathBuf {
     let folder = std::env::temp_dir().join(format!("bookshop-{name}-{}", std::process::id()));
     let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("the folder can be made");
+    std::fs::create_dir_all(&folder).expect("the directory can be created");
     folder
 }
 
@@ -26,7 +26,7 @@ impl Progress for Said {
     fn say(&self, line: &str) {
         self.0
             .lock()
-            .expect("no test panics here")
+            .expect("the lock is not poisoned")
             .push(line.to_owned());
     }
     fn begin(&self, _: usize) {}
@@ -50,11 +50,15 @@ async fn check_command(name: &str, command: &str, install: Option<&str>, expecte
     };
     let wasm = folder.join("a.wasm");
     let made = command::build("greeter", &build, &wasm, command::Voice::Own, &os, &said).await;
-    let said = said.0.into_inner().expect("no test panics here").join("\n");
+    let said = said
+        .0
+        .into_inner()
+        .expect("the lock is not poisoned")
+        .join("\n");
     expected.assert_eq(&said.replace(&folder.display().to_string(), "HERE"));
     let is_well = matches!(made, Made::Well);
     let is_stale = command::reason(&RealDisk, &wasm, &build).is_some();
-    assert_ne!(is_well, is_stale, "what was made is up to date");
+    assert_ne!(is_well, is_stale, "a successful build is up to date");
     let other = BuildCommand {
         command: format!("{command} "),
         ..build

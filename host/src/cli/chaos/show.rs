@@ -40,7 +40,7 @@ fn text(faults: &Faults, style: Style) -> String {
     for missing in &faults.missing {
         let who = style.paint(Paint::Warn, &missing.host);
         lines.push(format!(
-            "{who} does not say which faults it has: {}",
+            "{who} did not report its faults: {}",
             missing.reason
         ));
     }

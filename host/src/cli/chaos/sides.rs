@@ -16,7 +16,7 @@ pub enum SideError {
     #[error(transparent)]
     Name(#[from] InvalidValue),
     /// A host is listed more than once.
-    #[error("{0} is named twice; remove one")]
+    #[error("{0} is listed twice; remove one")]
     Twice(HostName),
 }
 
@@ -44,7 +44,7 @@ impl FromStr for Side {
 pub fn links(one: &Side, other: &Side, is_one_way: bool) -> Result<Vec<Link>, Failure> {
     if let Some(host) = one.0.iter().find(|host| other.0.contains(host)) {
         return Err(Failure::usage(format!(
-            "{host} is on both sides, and a host has no link to itself; name different hosts"
+            "{host} is on both sides, but a host has no link to itself; specify different hosts"
         )));
     }
     let mut links = Vec::new();

@@ -29,18 +29,18 @@ wasm = "greeter.wasm"
 
 /// Rules that apply to all keys.
 const RULES: &str = "\
-- Relative paths start at the folder of the cluster file.
-- Sizes are texts with `B`, `KiB`, `MiB` or `GiB` (`\"32MiB\"`), times with `us`, `ms`, `s`, `min` or `h` (`\"250ms\"`).
-- Names have lower-case letters, digits and single hyphens, a letter first, and at most 63 characters.
-- Limits hold for each host's share of a service, and are always on.
-- A mistake is answered with its line and column, the key and what to write instead; `bookshop-host check FILE` finds all of them without starting anything.";
+- Relative paths are resolved against the directory of the cluster file.
+- Sizes are strings with `B`, `KiB`, `MiB` or `GiB` (`\"32MiB\"`). Durations use `us`, `ms`, `s`, `min` or `h` (`\"250ms\"`).
+- Names consist of lower-case letters, digits and single hyphens, start with a letter, and have at most 63 characters.
+- Limits apply to a service on each host separately, and are always enforced.
+- Each error is reported with its line, column, key and a suggested fix. `bookshop-host check FILE` finds all errors without starting anything.";
 
 fn page() -> String {
     let mut page = format!(
         "# Configuration\n\n\
-        One file describes a cluster: its hosts, and the services that run on them. `bookshop-host config-keys` prints what stands here, \
-        `bookshop-host config-keys limits` the part about limits. [config/cluster.toml](../config/cluster.toml) is a complete example.\n\n\
-        ```toml\n{SMALLEST}```\n\n{RULES}\n"
+         One file describes a cluster: its hosts and the services that run on them. `bookshop-host config-keys` prints this reference, and \
+         `bookshop-host config-keys limits` prints only the limits. [config/cluster.toml](../config/cluster.toml) is a complete example.\n\n\
+         ```toml\n{SMALLEST}```\n\n{RULES}\n"
     );
     let tables = reference()
         .iter()
@@ -96,5 +96,5 @@ fn the_configuration_page_has_every_key() {
 
 #[test]
 fn the_example_of_the_configuration_page_is_a_good_file() {
-    Config::parse(Path::new("cluster.toml"), SMALLEST).expect("a good file");
+    Config::parse(Path::new("cluster.toml"), SMALLEST).expect("a valid cluster file");
 }

@@ -21,7 +21,7 @@ mod built {
 /// Returns the application of `config/NAME.toml`, or `None` if it is not embedded.
 pub fn application(name: &str) -> Option<Application> {
     let (_, text) = built::CLUSTERS.iter().find(|it| it.0 == name)?;
-    let config = Config::parse(Path::new(name), text).expect("the tests run this file");
+    let config = Config::parse(Path::new(name), text).expect("embedded cluster files are tested");
     let (mut files, mut parts) = (BTreeMap::new(), BTreeMap::new());
     for service in config.own_services() {
         let wasm = part(&service.name, "wasm");
@@ -32,7 +32,7 @@ pub fn application(name: &str) -> Option<Application> {
         };
         parts.insert(service.name.to_string(), own);
     }
-    let text = packed(text, &parts).expect("it was parsed above");
+    let text = packed(text, &parts).expect("the file was parsed above");
     Some(Application { text, files })
 }
 

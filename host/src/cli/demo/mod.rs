@@ -65,7 +65,9 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let ports = match arguments.port {
         Some(first) => Ports::from(first),
         None => Ports::free(os).ok_or_else(|| {
-            Failure::failed("no ports are free; name the first of twelve with --port")
+            Failure::failed(
+                "no free ports found; pass the first of twelve consecutive free ports with --port",
+            )
         })?,
     };
     // A shop's data is tied to its hosts' addresses.
@@ -90,19 +92,20 @@ async fn launch(
     written.map_err(|(path, error)| {
         let path = path.display();
         Failure::failed(format!(
-            "cannot write {path}: {error}; name another folder with --data"
+            "cannot write {path}: {error}; choose another directory with --data"
         ))
     })?;
     let file = folder.join(CLUSTER_FILE);
-    let config = Config::parse(&file, &application.text).expect("the tests read it");
+    let config =
+        Config::parse(&file, &application.text).expect("embedded cluster files are tested");
     let host = config.hosts.first().expect("a cluster has hosts");
     let greeting = format!(
-        "\n{}\nWatch the cluster:    http://{}\nStop it:              Ctrl-C; the next demo goes on where this one ends",
+        "\n{}\nWatch the cluster:    http://{}\nStop it:              Ctrl-C; the next demo resumes with the same data",
         first(host),
         host.admin
     );
     console::line(&format!(
-        "starting {} on this machine; the first time its components are compiled\nits cluster file, components and data are in {}",
+        "starting {} on this machine; the first run compiles its components\nits cluster file, components and data are in {}",
         config.cluster.name,
         folder.display()
     ));
@@ -120,12 +123,12 @@ async fn launch(
 
 fn not_inside(what: &str, file: &str) -> Failure {
     Failure::usage(format!(
-        "{what} is not inside this program: build it with `--features demo`, or run `cargo run --release -- run config/{file}.toml` in a clone of its repository"
+        "{what} is not embedded in this binary: build it with `--features demo`, or run `cargo run --release -- run config/{file}.toml` in a clone of its repository"
     ))
 }
 
 fn folder(given: Option<PathBuf>, name: &str) -> Result<PathBuf, Failure> {
-    let missing = "this user has no home to keep the data in; name a folder with --data";
+    let missing = "no home directory to store the data in; specify a directory with --data";
     given
         .or_else(|| home(name))
         .ok_or_else(|| Failure::usage(missing))

@@ -64,7 +64,7 @@ impl Ports {
         };
         let text = addressed(&application.text, &KEYS, port);
         Application {
-            text: text.expect("it was read before"),
+            text: text.expect("the file was already parsed"),
             ..application
         }
     }

@@ -32,28 +32,28 @@ pub enum Command {
     Members(Members),
     /// Add a removed host back to a service's group
     #[command(
-        after_help = "The cluster file has to place the service on the host. It gets a new replica, which has a vote once it has caught up.\nHosts that are new in the file, or lost their disk, join by themselves; this is for one that was removed.\n\nExample:\n  bookshop-host group add database gamma"
+        after_help = "The cluster file must place the service on the host. The host gets a new replica, which becomes a voter once it has caught up.\nHosts that are new in the file or lost their disk join automatically; use this only for a host that was removed.\n\nExample:\n  bookshop-host group add database gamma"
     )]
     Add(Change),
     /// Remove a host's replica from a service's group
     #[command(
-        after_help = "What it has stays on its disk, and the host goes on without it. It joins again only after `group add`.\nIf it leads, another replica does first. To change where a service lives for good, change the cluster file as well.\n\nExample:\n  bookshop-host group remove database gamma"
+        after_help = "The replica's data stays on disk, and the host keeps running without it. It rejoins only after `group add`.\nIf it is the leader, leadership is transferred first. To move a service permanently, change the cluster file as well.\n\nExample:\n  bookshop-host group remove database gamma"
     )]
     Remove(Change),
     /// Checkpoint every replica of a service into its state store, so that the log can be compacted
     #[command(
-        after_help = "Hosts do so by themselves (`cluster.checkpoint-interval`). The exit code is 1 if a replica could not.\n\nExample:\n  bookshop-host group snapshot database"
+        after_help = "Hosts also do this automatically (`cluster.checkpoint-interval`). The exit code is 1 if any replica fails.\n\nExample:\n  bookshop-host group snapshot database"
     )]
     Snapshot(Snapshot),
     /// Recover a group from one replica after permanently losing the majority; data that only the
     /// others had is lost
     #[command(
-        after_help = "The last resort. The host must not run: stop it first (`bookshop-host stop-host NAME`). Its replica becomes the only member of a new group with all that it has; after its start the others,\nalso those that come back with their disks, give up what they have and join it. Choose the host that has most: `storage check` shows it. Refused while a majority answers.\n\nExample:\n  bookshop-host group recover database config/cluster.toml --host beta --accept-data-loss"
+        after_help = "This is a last resort. Stop the host first (`bookshop-host stop-host NAME`). Its replica becomes the only member of a new group and keeps all its data. Once it starts, the other hosts,\nincluding those that return with their disks, discard their data and join it. Choose the most up-to-date host, as shown by `storage check`. The command is refused while a majority responds.\n\nExample:\n  bookshop-host group recover database config/cluster.toml --host beta --accept-data-loss"
     )]
     Recover(recover::Arguments),
     /// Delete the replica of a service on one stopped host
     #[command(
-        after_help = "Resolves a conflict between two foundings of a group: discard the replicas of the founding that you do not want. At its next start, the host joins the other one.\nIt also frees the space of a service that was taken out of a cluster file without `apply`.\n\nExample:\n  bookshop-host group discard database config/cluster.toml --host gamma --accept-data-loss"
+        after_help = "Resolves a conflict between two foundings of a group: discard the replicas of the unwanted founding. At its next start, the host joins the other one.\nIt also frees the space of a service that was removed from a cluster file without `apply`.\n\nExample:\n  bookshop-host group discard database config/cluster.toml --host gamma --accept-data-loss"
     )]
     Discard(discard::Arguments),
     /// Transfer a service's leadership to another replica
@@ -304,7 +304,7 @@ fn text(group: &GroupPart, style: Style) -> String {
     }
     if !group.is_complete() {
         let (copies, wanted) = (group.copies, group.copies_wanted);
-        let summary = format!("{copies} of {wanted} replicas have the whole state and a vote:");
+        let summary = format!("{copies} of {wanted} replicas are voters with the complete state:");
         lines.push(style.paint(Paint::Warn, &summary));
         lines.extend(group.missing().iter().map(|it| format!("  {it}")));
     }
@@ -321,7 +321,7 @@ fn snapshots(taken: &Snapshots, style: Style) -> String {
     let nothing = || Cell::new(Paint::Dim, "-");
     for replica in &taken.replicas {
         let Some(positions) = &replica.positions else {
-            let error = replica.error.as_deref().unwrap_or("no answer");
+            let error = replica.error.as_deref().unwrap_or("no response");
             table.row([
                 replica.host.as_str().into(),
                 nothing(),

@@ -59,7 +59,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     };
     if !arguments.accept_data_loss {
         return Err(Failure::usage(format!(
-            "what only other replicas of {service} knew will be lost, answered commands among it; if their disks are gone for good, say --accept-data-loss"
+            "data that only other replicas of {service} have will be lost, including acknowledged commands; if their disks are permanently gone, pass --accept-data-loss"
         )));
     }
     let folder = config.cluster.data.join(host.as_str());
@@ -95,7 +95,7 @@ async fn force(
     let majority = voters.len() / 2 + 1;
     if answering.len() >= majority {
         return Err(Failure::failed(format!(
-            "{} of {} replicas of {service} answer ({}), which is a majority: nothing is lost yet; start {host} and let them go on",
+            "{} of {} replicas of {service} respond ({}), which is a majority, so nothing is lost yet; start {host} instead of recovering",
             answering.len(),
             voters.len(),
             answering.join(", ")
@@ -108,12 +108,12 @@ async fn force(
 pub(in crate::cli) fn lock(folder: &Path, host: &HostName, os: &Os) -> Result<FolderLock, Failure> {
     os.disk.lock(folder).map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => Failure::failed(format!(
-            "host {host} runs: its data folder {} is in use; stop it first (`bookshop-host stop-host {host}`)",
+            "host {host} is running: its data directory {} is in use; stop it first (`bookshop-host stop-host {host}`)",
             folder.display()
         )),
         io::ErrorKind::NotFound => {
             let folder: PathBuf = folder.to_path_buf();
-            Failure::failed(format!("host {host} keeps nothing: there is no {}", folder.display()))
+            Failure::failed(format!("host {host} has no data: {} does not exist", folder.display()))
         }
         _ => Failure::failed(format!("cannot lock {}: {error}", folder.display())),
     })
@@ -167,24 +167,24 @@ fn text(service: &str, host: &HostName, forced: &Forced) -> String {
         .collect();
     let mut lines = vec![
         format!(
-            "{service} goes on with what {host} has: everything up to entry {}, of term {}. Its replica, number {}, is number {} now, and the only one.",
+            "{service} continues with the data on {host}: everything up to entry {} of term {}. Replica {} is now replica {} and the only member.",
             forced.last, forced.term, forced.was, forced.id
         ),
         format!(
-            "Lost is whatever was committed after entry {}: {host} never got it.",
+            "Anything committed after entry {} is lost: {host} never received it.",
             forced.last
         ),
     ];
     if forced.known < forced.last {
         lines.push(format!(
-            "It did not know whether entries {} to {} were committed; they count now, also if a caller was told otherwise or nothing.",
+            "It was unknown whether entries {} to {} were committed; they are now, even if a caller received an error or no response.",
             forced.known + 1,
             forced.last
         ));
     }
     if !others.is_empty() {
         lines.push(format!(
-            "Start {host} first, then {}: they give up what they have of {service} and join as new replicas.",
+            "Start {host} first, then {}: they discard their data for {service} and join as new replicas.",
             others.join(" and ")
         ));
     }

@@ -44,9 +44,8 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         return application(arguments, bytes.into());
     }
     component::check_header(path, &bytes).map_err(|error| Failure::operation(&error))?;
-    let mut description = describe::describe(path, &bytes).map_err(|reason| {
-        Failure::failed(format!("cannot take {} apart: {reason}", path.display()))
-    })?;
+    let mut description = describe::describe(path, &bytes)
+        .map_err(|reason| Failure::failed(format!("cannot decode {}: {reason}", path.display())))?;
     if !arguments.wit
         && let Err(error) = linking::mark(&mut description, &bytes)
     {
@@ -69,7 +68,7 @@ fn application(arguments: &Arguments, archive: Bytes) -> Result<(), Failure> {
     let description = application::describe(&arguments.file, &archive)?;
     if arguments.wit {
         return Err(Failure::usage(
-            "an application has no WIT, its components do; run it, and inspect those in cluster.d of its folder",
+            "--wit applies to components, not applications; run the application, then inspect the components under cluster.d in its directory",
         ));
     }
     match arguments.json {

@@ -18,7 +18,7 @@ const SHOP: &str = r#"(component
 fn described(file: &str, component: &str) -> Result<Description, String> {
     describe(
         Path::new(file),
-        &wat::parse_str(component).expect("a component's text"),
+        &wat::parse_str(component).expect("valid WAT"),
     )
 }
 
@@ -130,9 +130,9 @@ fn json_has_the_same_facts() {
 
 #[test]
 fn damage_is_named() {
-    let bytes = wat::parse_str(SHOP).expect("a component's text");
+    let bytes = wat::parse_str(SHOP).expect("valid WAT");
     let error = describe(Path::new("half.wasm"), &bytes[..bytes.len() / 2])
-        .expect_err("half of it is missing");
+        .expect_err("the component is truncated");
     assert!(error.contains("unexpected end"), "{error}");
 }
 
@@ -146,9 +146,9 @@ fn the_linker_decides_which_imports_are_offered() {
       (import "wasi:cli/run@0.2.6" (instance (export "run" (func (result (result))))))
       (import "loose" (func))
       (core module))"#;
-    let bytes = wat::parse_str(component).expect("a component's text");
+    let bytes = wat::parse_str(component).expect("valid WAT");
     let mut description = describe(Path::new("a.wasm"), &bytes).expect("a component");
-    super::linking::mark(&mut description, &bytes).expect("the engine reads it");
+    super::linking::mark(&mut description, &bytes).expect("wasmtime accepts the component");
     let line = |import: &super::describe::Interface| {
         let reason = import.reason.as_deref().unwrap_or("links");
         format!("{}: {reason}\n", import.name)

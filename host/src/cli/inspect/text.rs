@@ -51,7 +51,7 @@ pub fn text(description: &Description, style: Style) -> String {
     lines.extend(description.config.lines().map(|line| format!("  {line}")));
     lines.extend([
         String::new(),
-        style.bold("WIT (without the packages of WASI; --wit prints all)"),
+        style.bold("WIT (without WASI packages; --wit prints all)"),
     ]);
     lines.extend(
         description

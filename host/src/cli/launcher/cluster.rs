@@ -139,7 +139,7 @@ pub async fn run(options: &Options, config: Arc<Config>) -> Result<(), RunError>
         }
     }
     service_manager::tell(State::Stopping);
-    console::line("stopping all hosts; a second Ctrl-C ends them at once");
+    console::line("stopping all hosts; press Ctrl-C again to stop immediately");
     tokio::select! {
         biased;
         () = cluster.quit(&mut reports) => {}
@@ -235,7 +235,9 @@ impl Cluster {
             return self.answer(
                 from,
                 number,
-                Err(format!("no host {target}; there are {known}")),
+                Err(format!(
+                    "unknown host {target}; hosts of this cluster: {known}"
+                )),
             );
         };
         let (reply, done) = oneshot::channel();

@@ -120,7 +120,7 @@ impl Keeping {
                         (backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX)
                     };
                     let next = if self.restart {
-                        format!("starting it again in {} ms", backoff.as_millis())
+                        format!("restarting in {} ms", backoff.as_millis())
                     } else {
                         "left stopped (--no-restart)".to_owned()
                     };
@@ -192,7 +192,7 @@ impl Keeping {
                 biased;
                 status = child.wait() => {
                     let how = status.map_or_else(|error| error.to_string(), |status| status.to_string());
-                    let how = format!("ended by itself ({how})");
+                    let how = format!("exited unexpectedly ({how})");
                     let said = match log.take() {
                         Some(log) => timeout(self.os.clock.as_ref(), LAST_LINES, log).await.ok(),
                         None => None,
@@ -210,7 +210,7 @@ impl Keeping {
                         self.end(child, input, pid).await;
                         return End::Stopped(reply);
                     }
-                    Some(Order::Start(reply)) => drop(reply.send(Ok(format!("host {} runs already", self.name)))),
+                    Some(Order::Start(reply)) => drop(reply.send(Ok(format!("host {} is already running", self.name)))),
                     Some(Order::Tell(message)) => {
                         if let Some(input) = &mut input {
                             // A host that has closed its input is about to exit, which is detected

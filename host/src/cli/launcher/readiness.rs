@@ -29,7 +29,9 @@ pub async fn until_up(config: &Config, hosts: &[Host], os: &Os) {
         }
         let missing = missing.into_iter().collect::<Vec<_>>().join("; ");
         if clock.monotonic().saturating_sub(began) >= SILENT && missing != said {
-            console::line(&format!("all hosts run, and are not ready yet: {missing}"));
+            console::line(&format!(
+                "all hosts are running but not ready yet: {missing}"
+            ));
             said = missing;
         }
         sleep(clock, POLL).await;
@@ -44,7 +46,7 @@ async fn missing(config: &Config, hosts: &[Host], os: &Os) -> BTreeSet<String> {
         let part: Result<HostPart, Failure> = admin.get(os, "/v1/status?scope=host", WITHIN).await;
         match part {
             Ok(part) => missing.extend(part.waits),
-            Err(_) => drop(missing.insert(format!("{} does not answer", host.name))),
+            Err(_) => drop(missing.insert(format!("{} is not responding", host.name))),
         }
     }
     let Some(host) = hosts
@@ -56,7 +58,7 @@ async fn missing(config: &Config, hosts: &[Host], os: &Os) -> BTreeSet<String> {
     let state: Result<ControlPart, Failure> =
         Admin::of(config, host).get(os, "/v1/control", WITHIN).await;
     if !state.is_ok_and(|state| state.current.is_some()) {
-        missing.insert("the cluster's own state has no revision yet".into());
+        missing.insert("the cluster's control state has no revision yet".into());
     }
     missing
 }

@@ -63,7 +63,9 @@ impl Wanted {
         }
         if let Some(text) = &self.grep {
             if text.len() > TEXT_BYTES_MAX {
-                return Err(Failure::usage("no line is as long as the text of --grep"));
+                return Err(Failure::usage(
+                    "the --grep text is longer than any log line",
+                ));
             }
             query.push_str("&grep=");
             for byte in text.bytes() {
@@ -83,7 +85,7 @@ fn since(text: &str) -> Result<Since, String> {
         return Ok(Since::Ago(time));
     }
     moment(text).map(Since::Moment).ok_or_else(|| {
-        "write a time ago, as 10min or 2h, or a moment of UTC, as 2026-12-18T18:19".to_owned()
+        "expected a duration such as 10min or 2h, or a UTC time such as 2026-12-18T18:19".to_owned()
     })
 }
 
@@ -146,7 +148,9 @@ mod tests {
             grep: Some("a&b=ü 1".into()),
         };
         let services = ["payment", "host"].map(|name| name.parse().expect("a name"));
-        let query = wanted.query(&services, &Os::real()).expect("it is short");
+        let query = wanted
+            .query(&services, &Os::real())
+            .expect("the search string is short");
         assert_eq!(
             query,
             "&service=payment,host&level=warn&since_ms=7&grep=a%26b%3D%C3%BC%201"

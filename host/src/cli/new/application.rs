@@ -81,7 +81,7 @@ impl Application {
         let checked = Config::parse(&self.config.path, &text);
         checked.map_err(|error| {
             Failure::usage(format!(
-                "the cluster file cannot take one more service; nothing was written\n{error}"
+                "cannot add the service to the cluster file; nothing was written\n{error}"
             ))
         })?;
         Ok(text)

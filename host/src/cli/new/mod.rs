@@ -68,7 +68,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let folder = absolute(&arguments.folder)?;
     if disk.modified(&folder.join(FILE)).is_ok() {
         return Err(Failure::usage(format!(
-            "{0} is an application already; to add a service: bookshop-host new {0}/NAME",
+            "{0} is already an application; to add a service: bookshop-host new {0}/NAME",
             arguments.folder.display()
         )));
     }
@@ -115,7 +115,7 @@ fn choose(arguments: &Arguments) -> Result<(Language, bool), Failure> {
             "" => return Ok((Language::Rust, true)),
             text => match Language::from_str(text, true) {
                 Ok(language) => return Ok((language, true)),
-                Err(_) => console::line(&format!("{text} is none of them")),
+                Err(_) => console::line(&format!("unknown language {text}")),
             },
         }
     }
@@ -153,7 +153,7 @@ fn make(
     let cluster = CLUSTER.replace("{{name}}", name.as_str());
     let cluster = format!("{cluster}\n{}", plan.section(&format!("../{service}")));
     let config = crate::config::Config::parse(Path::new(FILE), &cluster)?;
-    let host = config.hosts.first().expect("the template has one");
+    let host = config.hosts.first().expect("the template has a host");
     let example = plan.example(host.http);
     let readme = README
         .replace("{{name}}", name.as_str())
@@ -178,7 +178,7 @@ fn make(
         false => format!("  cd {folder}\n"),
     };
     Ok(format!(
-        "made {name} with the service {service} in {title}\n{go}  bookshop-host dev\n  {example}    # from another terminal"
+        "created {name} with the service {service} in {title}\n{go}  bookshop-host dev\n  {example}    # from another terminal"
     ))
 }
 
@@ -196,7 +196,7 @@ fn add(
     let file = config.path.display();
     if config.service(name.as_str()).is_some() {
         return Err(Failure::usage(format!(
-            "{file} has a service {name} already; choose another name"
+            "{file} already has a service {name}; choose another name"
         )));
     }
     let offers = match answers_http {
@@ -221,7 +221,7 @@ fn add(
     let inside = folder.strip_prefix(&application.root).map_err(|_| {
         let root = application.root.display();
         Failure::usage(format!(
-            "the folder of the service has to lie in {root}, with all of that application"
+            "the service's directory must be inside the application's directory {root}"
         ))
     })?;
     let text = application.with(&plan.section(&format!("../{}", inside.display())))?;
@@ -239,7 +239,7 @@ fn add(
     let written = disk.write_atomic(&config.path, text.as_bytes());
     written.map_err(|error| Failure::failed(format!("cannot write {file}: {error}")))?;
     Ok(format!(
-        "made {} in {}, and added it to {file}\n  {example}    # once `bookshop-host dev` or `run` has built it",
+        "created {} in {}, and added it to {file}\n  {example}    # once `bookshop-host dev` or `run` has built it",
         arguments.folder.display(),
         language.title()
     ))
@@ -265,7 +265,9 @@ fn exported(
     let (path, version) = whole.split_once('@').unwrap_or((&whole, VERSION));
     let (package, name) = path.split_once('/').expect("the name was checked");
     if name == "service" {
-        return Err(wrong(&"a world has this name already; choose another"));
+        return Err(wrong(
+            &"this name is already used by a world; choose another",
+        ));
     }
     let interface = Interface {
         package: package.to_owned(),
@@ -294,7 +296,7 @@ fn refuse_known(
         None => return Ok(()),
     };
     Err(Failure::usage(format!(
-        "--export: {place} has {name} already; choose another name, or another version, as in {}/{}@0.2.0",
+        "--export: {place} already has {name}; choose another name or version, such as {}/{}@0.2.0",
         interface.package, interface.name
     )))
 }
@@ -329,10 +331,10 @@ fn imported(
             known.sort();
             known.dedup();
             let known = match known.is_empty() {
-                true => "`bookshop-host wit packages` has those of the platform".to_owned(),
-                false => format!("services here have {}", known.join(", ")),
+                true => "`bookshop-host wit packages` lists the platform's interfaces".to_owned(),
+                false => format!("this application's services have {}", known.join(", ")),
             };
-            Failure::usage(format!("--import: there is no interface {name}; {known}"))
+            Failure::usage(format!("--import: unknown interface {name}; {known}"))
         })
     };
     arguments.import.iter().map(import).collect()
@@ -370,7 +372,7 @@ fn wit_folders(root: &Path, disk: &dyn Disk) -> Vec<PathBuf> {
 fn write(files: &BTreeMap<PathBuf, String>, disk: &dyn Disk) -> Result<(), Failure> {
     if let Some(there) = files.keys().find(|path| disk.modified(path).is_ok()) {
         return Err(Failure::usage(format!(
-            "{} exists already; choose another folder",
+            "{} already exists; choose another directory",
             there.display()
         )));
     }
@@ -400,7 +402,7 @@ fn name(folder: &Path) -> Result<ServiceName, Failure> {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     name.parse().map_err(|error| {
         Failure::usage(format!(
-            "the folder gives its name to what is in it, and {error}"
+            "the directory name is used as the application or service name, but {error}"
         ))
     })
 }

@@ -54,7 +54,7 @@ pub fn check(interface: &Interface, language: Language) -> Result<(), String> {
         .iter()
         .find(|name| reserved.split(' ').any(|word| word == **name));
     let problem = match (invalid, taken) {
-        (Some(name), _) => format!("{name} is no name in WIT"),
+        (Some(name), _) => format!("{name} is not a valid WIT name"),
         (None, Some(name)) => format!("{name} is reserved in {}", language.title()),
         (None, None) => return Ok(()),
     };

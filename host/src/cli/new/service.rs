@@ -72,7 +72,7 @@ impl Imported {
     /// Returns the name by which a world imports the interface.
     pub fn name(&self) -> String {
         let name = self.resolve.id_of(self.interface);
-        name.expect("interfaces that are looked up have a name")
+        name.expect("an interface found by name has a name")
     }
 }
 
@@ -104,13 +104,13 @@ impl Plan {
         if matches!(self.offers, Offers::Http(_)) && self.language != Language::Rust {
             used.push(
                 find(crate::cli::wit::packages::built_in(), HANDLER)
-                    .expect("it is part of this program"),
+                    .expect("the HTTP handler interface is built in"),
             );
         }
         for Imported { resolve, interface } in used {
             let package = resolve.interfaces[interface]
                 .package
-                .expect("it was found in one");
+                .expect("the interface belongs to a package");
             for (name, text) in files(resolve, &[package], Form::Sync, Worlds::Dropped)? {
                 made.insert(format!("wit/deps/{name}"), text);
             }
@@ -143,7 +143,7 @@ impl Plan {
                 let (package, name) = (in_wit(package), in_wit(name));
                 (
                     format!(
-                        "package {package}@{version};\n\n/// What other services can call.\ninterface {name} {{\n  /// Greets somebody by name.\n  greet: func(name: string) -> string;\n}}\n"
+                        "package {package}@{version};\n\n/// What other services can call.\ninterface {name} {{\n  /// Greets a person by name.\n  greet: func(name: string) -> string;\n}}\n"
                     ),
                     format!("  export {name};\n"),
                 )
@@ -227,7 +227,7 @@ impl Plan {
 /// other interfaces. Tests can link against these bindings.
 fn import_in_rust(files: &mut BTreeMap<String, String>) {
     let mut edit = |file: &str, before: &str, added: &str| {
-        let text = files.get_mut(file).expect("it is in the template");
+        let text = files.get_mut(file).expect("the template has this file");
         *text = text.replacen(before, &format!("{added}{before}"), 1);
     };
     edit(

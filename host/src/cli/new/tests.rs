@@ -71,7 +71,10 @@ fn an_application_begins_with_one_service() {
         hello/wit/world.wit"#]]
     .assert_eq(&files(&root.join("shop")).join("\n"));
     let cluster = text(&root.join("shop/config/cluster.toml"));
-    let section = cluster.split_once("[service.").expect("it has a service").1;
+    let section = cluster
+        .split_once("[service.")
+        .expect("the file has a service")
+        .1;
     expect![[r#"
         hello]
         http = { path = "/" }
@@ -108,7 +111,7 @@ fn services_are_added_and_call_each_other() {
     )
     .expect("added");
     let after = text(&shop.join(FILE));
-    assert!(after.starts_with(&before), "what was there stays");
+    assert!(after.starts_with(&before), "existing content is preserved");
     assert!(
         after.contains("[service.page]\nhttp = { path = \"/page\" }\n"),
         "{after}"
@@ -162,7 +165,7 @@ fn an_application_that_cargo_builds_gets_only_what_is_meant_for_it() {
         + "\n[service.orders]\nwasm = \"orders.wasm\"\nbuild = { cargo = \"orders\" }\n";
     let written = RealDisk.write_atomic(&file, cargo.as_bytes());
     written.expect("written");
-    new(&books, "gifts").expect("an application of its own");
+    new(&books, "gifts").expect("a separate application");
     assert_eq!(text(&file), cargo);
     assert!(text(&books.join("gifts").join(FILE)).contains("name = \"gifts\""));
     new(&books, &format!("cards --into {}", file.display())).expect("added");

@@ -64,7 +64,7 @@ fn in_file(text: &[u8], artifact: &Artifact) -> Result<Option<DockerCredential>,
         return Ok(None);
     }
     let file = serde_json::from_slice::<Value>(text);
-    let mut file = file.map_err(|error| format!("it is not JSON: {error}"))?;
+    let mut file = file.map_err(|error| format!("invalid JSON: {error}"))?;
     drop_empty_texts(&mut file);
     let server = server(&file, artifact);
     let helper = file["credHelpers"][&server].as_str();

@@ -50,7 +50,7 @@ impl Fault {
     /// Classifies an error status returned by `who`.
     pub fn status(who: &str, status: StatusCode, body: &[u8], delay: Option<Duration>) -> Self {
         let body = serde_json::from_slice::<Value>(body).unwrap_or_default();
-        let mut reason = format!("{who} answers {status}");
+        let mut reason = format!("{who} responded with {status}");
         if let Some(said) = body["errors"][0]["message"].as_str() {
             reason = format!("{reason}: {}", excerpt(said));
         }
@@ -87,23 +87,23 @@ impl Fault {
             }
             OciDistributionError::RegistryError { envelope, .. } => {
                 let Some(first) = envelope.errors.first() else {
-                    return Self::Refused("it refuses the request without a reason".into());
+                    return Self::Refused("it refused the request without a reason".into());
                 };
                 let said = excerpt(&first.message);
                 match &first.code {
                     BlobUnknown | ManifestUnknown | NameUnknown | NotFound => missing(),
-                    Toomanyrequests => Self::Busy(format!("it answers 429: {said}"), None),
+                    Toomanyrequests => Self::Busy(format!("it responded with 429: {said}"), None),
                     code => Self::Refused(excerpt(&format!("{said} ({code:?})"))),
                 }
             }
             OciDistributionError::RequestError(error) => match error.status() {
                 Some(status) => Self::status("it", status, &[], None),
-                None if error.is_redirect() => Self::Refused("it redirects too often".into()),
+                None if error.is_redirect() => Self::Refused("too many redirects".into()),
                 None if error.is_builder() => Self::Refused(chain(&error.without_url())),
                 None => Self::network(&error.without_url()),
             },
             OciDistributionError::DigestError(error) => Self::Refused(format!(
-                "what it sent is damaged: {}",
+                "the downloaded data is corrupt: {}",
                 excerpt(&error.to_string())
             )),
             error => Self::Refused(excerpt(&error.to_string())),

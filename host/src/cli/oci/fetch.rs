@@ -70,7 +70,7 @@ pub(super) async fn one_component(artifact: &Artifact, path: &Path, os: &Os) -> 
     let written = os.disk.write_atomic(path, &content);
     written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     let digest = digest(&manifest);
-    console::line(&format!("fetched {artifact}, which is {digest}"));
+    console::line(&format!("fetched {artifact} ({digest})"));
     Ok(())
 }
 
@@ -86,7 +86,7 @@ pub async fn application(given: PathBuf, data: Option<&Path>, os: &Os) -> Result
     let artifact = text.parse::<Artifact>();
     let artifact = artifact.map_err(|error| Failure::usage(error.to_string()))?;
     let data = data.ok_or_else(|| {
-        Failure::usage("an application from a registry needs a folder; add --data DIR")
+        Failure::usage("an application from a registry needs a data directory; add --data DIR")
     })?;
     // One file per reference, so that another application's copy is never started.
     let file = data.join("pulled.d").join(artifact.file());
@@ -118,7 +118,7 @@ async fn pull_in_child(artifact: &Artifact, path: &Path, flag: &str) -> Result<(
     let (status, said) = ended.map_err(|error| format!("cannot run `pull`: {error}"))?;
     if !status.success() {
         return Err(match said.trim().trim_start_matches("error: ") {
-            "" => format!("`pull` ended with {status}"),
+            "" => format!("`pull` exited with {status}"),
             said => said.to_owned(),
         });
     }

@@ -98,7 +98,8 @@ pub async fn log_in(
     let token = serde_json::from_slice::<Token>(response.body()).ok();
     let token = token.and_then(|it| it.token.filter(|it| !it.is_empty()).or(it.access_token));
     let token = token.filter(|token| HeaderValue::from_str(token).is_ok());
-    let token = token.ok_or_else(|| Fault::Refused("its token service sends no token".into()))?;
+    let token =
+        token.ok_or_else(|| Fault::Refused("its token service returned no token".into()))?;
     let auth = RegistryAuth::Bearer(token);
     Ok(Login { auth, advice })
 }
@@ -154,7 +155,7 @@ async fn get(
             _ => return Ok(response),
         }
     }
-    Err(Fault::Refused("it redirects too often".into()))
+    Err(Fault::Refused("too many redirects".into()))
 }
 
 async fn send(

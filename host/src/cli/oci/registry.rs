@@ -120,7 +120,7 @@ impl<'a> Registry<'a> {
             let (manifest, _) = pulled.map_err(|error| Fault::of(error, artifact))?;
             match version.contains(':') && digest(&manifest) != version {
                 true => Err(Fault::Refused(format!(
-                    "what it has as {version} is damaged"
+                    "its content for {version} is corrupt"
                 ))),
                 false => Ok(manifest),
             }
@@ -144,7 +144,7 @@ impl<'a> Registry<'a> {
             time: BLOB_WITHIN,
             blob_bytes: size,
         };
-        let damaged = || Fault::Refused(format!("what it has as {wanted} is damaged"));
+        let damaged = || Fault::Refused(format!("its content for {wanted} is corrupt"));
         self.run(limits, |client, _| async move {
             let stream = client.pull_blob_stream(reference, wanted).await;
             let mut stream = stream.map_err(|error| Fault::of(error, format!("blob {wanted}")))?;
@@ -153,7 +153,7 @@ impl<'a> Registry<'a> {
             while let Some(chunk) = stream.next().await {
                 let chunk = chunk.map_err(|error| match error.downcast::<reqwest::Error>() {
                     Ok(error) => Fault::Busy(
-                        format!("the download broke off: {}", error.without_url()),
+                        format!("the download was interrupted: {}", error.without_url()),
                         None,
                     ),
                     Err(_) => damaged(),
@@ -209,7 +209,7 @@ impl<'a> Registry<'a> {
             let location = pushed.await.map_err(|error| Fault::of(error, artifact))?;
             let stored = location.rsplit('/').next().unwrap_or_default();
             match is_digest(stored) && stored != digest(manifest) {
-                true => Err(Fault::Refused("it has changed the manifest".into())),
+                true => Err(Fault::Refused("it modified the manifest".into())),
                 false => Ok(()),
             }
         })
@@ -324,7 +324,7 @@ async fn limited<T>(
             sleep(clock, MEMORY_CHECK_EVERY).await;
         }
     };
-    let late = format!("it did not answer within {} s", limits.time.as_secs());
+    let late = format!("it did not respond within {} s", limits.time.as_secs());
     tokio::select! {
         biased;
         () = overflow => Err(Fault::Refused("its response is too large".into())),
@@ -370,7 +370,7 @@ fn choose(entries: &[Value]) -> Result<&str, String> {
         let name = |entry: &Value| format!("{}/{}", platform(entry, "os"), platform(entry, "architecture"));
         let names = entries.iter().map(name).collect::<Vec<_>>().join(", ");
         format!(
-            "the reference names an index with no entry for WebAssembly (it has: {}); name one entry by its digest",
+            "the reference points to an index with no WebAssembly entry (it has: {}); specify one entry by its digest",
             excerpt(&names)
         )
     })

@@ -37,17 +37,17 @@ impl Application {
             let mut parts = name.strip_suffix('/').unwrap_or(name).split('/');
             if parts.next() != Some(PARTS) || name == PARTS {
                 let message =
-                    format!("it has {name}, and an application has only what is in {PARTS}");
+                    format!("it contains {name}, but an application's files must be in {PARTS}");
                 return Err(Unusable::new(message));
             }
             if !parts.all(|part| !matches!(part, "" | "." | "..") && !part.contains('\0')) {
-                let message = format!("it has {name}, which leads out of its folder");
+                let message = format!("it contains {name}, which escapes its directory");
                 return Err(Unusable::new(message));
             }
             let above = name.rmatch_indices('/').map(|(end, _)| &name[..end]);
             if let Some(file) = above.into_iter().find(|above| files.contains_key(*above)) {
                 return Err(Unusable::new(format!(
-                    "{file} is a file and a folder in it"
+                    "it contains {file} as both a file and a directory"
                 )));
             }
         }

@@ -122,12 +122,12 @@ pub fn read_with_folders(
     let mut long_name = None;
     for _ in 0..=entries_max {
         let header = archive.get(at..at + BLOCK);
-        let header = header.ok_or_else(|| Unusable::new("it is cut off"))?;
+        let header = header.ok_or_else(|| Unusable::new("it is truncated"))?;
         if header.iter().all(|byte| *byte == 0) {
             return Ok(files);
         }
         if octal(&header[field::SUM]) != Some(sum(header)) {
-            return Err(Unusable::new(format!("it is damaged at byte {at}")));
+            return Err(Unusable::new(format!("it is corrupt at byte {at}")));
         }
         let name = match long_name.take() {
             Some(name) => inside(name)?,
@@ -145,7 +145,7 @@ pub fn read_with_folders(
             b'0' | 0 => {
                 let content = archive.slice(content);
                 if files.insert(name.clone(), content).is_some() {
-                    return Err(Unusable::new(format!("{name} is in it twice")));
+                    return Err(Unusable::new(format!("it contains {name} twice")));
                 }
             }
             b'5' => drop(files.insert(format!("{name}/"), Bytes::new())),
@@ -159,7 +159,7 @@ pub fn read_with_folders(
             b'1' | b'2' => return Err(Unusable::new(format!("{name} is a link"))),
             _ => {
                 return Err(Unusable::new(format!(
-                    "{name} is neither a file nor a folder"
+                    "{name} is neither a file nor a directory"
                 )));
             }
         }
@@ -202,7 +202,9 @@ fn inside(name: String) -> Result<String, Unusable> {
     let inner = shown.strip_suffix('/').unwrap_or(shown);
     match inner.is_empty() || (!inner.starts_with('/') && inner.split('/').all(is_inside)) {
         true => Ok(inner.to_owned()),
-        false => Err(Unusable::new(format!("{name:?} leads out of it"))),
+        false => Err(Unusable::new(format!(
+            "the path {name:?} escapes the archive"
+        ))),
     }
 }
 
@@ -228,7 +230,7 @@ mod tests {
         let archive = write(FILES);
         assert!(is_archive(&archive));
         assert_eq!(archive.len() % BLOCK, 0);
-        let files = read(&archive.into()).expect("as it was written");
+        let files = read(&archive.into()).expect("a valid archive");
         let files: Vec<_> = files
             .iter()
             .map(|(name, it)| (name.as_str(), &**it))

@@ -28,7 +28,7 @@ impl<'a> Destination<'a> {
         let is_standard = stream::is_standard_output(path);
         if is_standard && stream::is_output_read() {
             return Err(Failure::usage(
-                "a terminal cannot show binary output; name a file, or redirect standard output",
+                "refusing to write binary output to a terminal; specify a file, or redirect standard output",
             ));
         }
         let written = match is_standard || stream::is_stream(path) {

@@ -54,13 +54,13 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
 pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Result<(), Failure> {
     let refusal = |reason: &str| {
         Failure::failed(format!(
-            "cannot push {}: {reason}\nPack it again, and replace the keys and secrets in it if others have had this file",
+            "cannot push {}: {reason}\nPack it again, and rotate the keys and secrets in it if this file has been shared",
             archive.display()
         ))
     };
     let mut names = packed.files.keys();
     if let Some(name) = names.find(|name| is_left_out(Path::new(name), Path::new(PARTS))) {
-        return Err(refusal(&format!("it has {name}")));
+        return Err(refusal(&format!("it contains {name}")));
     }
     let opened = Opened::read(archive, os)?;
     let (protected, disk) = (Protected::of(&opened.config), os.disk.as_ref());
@@ -68,7 +68,7 @@ pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Resul
         let read = Given::read(&service.surroundings, u64::MAX, &protected, disk);
         if let Err(FilesError::Private { path, what, .. }) = read {
             let name = path.file_name().unwrap_or_default().display();
-            return Err(refusal(&format!("it has {name}, which is {what}")));
+            return Err(refusal(&format!("it contains {name}, which is {what}")));
         }
     }
     Ok(())
@@ -118,7 +118,7 @@ fn parts_of(
         let mut left = limit.saturating_sub(stdin.unwrap_or(0));
         walk(root, "", &mut below, &mut left).ok_or_else(|| {
             Failure::failed(format!(
-                "{name}: packed, each link in its files becomes a copy, and they take more than {limit} bytes; raise limits.files, or remove links"
+                "{name}: packing replaces each link in its files with a copy, which exceeds {limit} bytes; raise limits.files, or remove links"
             ))
         })?;
         let listed = below

@@ -86,7 +86,7 @@ impl Opened {
         };
         let folder = TemporaryFolder::new().map_err(|error| {
             let message = format!(
-                "cannot unpack {}: no folder can be made where the system has temporary ones: {error}; name another place with TMPDIR",
+                "cannot unpack {}: cannot create a temporary directory: {error}; set TMPDIR to another location",
                 path.display()
             );
             ConfigError::unusable(path, message)
@@ -139,7 +139,7 @@ fn unpack(
 
 fn cannot_unpack(archive: &Path, path: &Path, error: &io::Error) -> ConfigError {
     let message = format!(
-        "cannot unpack {}: cannot write {}: {error}; name another folder with --data",
+        "cannot unpack {}: cannot write {}: {error}; choose another directory with --data",
         archive.display(),
         path.display()
     );

@@ -132,7 +132,7 @@ impl Descriptor {
         let blob = blobs.get(digest);
         let blob = blob.ok_or_else(|| Unusable::new(format!("{digest} is missing")))?;
         if blob.len() as u64 != *size || *digest != self::digest(blob) {
-            return Err(Unusable::new(format!("{digest} is damaged")));
+            return Err(Unusable::new(format!("{digest} is corrupt")));
         }
         Ok(blob.clone())
     }
@@ -201,13 +201,13 @@ impl Image {
             };
             for (name, content) in named {
                 if files.insert(name.clone(), content).is_some() {
-                    return Err(Unusable::new(format!("{name} is in it twice")));
+                    return Err(Unusable::new(format!("it contains {name} twice")));
                 }
             }
         }
         let text = text.ok_or_else(|| {
             Unusable::new(
-                "it is no application: it has no cluster file; make one with `bookshop-host pack`",
+                "it is not an application, because it has no cluster file; create one with `bookshop-host pack`",
             )
         })?;
         Application::new(text, files)
@@ -262,13 +262,15 @@ impl Image {
         }
         let index = index.ok_or_else(|| {
             Unusable::new(
-                "it is no application, only an archive; make one with `bookshop-host pack`",
+                "it is a plain archive, not an application; create one with `bookshop-host pack`",
             )
         })?;
         let index: Index = parsed("its index", &index)?;
         let [manifest] = index.manifests.as_slice() else {
             let count = index.manifests.len();
-            return Err(Unusable::new(format!("it has {count} images, not one")));
+            return Err(Unusable::new(format!(
+                "it has {count} images instead of one"
+            )));
         };
         let manifest = manifest.find(&blobs)?;
         Ok(Self { manifest, blobs })
@@ -277,7 +279,8 @@ impl Image {
 
 fn json(value: &impl Serialize) -> Bytes {
     let text = serde_json::to_vec(value);
-    text.expect("it is made of texts and numbers").into()
+    text.expect("the value contains only strings and numbers")
+        .into()
 }
 
 fn parsed<'a, T: Deserialize<'a>>(what: &str, text: &'a [u8]) -> Result<T, Unusable> {
@@ -286,7 +289,8 @@ fn parsed<'a, T: Deserialize<'a>>(what: &str, text: &'a [u8]) -> Result<T, Unusa
             "{what} is longer than {MANIFEST_BYTES_MAX} bytes"
         )));
     }
-    serde_json::from_slice(text).map_err(|error| Unusable::new(format!("{what} is wrong: {error}")))
+    serde_json::from_slice(text)
+        .map_err(|error| Unusable::new(format!("{what} is invalid: {error}")))
 }
 
 #[cfg(test)]
@@ -309,8 +313,11 @@ mod tests {
         let (one, other) = (Image::of(&application()), Image::of(&application()));
         let archive = one.to_archive();
         assert_eq!(archive, other.to_archive());
-        let read = Image::from_archive(&archive.into()).expect("it is whole");
-        assert_eq!(read.application().expect("it is one"), application());
+        let read = Image::from_archive(&archive.into()).expect("a complete image");
+        assert_eq!(
+            read.application().expect("the image is an application"),
+            application()
+        );
         // Content shared by two services is stored once.
         assert_eq!(one.blobs.len(), 3);
     }
@@ -420,7 +427,7 @@ mod tests {
             manifest,
             mut blobs,
         } = Image::of(&application());
-        let mut manifest = String::from_utf8(manifest.into()).expect("it is JSON");
+        let mut manifest = String::from_utf8(manifest.into()).expect("valid JSON");
         change(&mut manifest, &mut blobs);
         let manifest = manifest.into();
         let read = Image { manifest, blobs }.application();

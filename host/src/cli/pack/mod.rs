@@ -113,20 +113,20 @@ pub async fn image_of(
     let (hosts, names) = (opened.config.hosts.len(), machines.len());
     if names != 0 && names < hosts {
         let message = format!(
-            "{} has {hosts} hosts, and --machines names {names}",
+            "{} has {hosts} hosts, but --machines lists {names}",
             path.display()
         );
         return Err(Failure::usage(message));
     }
     let mut application = gather::application(&opened.config, &opened.text, os)?;
-    application.text = placed(&application.text, machines).expect("it was read before");
+    application.text = placed(&application.text, machines).expect("the file was already parsed");
     // Report invalid machine names now instead of at deployment.
     application.config(path, path)?;
     let image = Image::of(&application);
     let bytes = image.archive_bytes_max();
     if bytes > given::BYTES_MAX {
         return Err(Failure::failed(format!(
-            "packed, {} takes {}, and hosts read at most {}; leave large files out, and copy them to the hosts",
+            "{} packs to {}, but hosts read at most {}; leave large files out and copy them to the hosts separately",
             path.display(),
             output::size(bytes),
             output::size(given::BYTES_MAX)

@@ -186,8 +186,8 @@ mod tests {
     fn further_machines_serve_and_replicas_stay_where_they_are() {
         let machines: Vec<String> = (0..5).map(|pod| format!("shop-{pod}.shop")).collect();
         let text = placed(include_str!("../../../../config/cluster.toml"), &machines);
-        let config = crate::config::Config::parse("shop.toml".as_ref(), &text.expect("it is TOML"));
-        let config = config.expect("it is right");
+        let config = crate::config::Config::parse("shop.toml".as_ref(), &text.expect("valid TOML"));
+        let config = config.expect("a valid cluster file");
         let hosts = |service| config.service(service).expect(service).hosts.len();
         assert_eq!(["frontend", "orders", "suggestions"].map(hosts), [5, 3, 2]);
     }
@@ -213,7 +213,7 @@ hosts = ["beta", "alpha"]
 hosts = "all"
 "#;
         let machines = ["shop-0.shop", "shop-1.shop"].map(str::to_owned);
-        let placed = placed(text, &machines).expect("it is TOML");
+        let placed = placed(text, &machines).expect("valid TOML");
         expect![[r#"
 
             [[host]]
@@ -272,7 +272,7 @@ replicas = 1
             (name.to_owned(), parts)
         };
         let parts = ["greeter", "page", "inline"].map(part);
-        let packed = packed(text, &parts.into()).expect("it is TOML");
+        let packed = packed(text, &parts.into()).expect("valid TOML");
         expect![[r##"
             # A shop.
             [cluster]

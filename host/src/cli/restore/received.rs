@@ -30,7 +30,7 @@ impl Received {
         }
         if backup == Path::new(stream::STANDARD) && stream::is_input_typed() {
             return Err(Failure::usage(
-                "standard input is a terminal; name a file, or hand a backup on: gunzip < shop.backup.gz | bookshop-host restore - FILE",
+                "standard input is a terminal; specify a file, or pipe a backup in: gunzip < shop.backup.gz | bookshop-host restore - FILE",
             ));
         }
         let received = Self {
@@ -42,7 +42,7 @@ impl Received {
         match received.copy(backup, data) {
             Ok(()) => Ok(Some(received)),
             Err(error) => Err(Failure::failed(format!(
-                "cannot keep what comes from {} in {} until it is restored: {error}",
+                "cannot copy {} to the temporary file {}: {error}",
                 backup.display(),
                 received.path.display()
             ))),

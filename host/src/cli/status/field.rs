@@ -21,14 +21,14 @@ pub fn lines(status: &Value, path: &str) -> Result<String, String> {
         if next.is_empty() {
             let known: Vec<&str> = found.iter().flat_map(|value| parts(value)).collect();
             return Err(match known.as_slice() {
-                [] => format!("there is nothing below {way}"),
+                [] => format!("{way} has no fields"),
                 _ => format!("{way} has no {part:?}; it has {}", known.join(", ")),
             });
         }
         (found, way) = (next, part.to_owned());
     }
     let lines = found.into_iter().map(|value| match value {
-        Value::Null => Err(format!("{path} has no value now")),
+        Value::Null => Err(format!("{path} currently has no value")),
         Value::String(text) => Ok(text.clone()),
         Value::Bool(_) | Value::Number(_) | Value::Array(_) | Value::Object(_) => {
             Ok(value.to_string())

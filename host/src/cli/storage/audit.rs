@@ -181,7 +181,7 @@ fn count(service: &Service) -> Result<(ServiceAudit, Vec<String>), String> {
         ("messages", audit.messages, meta.messages),
     ] {
         if found != counted {
-            differences.push(format!("{found} {what} are there, {counted} should be"));
+            differences.push(format!("found {found} {what}, expected {counted}"));
         }
     }
     Ok((audit, differences))
@@ -235,7 +235,7 @@ fn text(file: &Path, audit: &Audit, style: Style) -> String {
         }
         if problems(host) > 0 {
             lines.push(format!(
-                "{} cannot start like this. Move {folder} away, and what services with several replicas keep comes back from the other hosts; what others kept is lost then. Put a copy of {folder} from before back only if no service on it has several replicas: an old copy has forgotten what this host promised the others.",
+                "{} cannot start in this state. If you move {folder} away, services with several replicas recover their data from the other hosts, and the data of all other services is lost. Restore an older copy of {folder} only if no service on it has several replicas: an old copy lacks what this host has since promised the others.",
                 host.host,
                 folder = host.folder.display()
             ));
@@ -243,7 +243,7 @@ fn text(file: &Path, audit: &Audit, style: Style) -> String {
     }
     let hosts = output::count(audit.hosts.len(), "host");
     let problems = match audit.hosts.iter().map(problems).sum() {
-        0 => "all is well".to_owned(),
+        0 => "no problems".to_owned(),
         some => output::count(some, "problem"),
     };
     lines.push(format!("{}: {hosts}, {problems}", file.display()));
@@ -253,18 +253,18 @@ fn text(file: &Path, audit: &Audit, style: Style) -> String {
 fn in_words(host: &HostAudit) -> String {
     let name = &host.host;
     if host.is_empty {
-        return format!("{name} keeps nothing");
+        return format!("{name} has no data");
     }
     let log = host.log.as_ref().map_or("no log".to_owned(), |log| {
         let torn = match log.torn_bytes {
             0 => String::new(),
             bytes => format!(
-                " ({} at its end were being written when the host was ended, and will be cut off)",
+                " (the last {} were being written when the host was terminated, and will be truncated)",
                 output::size(bytes)
             ),
         };
         format!(
-            "{} of {} of the log in {} are used{torn}",
+            "the log uses {} of {} in {}{torn}",
             output::size(log.used_bytes),
             output::size(log.bytes),
             output::count(log.segments, "segment")
@@ -273,7 +273,7 @@ fn in_words(host: &HostAudit) -> String {
     let state = host
         .state_file_bytes
         .map_or("no state store".to_owned(), |bytes| {
-            format!("the state store has {}", output::size(bytes))
+            format!("the state store is {}", output::size(bytes))
         });
     format!("{name}: {log}, {state}")
 }

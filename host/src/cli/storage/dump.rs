@@ -153,7 +153,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let Some(folder) = folder(&config, name, os)? else {
         let path = config.cluster.data.join(name.as_str());
         return Err(Failure::failed(format!(
-            "host {name} keeps nothing: there is neither a log nor a state store in {}",
+            "host {name} has no data: {} contains neither a log nor a state store",
             path.display()
         )));
     };
@@ -185,7 +185,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         let known: Vec<&str> = found.services.iter().map(|it| it.name.as_str()).collect();
         let known = known.join(", ");
         return Err(Failure::failed(format!(
-            "host {name} keeps nothing of service {service}; it has {known}"
+            "host {name} has no data for service {service}; it has {known}"
         )));
     }
     if arguments.json {
@@ -253,7 +253,7 @@ fn list<T>(
 fn timer(view: &View, key: &Bytes) -> Dumped<TimerDump> {
     let (due_ms, key) = keyspace::split_numbered(key)?;
     let timer = timers::read(view, &(due_ms, key))?;
-    let (key, payload) = timer.ok_or("a timer is listed that is not there")?;
+    let (key, payload) = timer.ok_or("the timer index refers to a missing timer")?;
     Ok(TimerDump {
         key: key.as_bytes().into(),
         due: moment(due_ms),

@@ -84,7 +84,7 @@ impl Folder {
         }
         let lock = os.disk.lock(path).map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock => Failure::failed(format!(
-                "host {host} runs: its data folder {} is in use; stop it first (`bookshop-host stop-host {host}`)",
+                "host {host} is running: its data directory {} is in use; stop it first (`bookshop-host stop-host {host}`)",
                 path.display()
             )),
             _ => Failure::failed(format!("cannot lock {}: {error}", path.display())),
@@ -241,18 +241,18 @@ impl Folder {
             let first = of_group.and_then(|group| group.first).unwrap_or(last + 1);
             if last < *applied {
                 problem(format!(
-                    "the log of service {name} ends at entry {last}, and the state store has {applied}: entries that were acknowledged may be missing"
+                    "the log of service {name} ends at entry {last}, but the state store is at {applied}: acknowledged entries may be missing"
                 ));
             } else if first > (*applied).max(1) + 1 {
                 problem(format!(
-                    "the log of service {name} begins at entry {first}, and the state store ends at {applied}: those between are missing"
+                    "the log of service {name} starts at entry {first}, but the state store ends at {applied}: the entries in between are missing"
                 ));
             }
         }
         for group in &report.groups {
             if group.last > 0 && known.iter().all(|known| known.id.0 != group.group) {
                 problem(format!(
-                    "the log has entries of group {}, which the state store does not know: the two do not belong together",
+                    "the log has entries for group {}, which is not in the state store: the log and the state store do not belong together",
                     group.group
                 ));
             }

@@ -67,13 +67,13 @@ impl<'a> Reader<'a> {
         }
         if !value.starts_with('{') {
             let start: String = value.chars().take(40).collect();
-            return Err(self.at(value, &format!("{start} is no object; {FORMS}")));
+            return Err(self.at(value, &format!("{start} is not an object; {FORMS}")));
         }
         let fields = self.fields(value)?;
         let has = |name: &str| fields.iter().any(|(field, _)| field == name);
         if fields.len() == 2 && has("key") && (has("text") || has("base64")) {
             let entry = serde_json::from_str::<Entry>(value);
-            let wrong = |_| self.at(value, &format!("key and value have to be strings; {FORMS}"));
+            let wrong = |_| self.at(value, &format!("key and value must be strings; {FORMS}"));
             let entry = entry.map_err(wrong)?;
             entry.value().map_err(|error| self.at(value, &error))?;
             self.entries.push(entry);
@@ -121,7 +121,8 @@ impl<'a> Reader<'a> {
     }
 
     fn string(&self, value: &str) -> Result<String, String> {
-        let reason = "a string has half of a surrogate pair, which is no character; use base64";
+        let reason =
+            "a string contains an unpaired surrogate, which is not valid Unicode; use base64";
         serde_json::from_str(value).map_err(|_| self.at(value, reason))
     }
 
@@ -159,7 +160,7 @@ mod tests {
 
     #[track_caller]
     fn check(file: impl Into<Vec<u8>>, expected: &[(&str, &str)]) {
-        let pairs = read(file).expect("it is read");
+        let pairs = read(file).expect("a valid file");
         let pairs: Vec<_> = pairs.iter().map(|(k, v)| (&**k, &**v)).collect();
         assert_eq!(pairs, expected);
     }

@@ -26,12 +26,12 @@ const VALUE_BYTES_MAX: u64 = 2 << 20;
 pub enum Command {
     /// List the keys of a store
     #[command(
-        after_help = "One key a line, in the order of their bytes. With --json each line is an object: `key`, and with --values `text` or, if it is no text, `base64`. `store load` reads that again.\n\nExamples:\n  bookshop-host store list sessions\n  bookshop-host store list sessions user/ --values --json > users.json"
+        after_help = "Prints one key per line, in byte order. With --json, each line is an object with `key` and, with --values, `text` or `base64` for binary values. `store load` accepts this output.\n\nExamples:\n  bookshop-host store list sessions\n  bookshop-host store list sessions user/ --values --json > users.json"
     )]
     List(ListArguments),
     /// Print the value of a key
     #[command(
-        after_help = "The bytes as they are; the exit code is 1 if the key has no value.\n\nExamples:\n  bookshop-host store get sessions greeting\n  bookshop-host store get sessions logo > logo.png"
+        after_help = "Prints the raw bytes. The exit code is 1 if the key does not exist.\n\nExamples:\n  bookshop-host store get sessions greeting\n  bookshop-host store get sessions logo > logo.png"
     )]
     Get(Get),
     /// Set the value of a key
@@ -44,7 +44,7 @@ pub enum Command {
     Delete(Delete),
     /// Set many keys from a JSON file
     #[command(
-        after_help = "The file has an object of keys with their values: a text is kept as it is, anything else as JSON, with numbers as they are written. Or it has what `store list --values --json` printed. What has a value already gets the new one; other keys stay. A file in another form, such as the export of another store, is refused before anything is set.\n\nExamples:\n  bookshop-host store load sessions preset.json\n  echo '{\"greeting\": \"Tere\", \"limit\": 3}' | bookshop-host store load sessions -"
+        after_help = "The file contains either an object of keys and values, or the output of `store list --values --json`. In an object, strings are stored as they are, and other values as JSON with their numbers exactly as written. Existing keys are overwritten, and other keys are unchanged. A file in any other format, such as another store's export, is refused before anything is set.\n\nExamples:\n  bookshop-host store load sessions preset.json\n  echo '{\"greeting\": \"Tere\", \"limit\": 3}' | bookshop-host store load sessions -"
     )]
     Load(Load),
 }
@@ -211,7 +211,7 @@ impl Get {
             Some(text) if stream::is_output_read() => return Ok(output::line(text)?),
             None if stream::is_output_read() => {
                 return Err(Failure::usage(
-                    "the value is no text, and a terminal cannot show it; write it into a file with > FILE, or print it with --json",
+                    "the value is binary and cannot be shown on a terminal; redirect it with > FILE, or print it with --json",
                 ));
             }
             Some(_) | None => {}
@@ -245,14 +245,17 @@ impl Delete {
 impl Load {
     async fn run(self, os: &Os) -> Result<(), Failure> {
         let batches = batches(read(&self.file, u64::MAX)?).map_err(|error| {
-            Failure::usage(format!("{}: {error}; no key is set", self.file.display()))
+            Failure::usage(format!(
+                "{}: {error}; no keys were set",
+                self.file.display()
+            ))
         })?;
         let mut keys = 0;
         for batch in batches {
             let set = self.store.set(os, batch).await;
             keys += set.inspect_err(|_| {
                 if keys > 0 {
-                    console::line(&format!("the first {keys} keys are set"));
+                    console::line(&format!("the first {keys} keys were set"));
                 }
             })?;
         }

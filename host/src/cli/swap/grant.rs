@@ -13,7 +13,7 @@ pub fn add(config: &str, service: &str, line: &str) -> Result<String, Failure> {
     let mut lines: Vec<&str> = config.lines().collect();
     let Some(place) = lines.iter().position(|line| is_header(line)) else {
         return Err(Failure::usage(format!(
-            "the active cluster file has no line {header} to add this below; edit the file and apply it"
+            "the active cluster file has no {header} line to add the grant under; edit the file and apply it"
         )));
     };
     lines.insert(place + 1, line);
@@ -27,7 +27,7 @@ mod tests {
     #[test]
     fn a_line_comes_first_in_its_section() {
         let config = "[service.a]\nwasm = \"a\"\n\n[service.b] # the other\nwasm = \"b\"\n";
-        let added = add(config, "b", "timers = true").expect("there is such a section");
+        let added = add(config, "b", "timers = true").expect("the section exists");
         assert_eq!(
             added,
             "[service.a]\nwasm = \"a\"\n\n[service.b] # the other\ntimers = true\nwasm = \"b\"\n"

@@ -51,7 +51,7 @@ pub async fn replace(
     };
     if before == component && !is_granted {
         let line = format!(
-            "{service} has this component already ({})",
+            "{service} already has this component ({})",
             short_digest(&digest)
         );
         return said(how, &swapped, &line);
@@ -68,7 +68,7 @@ pub async fn replace(
     let changes = proposal.changes(base, Losses::Refused, None)?;
     proposal.check_fits(base, &how.admin, os).await?;
     if is_dry_run {
-        let line = format!("{service}: {old} → {new} can be done; nothing was changed");
+        let line = format!("{service}: {old} → {new} is possible; nothing was changed");
         return said(how, &swapped, &line);
     }
     let config = proposal.config.clone();
@@ -77,10 +77,10 @@ pub async fn replace(
     swapped.revision = Some(revision);
     let line = match (swapped.percent, &before.canary) {
         (Some(percent), _) => format!(
-            "{service}: {new} gets {percent} % of the calls, {old} the others, revision {revision} is active"
+            "{service}: {new} gets {percent} % of the calls, {old} the rest, revision {revision} is active"
         ),
         (None, Some(canary)) if before.digest == digest => format!(
-            "{service}: {} gets no calls any more, revision {revision} is active",
+            "{service}: {} no longer gets calls, revision {revision} is active",
             short_digest(&canary.digest)
         ),
         (None, _) => format!("{service}: {old} → {new}, revision {revision} is active"),

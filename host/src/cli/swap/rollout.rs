@@ -57,8 +57,9 @@ pub async fn wait(
             && current.revision >= revision
         {
             let component = current.components.iter().find(|it| it.service == service);
-            let component = component
-                .ok_or_else(|| Failure::failed(format!("{service} was removed meanwhile")))?;
+            let component = component.ok_or_else(|| {
+                Failure::failed(format!("{service} was removed during the rollout"))
+            })?;
             let share = match &component.canary {
                 Some(now) if now.digest == canary.digest => now.percent,
                 None if component.digest == canary.digest => 100,
@@ -74,7 +75,7 @@ pub async fn wait(
                 && told != Some((split.percent, split.calls, split.stable_calls))
             {
                 console::line(&format!(
-                    "{service}: {short} with {} %: {} calls, {} failed; beside it {} calls, {} failed",
+                    "{service}: {short} with {} %: {} calls, {} failed; stable version: {} calls, {} failed",
                     split.percent,
                     split.calls,
                     split.errors,
@@ -86,7 +87,7 @@ pub async fn wait(
         }
         if clock.monotonic() >= until {
             return Err(Failure::failed(format!(
-                "the canary {short} of {service} does not get further; `bookshop-host revisions` shows how far hosts are"
+                "the canary {short} of {service} is not progressing; `bookshop-host revisions` shows each host's progress"
             )));
         }
         sleep(clock, POLL).await;
@@ -98,7 +99,7 @@ fn withdrawn(state: &ControlPart, service: &str, revision: u64) -> Failure {
     let newer = state.history.iter().filter(|it| it.revision > revision);
     let mut withdrawals = newer.filter_map(|it| it.withdrawal.as_ref());
     let reason = withdrawals.find(|it| it.service == service).map_or_else(
-        || format!("{service}: another revision was applied meanwhile"),
+        || format!("{service}: another revision was applied during the rollout"),
         ToString::to_string,
     );
     Failure::failed(reason)

@@ -148,7 +148,7 @@ pub fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
                     was_in_force: false,
                     ..
                 },
-            ) => "canary before".into(),
+            ) => "former canary".into(),
             ([], _) => "before".into(),
             (failures, _) => Cell::new(Paint::Bad, format!("failed: {}", failures.join("; "))),
         };

@@ -31,7 +31,7 @@ pub fn lines(way: &Way, style: Style) -> Vec<String> {
         let silent = way.silent.join(", ");
         lines.extend([
             String::new(),
-            format!("{silent} did not answer: what only it knows is missing."),
+            format!("{silent} did not respond, so some calls may be missing."),
         ]);
     }
     lines
@@ -41,7 +41,7 @@ fn summary(way: &Way) -> String {
     let hosts: BTreeSet<&str> = way.calls.iter().map(|call| &*call.host).collect();
     let hosts: Vec<&str> = hosts.into_iter().collect();
     format!(
-        "{} began at {}, took {}: {} on {}",
+        "{} started at {}, took {}: {} on {}",
         way.id,
         timestamp(way.began_ms),
         output::microseconds(way.took_us),

@@ -119,7 +119,7 @@ fn go(
     let module = disk.read(Path::new("go.mod")).ok();
     let module = module.and_then(|text| module_of(&String::from_utf8_lossy(&text)));
     let module = module.ok_or_else(|| {
-        Failure::usage("there is no Go module here: `go mod init NAME` makes one; or go to the folder of the service")
+        Failure::usage("no Go module in this directory: create one with `go mod init NAME`, or change to the service's directory")
     })?;
     let below = out.components().map(|part| match part {
         std::path::Component::Normal(name) => name.to_str(),
@@ -128,7 +128,7 @@ fn go(
     let below: Option<Vec<&str>> = below.collect();
     let below = below.filter(|parts| !parts.is_empty()).ok_or_else(|| {
         Failure::usage(format!(
-            "--out: {} is no folder below that of the module; write --out bindings",
+            "--out: {} is not a subdirectory of the module; use --out bindings",
             out.display()
         ))
     })?;
@@ -145,7 +145,7 @@ fn go(
     for (name, text) in generated {
         if text.contains("go.bytecodealliance.org/pkg/wit/async") {
             return Err(Failure::usage(
-                "the world has functions that are `async`, which Go cannot offer: leave `async` out, and write packages of others with `bookshop-host wit packages NAME --sync --out wit/deps`",
+                "the world has `async` functions, which Go does not support: remove `async`, and write dependency packages with `bookshop-host wit packages NAME --sync --out wit/deps`",
             ));
         }
         let text = text.replace(GO_RUNTIME, &format!("{package}/wit/"));

@@ -49,7 +49,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let world = world.map_err(|error| Failure::usage(format!("{}: {error:#}", wit.display())))?;
     let component = component(bytes, &resolve, world).map_err(|error| {
         Failure::failed(format!(
-            "{} does not fit its world: {error}",
+            "{} does not match its world: {error}",
             module.display()
         ))
     })?;

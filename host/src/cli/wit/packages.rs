@@ -56,9 +56,7 @@ pub fn built_in() -> Resolve {
     let wasi = WASI.iter().map(|file| group(&[*file]));
     let groups = wasi.collect::<Result<Vec<_>, String>>();
     let packages = groups.and_then(|wasi| resolved(group(PLATFORM)?, wasi));
-    packages
-        .expect("they are part of this program, and a test reads them")
-        .0
+    packages.expect("built-in packages are valid and tested").0
 }
 
 /// Reads the package in `folder` and those in its `deps` directory. Built-in packages need not be

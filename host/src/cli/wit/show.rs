@@ -103,7 +103,7 @@ fn choose(resolve: &Resolve, names: &[&String]) -> Result<Vec<PackageId>, Failur
                 .map(|id| resolve.packages[*id].name.to_string())
                 .collect();
             return Err(Failure::usage(format!(
-                "there is no WIT package {name}; there are {}",
+                "unknown WIT package {name}; available packages: {}",
                 known.join(", ")
             )));
         }
@@ -165,7 +165,7 @@ mod tests {
             let world = b"package a:b; world w { import bookshop:platform/storage@0.1.0; export wasi:http/incoming-handler@0.2.12; }";
             disk.write_atomic(&folder.join("w.wit"), world)
                 .expect("written");
-            packages::read(&disk, &folder).expect("it has all that it uses");
+            packages::read(&disk, &folder).expect("the written packages are self-contained");
         }
     }
 }

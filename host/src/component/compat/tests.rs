@@ -226,7 +226,7 @@ fn each_row_of_the_table_is_tested() {
 
 #[track_caller]
 fn refused_as(caller: &FunctionTypes, callee: &FunctionTypes, expected: &str) {
-    let mismatch = fit(caller, callee).expect_err("it does not fit");
+    let mismatch = fit(caller, callee).expect_err("the types are incompatible");
     assert_eq!(mismatch.to_string(), expected);
 }
 

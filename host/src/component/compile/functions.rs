@@ -224,7 +224,7 @@ fn written(functions: &[(Key, Vec<u8>)]) -> Vec<u8> {
     }
     let mut content = Vec::with_capacity(usize::try_from(offset).unwrap_or_default());
     content.extend(MAGIC);
-    let count = u32::try_from(functions.len()).expect("fewer are added");
+    let count = u32::try_from(functions.len()).expect("insert limits the number of functions");
     content.extend(count.to_le_bytes());
     content.extend(crc32c::crc32c(&index).to_le_bytes());
     content.extend(index);

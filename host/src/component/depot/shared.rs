@@ -26,7 +26,7 @@ struct Inner {
 }
 
 /// A permit to hold one component in memory. Released on drop.
-pub struct Room(#[expect(dead_code, reason = "held, not looked at")] OwnedSemaphorePermit);
+pub struct Room(#[expect(dead_code, reason = "held only for its drop")] OwnedSemaphorePermit);
 
 impl SharedDepot {
     /// Creates a handle to the depot below `host_folder`.

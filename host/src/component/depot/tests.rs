@@ -1,6 +1,6 @@
 #![allow(
     clippy::disallowed_methods,
-    reason = "files are damaged and looked at here behind the back of what is tested"
+    reason = "the tests corrupt and inspect files directly"
 )]
 
 use super::*;
@@ -18,11 +18,11 @@ impl Folder {
     }
 
     fn open(&self) -> Depot {
-        Depot::open(&self.0, Os::real()).expect("the disk is fine")
+        Depot::open(&self.0, Os::real()).expect("the depot opens")
     }
 
     fn names(&self) -> Vec<String> {
-        let files = fs::read_dir(self.0.join(FOLDER)).expect("it was opened");
+        let files = fs::read_dir(self.0.join(FOLDER)).expect("the depot was opened");
         let name = |file: io::Result<fs::DirEntry>| file.expect("read").file_name();
         files
             .map(|file| name(file).into_string().expect("text"))
@@ -87,7 +87,7 @@ fn all_but_what_is_wanted_is_removed() {
     );
     let wanted = BTreeSet::from([new.clone()]);
     let young = depot.keep_only(&wanted, Duration::from_secs(3600));
-    assert_eq!(young.expect("nothing is old"), 0);
+    assert_eq!(young.expect("nothing is old enough"), 0);
     let all = |depot: &Depot| depot.keep_only(&wanted, Duration::ZERO);
     assert_eq!(all(&depot).expect("removed"), 1);
     assert_eq!(all(&depot).expect("nothing to do"), 0);

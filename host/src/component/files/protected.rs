@@ -25,9 +25,9 @@ const SHARED: [&str; 3] = ["compiled", "pulled.d", builtin::FOLDER];
 /// chance.
 const COMPARED_BYTES: std::ops::RangeInclusive<u64> = 12..=1 << 20;
 
-const DATA: &str = "the cluster's data folder";
+const DATA: &str = "the cluster's data directory";
 const HOST_DATA: &str = "the data of a host";
-const CERTIFICATES: &str = "the folder of the cluster's keys";
+const CERTIFICATES: &str = "the cluster's key directory";
 const KEY: &str = "a private key of a cluster";
 const TOKEN: &str = "an admin token";
 const SECRET: &str = "a secret of a service";

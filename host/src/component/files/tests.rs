@@ -2,7 +2,7 @@
 
 #![allow(
     clippy::disallowed_methods,
-    reason = "folders with links in them are made as their owners make them"
+    reason = "the tests create directories and symlinks directly"
 )]
 
 use super::*;
@@ -48,7 +48,7 @@ fn check(limit: u64, prepare: impl FnOnce(&Path), expected: Expect) {
     let said = match Given::read(&around, limit, &Protected::default(), &RealDisk) {
         Ok(given) => {
             let mut lines = Vec::new();
-            let root = given.root.expect("it was asked for");
+            let root = given.root.expect("`files` is configured");
             shown("", &Node::Folder(root), &mut lines);
             lines.join("\n")
         }

@@ -29,7 +29,7 @@ const TYPES: &str = "wasi:http/types@0.2.12";
 
 /// Writes made after the response started could not be committed.
 #[derive(Debug, thiserror::Error)]
-#[error("what it wrote to storage after its answer had begun had no effect: {0}")]
+#[error("storage writes made after the response started were discarded: {0}")]
 pub struct RestLost(#[from] CommitError);
 
 /// Tracks the response of an HTTP handler.

@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_request_without_a_port_goes_to_that_of_its_scheme() {
-        let port = |uri: &str| port(&uri.parse().expect("an address"));
+        let port = |uri: &str| port(&uri.parse().expect("a valid URI"));
         assert_eq!(port("http://localhost/"), 80);
         assert_eq!(port("https://localhost/"), 443);
         assert_eq!(port("http://localhost:443/"), 443);

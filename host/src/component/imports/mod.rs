@@ -55,7 +55,7 @@ pub enum NoState {
     Missing,
     /// The component is a daemon, so it never returns from a call whose writes could be committed.
     #[error(
-        "a daemon has no storage of its own, since it is in no call whose writes could take effect together; let it call a service, or give it `stores` for wasi:keyvalue"
+        "a daemon has no storage, because it does not run in a call whose writes could commit atomically; have it call a service, or give it `stores` for wasi:keyvalue"
     )]
     Daemon,
 }
@@ -152,11 +152,11 @@ pub trait HasCallState {
 
 impl HasCallState for StoreData {
     fn state(&self) -> &CallState {
-        self.get().expect("stores are made with a CallState")
+        self.get().expect("stores are created with a CallState")
     }
 
     fn state_mut(&mut self) -> &mut CallState {
-        self.get_mut().expect("stores are made with a CallState")
+        self.get_mut().expect("stores are created with a CallState")
     }
 }
 

@@ -135,7 +135,7 @@ const VOLATILE_LINE: &str = r#"storage = "volatile""#;
 const STORES_LINE: &str = r#"stores = { default = "STORE" } # and a section [store.STORE] with replicas = 1, or 3 on three hosts"#;
 /// `hosts` is required only if the cluster file has several hosts. The file is not available here,
 /// so the hint covers both cases.
-const REPLICATED_LINE: &str = "replicated = { replicas = 1 } # with several hosts also hosts = [\"HOST\"], or replicas = 3 and three of them: each has the state";
+const REPLICATED_LINE: &str = "replicated = { replicas = 1 } # with several hosts, add hosts = [\"HOST\"], or use replicas = 3 and three hosts: each holds the state";
 
 /// Returns the configuration line that a component needs to use `interface`, if the interface
 /// reaches outside the cluster. Importing it needs no grant.

@@ -117,7 +117,7 @@ impl Link {
             }
             Ok(Payload::Values(_) | Payload::Request(_) | Payload::Response(_)) => CallError::Incompatible {
                 service: self.name.clone(),
-                message: "the answer does not have the number of results that was agreed when the services were linked".into(),
+                message: "the number of results differs from the signature that the services were linked with".into(),
             },
             Err(error) => error,
         };

@@ -47,7 +47,7 @@ pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse
                 // Any other port was checked at bind time. This one is ephemeral, so no grant can
                 // cover it.
                 let what = format!(
-                    "listening on {address}, a port that the system chose; bind to one that a grant can name"
+                    "listening on {address}, an ephemeral port; bind to a fixed port that a grant can name"
                 );
                 return refuse(&what, None);
             }
@@ -118,7 +118,7 @@ fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> G
 #[must_use]
 pub fn closed(address: SocketAddr) -> String {
     format!(
-        "a connection to {address}, the admin interface of a host, by which anything of the cluster can be changed"
+        "a connection to {address}, a host's admin interface, which gives full control of the cluster"
     )
 }
 
@@ -129,7 +129,7 @@ pub fn refused(service: &Service, what: &str, grant: Option<&str>) {
         None if service.is_typed => format!("; to allow it, add --grant {grant}"),
         None => format!("; to allow it, add grants = [\"{grant}\"] to [service.{name}]"),
         // A grant would conflict with `replicated`.
-        Some(_) => "; a replicated service reaches nothing outside, so have another one do it, told by bookshop:platform/outbox".to_owned(),
+        Some(_) => "; a replicated service has no external access, so delegate this to another service through bookshop:platform/outbox".to_owned(),
     });
     service
         .log
@@ -222,7 +222,7 @@ fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<Found>, ErrorCode>
     Ok(task::spawn(async move {
         let found = service.names.look_up(&name, &service.os).await;
         found.map_err(|error| {
-            let line = format!("the name {name} cannot be looked up: {error}");
+            let line = format!("cannot resolve {name}: {error}");
             service.log.warn(&line);
             match error.kind() {
                 io::ErrorKind::TimedOut => ErrorCode::TemporaryResolverFailure,

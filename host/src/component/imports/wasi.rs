@@ -215,7 +215,7 @@ mod tests {
     impl Entropy for Counting {
         fn fill(&self, bytes: &mut [u8]) {
             for chunk in bytes.chunks_mut(8) {
-                let mut next = self.0.lock().expect("nobody panicked");
+                let mut next = self.0.lock().expect("the lock is not poisoned");
                 chunk.copy_from_slice(&next.to_le_bytes()[..chunk.len()]);
                 *next += 1;
             }

@@ -34,7 +34,7 @@ pub enum LinkError {
     },
     /// The package is available, but not in the imported version.
     #[error(
-        "{service} imports {interface}, but {available}; build it against a version that is there"
+        "{service} imports {interface}, but {available}; build it against an available version"
     )]
     Version {
         /// The importing service.
@@ -67,7 +67,7 @@ pub enum LinkError {
         exporters: Vec<String>,
     },
     /// The configured link points to a service that does not export the interface.
-    #[error("{service}: links sends {interface} to {to}, which does not export it; {}", if .exporters.is_empty() { "no service of this cluster does".to_owned() } else { format!("{} does", .exporters.join(" or ")) })]
+    #[error("{service}: links routes {interface} to {to}, which does not export it; {}", if .exporters.is_empty() { "no service of this cluster does".to_owned() } else { format!("{} does", .exporters.join(" or ")) })]
     WrongLink {
         /// The importing service.
         service: String,
@@ -92,7 +92,7 @@ pub enum LinkError {
     },
     /// The exporter's function has an incompatible type.
     #[error(
-        "{service} imports {function}, which {exporter} exports with another type; build both against the same interface"
+        "{service} imports {function}, which {exporter} exports with an incompatible type; build both against the same interface"
     )]
     Mismatch {
         /// The importing service.
@@ -119,7 +119,7 @@ pub enum LinkError {
     },
     /// A synchronous component has an asynchronous import.
     #[error(
-        "{service} exports only functions that are not async ({export}) and imports {import}, which is: it could never wait for it; build it against the interfaces without async (wit/sync)"
+        "{service} exports only synchronous functions ({export}), so it could never wait for its async import {import}; build it against the interfaces without async (wit/sync)"
     )]
     SyncImportsAsync {
         /// The component.
@@ -141,7 +141,7 @@ pub enum LinkError {
     },
     /// An imported host interface needs a handler that the component does not export.
     #[error(
-        "{service} imports {interface}, for which the host calls {handler} of the same component; export that"
+        "{service} imports {interface}, for which the host calls back {handler}; export that interface from the same component"
     )]
     NoHandler {
         /// The component.
@@ -153,7 +153,7 @@ pub enum LinkError {
     },
     /// A daemon is configured as replicated.
     #[error(
-        "{service} exports {run}, which makes it a daemon, and has replicated: nothing that a daemon wrote would ever take effect; remove replicated, and keep the state in another service that this one calls"
+        "{service} exports {run}, which makes it a daemon, but it has replicated: a daemon's writes would never commit; remove replicated, and store the state in another service that this one calls"
     )]
     ReplicatedDaemon {
         /// The component.
@@ -163,7 +163,7 @@ pub enum LinkError {
     },
     /// The service has `http` but exports no HTTP handler.
     #[error(
-        "{service} has http and exports no handler of requests; remove http, or build the component for wasi:http/incoming-handler@0.2 or wasi:http/handler@0.3"
+        "{service} has http but exports no HTTP handler; remove http, or build the component for wasi:http/incoming-handler@0.2 or wasi:http/handler@0.3"
     )]
     NoHttp {
         /// The component.
@@ -171,7 +171,7 @@ pub enum LinkError {
     },
     /// The component exports an unsupported draft interface, which the host would never call.
     #[error(
-        "{service} exports {interface}, a draft that this host does not know; build it again with tools for WASI 0.2 or 0.3.0"
+        "{service} exports {interface}, a draft that this host does not support; rebuild it with tools for WASI 0.2 or 0.3.0"
     )]
     Draft {
         /// The component.
@@ -180,7 +180,7 @@ pub enum LinkError {
         interface: String,
     },
     /// A configured query is not exported by the component.
-    #[error("{service} has {query} among its queries and does not export it; {}", if .exports.is_empty() { "it exports nothing that services call".to_owned() } else { format!("it exports {}", .exports.join(", ")) })]
+    #[error("{service} lists {query} in queries but does not export it; {}", if .exports.is_empty() { "it exports no functions that services can call".to_owned() } else { format!("it exports {}", .exports.join(", ")) })]
     NoQuery {
         /// The component.
         service: String,
@@ -191,7 +191,7 @@ pub enum LinkError {
     },
     /// A function of a partitioned service has no partition key.
     #[error(
-        "{service} is divided by {by:?}, and {function} {reason}: no call of it would find its partition; give it that argument, or, if it is a query that answers with a list, name it in across"
+        "{service} is partitioned by {by:?}, but {function} {reason}: calls to it cannot be routed to a partition; add that argument, or, if it is a query that returns a list, add it to across"
     )]
     NoPartition {
         /// The component.
@@ -205,7 +205,7 @@ pub enum LinkError {
     },
     /// A function that queries all partitions does not return a list.
     #[error(
-        "{service} has {function} in across, and the answers of several partitions can only be joined if they are lists; have it answer with a list, or give it the argument that by names"
+        "{service} lists {function} in across, but results from several partitions can only be merged if they are lists; make it return a list, or add the argument that `by` names"
     )]
     NotJoinable {
         /// The component.

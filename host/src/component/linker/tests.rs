@@ -42,13 +42,13 @@ fn service(lines: &str) -> ServiceConfig {
         wasm = "a.wasm"
         {lines}"#
     );
-    let config = Config::parse(Path::new("test.toml"), &text).expect("a good file");
-    config.service("a").expect("it is there").clone()
+    let config = Config::parse(Path::new("test.toml"), &text).expect("a valid cluster file");
+    config.service("a").expect("the service exists").clone()
 }
 
 fn loaded(engine: &Engine, component: &str) -> Loaded {
     let text = format!("(component {component})");
-    let bytes = wat::parse_str(text).expect("a component's text");
+    let bytes = wat::parse_str(text).expect("valid component text");
     Loaded {
         digest: String::new(),
         bytes: bytes.len(),

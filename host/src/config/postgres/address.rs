@@ -243,7 +243,7 @@ fn host_name(text: &str) -> Result<String, String> {
 fn decode_bytes(text: &str) -> Result<Vec<u8>, String> {
     let bytes: Vec<u8> = percent_decode_str(text).collect();
     match bytes.contains(&0) {
-        true => Err(format!("contains a zero byte; {ESCAPING}")),
+        true => Err(format!("contains a NUL byte; {ESCAPING}")),
         false => Ok(bytes),
     }
 }

@@ -273,8 +273,8 @@ impl Given<'_> {
     /// Parses an integer. As in libpq, zero and negative values select the default.
     fn positive(&self) -> Result<Option<u32>, String> {
         let number = self.value.parse::<i32>();
-        let number = number
-            .map_err(|_| format!("has a value of {} that is not a whole number", self.name))?;
+        let number =
+            number.map_err(|_| format!("has a value of {} that is not an integer", self.name))?;
         Ok(u32::try_from(number).ok().filter(|number| *number > 0))
     }
 

@@ -31,7 +31,7 @@ fn an_address_with_a_password_stays_out_of_the_file() {
         assert!(said.starts_with("a password"), "{said}");
     }
     for other in ["", "127.0.0.1:5432", "mysql://127.0.0.1/shop"] {
-        let said = problem(other).expect("it is no address of a database");
+        let said = problem(other).expect("it is not a database address");
         assert!(said.starts_with("write the address"), "{said}");
     }
 }

@@ -11,7 +11,7 @@ fn keys_are_unique_and_their_tables_come_first() {
     for (index, doc) in KEYS.iter().enumerate() {
         assert!(
             KEYS[..index].iter().all(|earlier| earlier.key != doc.key),
-            "{} twice",
+            "{} is listed twice",
             doc.key
         );
         let table = doc.key.rsplit_once('.').map(|(table, _)| table);
@@ -19,7 +19,7 @@ fn keys_are_unique_and_their_tables_come_first() {
         if let Some(table) = table.filter(|_| doc.name().chars().any(|c| c.is_ascii_lowercase())) {
             assert!(
                 KEYS[..index].iter().any(|earlier| earlier.key == table),
-                "{} before its table",
+                "{} is listed before its table",
                 doc.key
             );
         }

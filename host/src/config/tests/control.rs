@@ -18,7 +18,9 @@ fn a_cluster_that_keeps_its_own_state_has_one_service_more() {
     assert_eq!(names(&config), ["alpha", "control", "echo"]);
     let own: Vec<&str> = config.own_services().map(|it| it.name.as_str()).collect();
     assert_eq!(own, ["alpha", "echo"]);
-    let control = config.service(builtin::CONTROL).expect("it is there");
+    let control = config
+        .service(builtin::CONTROL)
+        .expect("the service exists");
     assert!(config.is_builtin(control));
     // An even number of replicas tolerates no more failures than the odd number below it.
     assert_eq!(control.hosts, [config.hosts[0].name.clone()]);
@@ -36,7 +38,9 @@ fn a_cluster_that_keeps_its_own_state_has_one_service_more() {
         Some(Path::new("config/bookshop-data/builtin"))
     );
     config.keep_in(Path::new("/elsewhere"));
-    let control = config.service(builtin::CONTROL).expect("it is there");
+    let control = config
+        .service(builtin::CONTROL)
+        .expect("the service exists");
     assert_eq!(
         control.wasm_path(Path::new("target")).parent(),
         Some(Path::new("/elsewhere/builtin"))
@@ -47,7 +51,7 @@ fn a_cluster_that_keeps_its_own_state_has_one_service_more() {
 fn its_name_is_taken_only_where_it_runs() {
     let service = "[service.control]\nwasm = \"c.wasm\"\n";
     let config = good(&format!("{BASE}{service}"));
-    let control = config.service("control").expect("it is there");
+    let control = config.service("control").expect("the service exists");
     assert!(!config.is_builtin(control));
     check_text(
         &with_control("", service),

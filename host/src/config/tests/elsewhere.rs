@@ -49,7 +49,7 @@ fn a_component_in_a_registry_has_a_place_below_the_data() {
     let section = "[service.echo]\nwasm = \"oci://ghcr.io/ann/echo:1.0\"\n";
     let mut config = good(&format!("{BASE}{section}"));
     let path = |config: &Config| {
-        let echo = config.service("echo").expect("it is there");
+        let echo = config.service("echo").expect("the service exists");
         echo.wasm_path(Path::new("target"))
     };
     let before = path(&config);

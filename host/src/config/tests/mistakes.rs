@@ -282,7 +282,7 @@ fn names_of_files_are_no_names_of_hosts() {
             Path::new("c"),
             &format!("{BASE}{}", BETA.replace("beta", name)),
         )
-        .expect_err("the name is taken");
+        .expect_err("the name is reserved");
         let expected = format!("{name:?} is a name that files of the cluster need for themselves");
         assert!(error.to_string().contains(&expected), "{error}");
     }

@@ -30,7 +30,7 @@ fn a_replicated_service_is_read() {
     let replicated = |name| {
         config
             .service(name)
-            .expect("it is there")
+            .expect("the service exists")
             .replicated
             .clone()
     };

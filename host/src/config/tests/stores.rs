@@ -14,7 +14,7 @@ fn a_store_is_a_replicated_service_for_those_who_name_it() {
     assert_eq!(names, ["sessions", "shop", "zoo"]);
     let own: Vec<&str> = config.own_services().map(|it| it.name.as_str()).collect();
     assert_eq!(own, ["shop", "zoo"]);
-    let store = config.service("sessions").expect("it is there");
+    let store = config.service("sessions").expect("the store exists");
     assert_eq!(
         (store.noun(), store.limits.storage_bytes),
         ("store", 1 << 30)
@@ -29,7 +29,7 @@ fn a_store_is_a_replicated_service_for_those_who_name_it() {
     let replicated = store.replicated.as_ref().expect("it is replicated");
     assert!(replicated.is_query(&name("get")) && !replicated.is_query(&name("set")));
     let folder = |config: &Config| {
-        let store = config.service("sessions").expect("it is there");
+        let store = config.service("sessions").expect("the store exists");
         let path = store.wasm_path(Path::new("target"));
         path.parent().map(Path::to_owned)
     };

@@ -37,7 +37,7 @@ pub fn refusals(
     let (was, is) = (&before.cluster, &after.cluster);
     if was.name != is.name {
         let message = format!(
-            "a cluster that runs keeps its name, which is in its hosts' certificates; write name = \"{}\"",
+            "a running cluster cannot be renamed, because its name is in the hosts' certificates; write name = \"{}\"",
             was.name
         );
         refuse(&["cluster", "name"], message);
@@ -46,7 +46,7 @@ pub fn refusals(
     let is_there = kept_in.is_some_and(|folder| resolved(&is.data) == folder);
     if was.data != is.data && !is_there {
         let message = format!(
-            "hosts keep their data where it is, in {}; to move it, stop all hosts, move the folder, and start them with this file",
+            "the data directory of running hosts cannot change from {}; to move it, stop all hosts, move the directory, and start them with this file",
             kept_in.unwrap_or(&was.data).display()
         );
         refuse(&["cluster", "data"], message);
@@ -54,7 +54,7 @@ pub fn refusals(
     if was.control && !is.control {
         refuse(
             &["cluster", "control"],
-            "a cluster that keeps its own state goes on to; write control = true".into(),
+            "control cannot be turned off once enabled; write control = true".into(),
         );
     }
     for service in stored {
@@ -72,12 +72,12 @@ pub fn refusals(
         let is_control = was.control && name == CONTROL;
         if losses == Losses::Refused && !service.is_being_removed && !is_control {
             let what = match after.service(name) {
-                None => "is not in the file any more",
-                Some(other) if other.noun() != noun => "is something else now",
-                Some(_) => "is not replicated any more",
+                None => "is no longer in the file",
+                Some(other) if other.noun() != noun => "has changed between service and store",
+                Some(_) => "is no longer replicated",
             };
             let message = format!(
-                "{what}, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
+                "{what}, so all its data would be lost; make a backup (`bookshop-host backup`), then pass --accept-data-loss"
             );
             refuse(&[noun, name], message);
         }
@@ -93,7 +93,7 @@ fn divided(stored: &StoredService, after: &ServiceConfig, file: &Config) -> Opti
     }
     let by = stored.by.as_ref()?;
     (*by != after.partitions()?.by).then(|| {
-        format!("calls would look for what is kept in other partitions than where it is; write by = \"{by}\"")
+        format!("changing the partition key would route calls to partitions that do not hold their data; write by = \"{by}\"")
     })
 }
 
@@ -105,7 +105,7 @@ fn stranded(stored: &StoredService, after: &ServiceConfig) -> Option<String> {
     let holders = holders.find(|hosts| !hosts.is_empty() && !hosts.iter().any(stays))?;
     let hosts: Vec<&str> = holders.iter().map(String::as_str).collect();
     Some(format!(
-        "none of the hosts that have its state ({}) stays; change the hosts in two steps, with one of them in both",
+        "none of the hosts that have its state ({}) remains; change the hosts in two steps, keeping one of them each time",
         hosts.join(", ")
     ))
 }

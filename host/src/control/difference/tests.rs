@@ -18,7 +18,7 @@ fn file(cluster: &str, hosts: &[&str], services: &str) -> String {
 }
 
 fn read(text: &str) -> Config {
-    Config::parse(Path::new("config/shop.toml"), text).expect("a good file")
+    Config::parse(Path::new("config/shop.toml"), text).expect("a valid cluster file")
 }
 
 fn component(service: &str, digit: &str) -> Component {
@@ -281,7 +281,7 @@ fn a_data_folder_that_was_moved_is_where_the_new_file_says() {
     );
     let (before, after) = (read(&one), read(&moved));
     let refused = |kept_in: &str| {
-        let kept_in = std::path::absolute(kept_in).expect("there is a current folder");
+        let kept_in = std::path::absolute(kept_in).expect("the current directory exists");
         let problems = refusals(
             &before,
             &after,

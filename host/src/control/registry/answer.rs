@@ -52,16 +52,16 @@ pub(super) enum TurnRefusal {
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyError {
     /// The base revision is no longer active. Compare with the new one and decide again.
-    #[error("conflict: revision {0} was applied first; look at what it changed and apply again")]
+    #[error("conflict: revision {0} was applied first; review its changes and apply again")]
     Superseded(u64),
     /// The same file is already active as this revision.
-    #[error("nothing changes: revision {0} is the same")]
+    #[error("no changes: revision {0} is identical")]
     Unchanged(u64),
     /// The request is invalid and can never be applied.
     #[error("{0}")]
     Invalid(String),
     /// The request exceeds a size limit.
-    #[error("too large: {what} is {actual}, at most {most} are kept")]
+    #[error("too large: {what} is {actual}, and the limit is {most}")]
     TooLarge {
         /// The quantity that is too large.
         what: String,
@@ -71,7 +71,7 @@ pub enum ApplyError {
         most: u64,
     },
     /// The registry does not recognize the caller as a host.
-    #[error("{0} is no host, and only hosts may")]
+    #[error("{0} is not a host, and only hosts may do this")]
     NotAllowed(String),
     /// The registry call failed.
     #[error(transparent)]
@@ -105,7 +105,7 @@ pub enum TurnError {
     #[error("{0} could not run this revision")]
     Failed(String),
     /// The registry does not recognize the caller as a host.
-    #[error("{0} is no host, and only hosts may")]
+    #[error("{0} is not a host, and only hosts may do this")]
     NotAllowed(String),
     /// The registry call failed.
     #[error(transparent)]
@@ -130,7 +130,7 @@ mod tests {
 
     #[track_caller]
     fn applied(answer: Value, expected: &str) {
-        let answer: Answer<u64, Refusal> = serde_json::from_value(answer).expect("an answer");
+        let answer: Answer<u64, Refusal> = serde_json::from_value(answer).expect("a valid result");
         let said = match answer.into_result::<ApplyError>() {
             Ok(revision) => revision.to_string(),
             Err(error) => error.to_string(),
@@ -162,7 +162,8 @@ mod tests {
 
     #[track_caller]
     fn taken(answer: Value, expected: &str) {
-        let answer: Answer<(), TurnRefusal> = serde_json::from_value(answer).expect("an answer");
+        let answer: Answer<(), TurnRefusal> =
+            serde_json::from_value(answer).expect("a valid result");
         let said = match answer.into_result::<TurnError>() {
             Ok(()) => "taken".to_owned(),
             Err(error) => error.to_string(),

@@ -1,6 +1,6 @@
 #![allow(
     clippy::disallowed_methods,
-    reason = "backups are files that people keep anywhere; these tests make and damage some"
+    reason = "backups can be at any path, and these tests create and corrupt them directly"
 )]
 use super::*;
 use crate::os::block::RealBlockDisk;

@@ -97,7 +97,10 @@ fn an_engine_that_trapped_is_started_again_from_the_log() {
         ..boot.clone()
     };
     assert!(instance.restart(&impossible).is_err());
-    assert!(instance.step(0, &[]).is_err(), "it cannot be entered");
+    assert!(
+        instance.step(0, &[]).is_err(),
+        "a trapped instance cannot be re-entered"
+    );
     boot.hard = HardState {
         term: 2,
         vote: 1,

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// The state store cannot be opened.
-    #[error("the state in {} cannot be used; `bookshop-host storage check` says more", .folder.display())]
+    #[error("the state in {} is unusable; run `bookshop-host storage check` for details", .folder.display())]
     State {
         /// The state store's directory.
         folder: PathBuf,
@@ -20,7 +20,7 @@ pub enum RecoveryError {
         source: state::OpenError,
     },
     /// An operation on the state store failed.
-    #[error("the state in {} cannot be used; `bookshop-host storage check` says more", .folder.display())]
+    #[error("the state in {} is unusable; run `bookshop-host storage check` for details", .folder.display())]
     Store {
         /// The state store's directory.
         folder: PathBuf,
@@ -29,10 +29,10 @@ pub enum RecoveryError {
         source: state::StoreError,
     },
     /// The state store cannot be read.
-    #[error("the state cannot be used; `bookshop-host storage check` says more")]
+    #[error("the state is unusable; run `bookshop-host storage check` for details")]
     Read(#[source] state::ReadError),
     /// A directory cannot be listed.
-    #[error("cannot look into {}", .folder.display())]
+    #[error("cannot list {}", .folder.display())]
     Look {
         /// The directory.
         folder: PathBuf,
@@ -42,7 +42,7 @@ pub enum RecoveryError {
     },
     /// The log and the state store come from different hosts or different points in time.
     #[error(
-        "the log in {} does not belong to the state beside it: {what}; put back the copy that fits, or, to begin with nothing, remove both", .folder.display()
+        "the log in {} does not match the state store next to it: {what}; restore the matching copy, or remove both to start empty", .folder.display()
     )]
     Strange {
         /// The log's directory.
@@ -51,7 +51,7 @@ pub enum RecoveryError {
         what: String,
     },
     /// The log cannot be opened.
-    #[error("the log in {} cannot be used; `bookshop-host storage check` says more", .folder.display())]
+    #[error("the log in {} is unusable; run `bookshop-host storage check` for details", .folder.display())]
     Log {
         /// The log's directory.
         folder: PathBuf,
@@ -69,7 +69,7 @@ pub enum RecoveryError {
         source: wal::SyncError,
     },
     /// A group's state cannot be decoded.
-    #[error("the state of service {service} cannot be used")]
+    #[error("the state of service {service} is unusable")]
     Group {
         /// The service.
         service: String,

@@ -157,7 +157,7 @@ impl Files<'_> {
         })?;
         if let Some(group) = logged.identities.keys().chain(logged.entries.keys()).next() {
             return Err(self.strange(format!(
-                "it has entries of a service, number {group}, that the state store does not know"
+                "it has entries of service number {group}, which is not in the state store"
             )));
         }
         Ok(Opened {
@@ -205,7 +205,7 @@ impl Files<'_> {
         let Some(bytes) = logged.identities.remove(&id.0) else {
             if applied > 0 || !records.is_empty() {
                 return Err(self.strange(format!(
-                    "it does not say whose replica of service {name} this is"
+                    "it has no identity record for the replica of service {name}"
                 )));
             }
             return Ok(Found {
@@ -219,7 +219,7 @@ impl Files<'_> {
         };
         let mut identity = Identity::from_bytes(bytes).map_err(|_| {
             self.strange(format!(
-                "what it says of service number {} was written by another version of this program",
+                "its record for service number {} was written by another version of bookshop-host",
                 id.0
             ))
         })?;
@@ -246,7 +246,7 @@ impl Files<'_> {
         // This detects a state store that is an old copy or was recreated.
         if identity.start.index > applied.max(1) {
             return Err(self.strange(format!(
-                "the state of service {name} ends with entry {applied}, and the log begins after entry {}",
+                "the state of service {name} ends with entry {applied}, but the log begins after entry {}",
                 identity.start.index
             )));
         }
@@ -255,7 +255,7 @@ impl Files<'_> {
             && *first > identity.start.index + 1
         {
             return Err(self.strange(format!(
-                "the log of service {name} begins with entry {first}, and should begin after {}",
+                "the log of service {name} begins with entry {first}, but should begin right after {}",
                 identity.start.index
             )));
         }

@@ -54,9 +54,9 @@ mod tests {
     fn a_large_answer_takes_what_its_values_take_in_memory() {
         let mut room = AnswerBudget::default();
         let large = [Val::List(vec![Val::U8(0); 300_000])];
-        let bytes = room.take(&large).expect("there is room for one");
+        let bytes = room.take(&large).expect("one fits");
         assert!(bytes >= 300_000 * size_of::<Val>());
-        assert!(room.take(&large).is_none(), "two are too much");
+        assert!(room.take(&large).is_none(), "two do not fit");
         assert!(room.take(&[]).is_some(), "a small one still fits");
         room.give(bytes);
         assert!(room.take(&large).is_some());

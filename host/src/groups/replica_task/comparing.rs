@@ -78,7 +78,7 @@ impl ReplicaTask {
         let is_foreign = !is_removed && own.conflicts_with(&told);
         if is_foreign && !self.parts.origin.foreign.contains(host) {
             let line = format!(
-                "CONFLICT: {host} has a replica of {} from another founding ({}, not {}); the two never mix, and `bookshop-host status` says how to choose one",
+                "CONFLICT: {host} has a replica of {} from another founding ({}, not {}); the two are never merged, and `bookshop-host status` shows how to choose one",
                 self.parts.name,
                 told.founding(),
                 own.founding()
@@ -88,7 +88,7 @@ impl ReplicaTask {
         note_conflict(&mut self.parts, host, is_foreign);
         if !is_removed && told.has_lost(&own) {
             self.leaves(&format!(
-                "{host} shows that it is no member of the group any more"
+                "{host} reports that it is no longer a member of the group"
             ));
             // Its followers may no longer be members either.
             self.was_asked_to_hand_over = true;
@@ -150,10 +150,10 @@ impl ReplicaTask {
                 }
             }
             Verdict::OwnDiffers => {
-                let what = format!("its state as of entry {index} is not that of a majority");
+                let what = format!("its state as of entry {index} differs from the majority's");
                 self.alarm(Some(&what));
                 let line = format!(
-                    "DIVERGED: the state of {name} on this host as of entry {index} differs from that of a majority of its replicas; it is given up and fetched again. Look for a bad disk or memory: `bookshop-host logs host` of the time before"
+                    "DIVERGED: the state of {name} on this host as of entry {index} differs from that of a majority of its replicas; it is being discarded and fetched again. Check for a faulty disk or memory, and see `bookshop-host logs host` for the preceding period"
                 );
                 self.parts.log.error(None, &line);
                 self.leaves(&what);
@@ -192,9 +192,9 @@ impl ReplicaTask {
             return;
         }
         self.comparing.said = index;
-        let what = format!("as of entry {index} replicas differ, and no majority of them agrees");
+        let what = format!("replicas differ as of entry {index}, and no majority of them agrees");
         let line = format!(
-            "DIVERGED: of {}, {what}; nothing is done about it",
+            "DIVERGED: in {}, {what}; no action is taken",
             self.parts.name
         );
         self.parts.log.error(None, &line);

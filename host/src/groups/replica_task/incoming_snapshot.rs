@@ -52,7 +52,7 @@ impl IncomingSnapshot {
 
     /// Waits for a fetch to finish. Cancel-safe.
     pub async fn fetched(&mut self) -> Staged {
-        let staged = self.inbox.recv().await.expect("it keeps a sender");
+        let staged = self.inbox.recv().await.expect("self holds a sender");
         self.fetching = None;
         staged
     }

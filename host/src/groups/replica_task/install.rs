@@ -19,7 +19,7 @@ impl ReplicaTask {
         self.parts.log.info(
             None,
             &format!(
-                "{} is too far behind to catch up from the log: it fetches the state as of entry {} from {from}",
+                "{} is too far behind to catch up from the log: fetching a snapshot as of entry {} from {from}",
                 self.parts.name, at.index
             ),
         );
@@ -49,7 +49,7 @@ impl ReplicaTask {
             Err(reason) => {
                 self.snapshot.note_failure(staged.at.index);
                 let line = format!(
-                    "the state of {} could not be fetched: {reason}; it is tried again",
+                    "cannot fetch a snapshot of {}: {reason}; retrying",
                     self.parts.name
                 );
                 self.parts.log.warn(None, &line);
@@ -63,7 +63,7 @@ impl ReplicaTask {
     /// store. Its identity record allows for this, so the next start reconciles them.
     fn half_installed(&self) -> Ended {
         self.parts.fatal.report(&format!(
-            "the state of {} was put in place on a full disk, and is not wanted any more; the next start goes on with it",
+            "a snapshot of {} was installed on a full disk and is no longer wanted; the next start continues from it",
             self.parts.name
         ));
         Ended::Alone
@@ -121,14 +121,14 @@ impl ReplicaTask {
             Ended::Alone
         };
         thread.map_err(|error| failed(format!("cannot start a thread: {error}")))?;
-        let gone = |_| failed("the thread that puts a state in place ended".into());
+        let gone = |_| failed("the snapshot install thread exited unexpectedly".into());
         match installed.await.map_err(gone)? {
             (_, Ok(base)) => {
                 self.has_caught_up();
                 self.step(Input::Installed(Box::new(View::new(base))))?;
                 self.alarm(None);
                 let line = format!(
-                    "{} has the state as of entry {}, and follows the log from there",
+                    "{} installed a snapshot as of entry {}, and follows the log from there",
                     self.parts.name, at.index
                 );
                 self.parts.log.info(None, &line);

@@ -108,7 +108,7 @@ impl ReplicaTask {
     fn report(&self, error: &CallError) {
         if let Some(slot) = self.slot() {
             slot.service.log.failure(&format!(
-                "a timer or an answer could not be handled, and is tried again: {error}"
+                "a timer or reply handler failed and will be retried: {error}"
             ));
         }
     }
@@ -193,7 +193,7 @@ impl ReplicaTask {
                 Ok(ended) => ended,
                 Err(_elapsed) => Err(CallError::DeadlineExceeded {
                     service: name,
-                    message: "did not answer in time; it had no effect".into(),
+                    message: "did not respond in time; the call had no effect".into(),
                 }),
             };
             Ran {
@@ -258,7 +258,7 @@ impl ReplicaTask {
         let Some(results) = results.filter(|it| it.hash().to_bytes() == recorded.type_hash) else {
             return Err(CallError::KeyExpired {
                 service,
-                message: "the call was executed, and its answer was kept with other types than the caller has now".into(),
+                message: "the call was executed, but its stored result has different types than the caller now uses".into(),
             });
         };
         let bytes_max = recorded
@@ -270,7 +270,9 @@ impl ReplicaTask {
             .decode(&recorded.reply, bytes_max)
             .map_err(|error| CallError::KeyExpired {
                 service,
-                message: format!("the call was executed, and its answer cannot be read: {error}"),
+                message: format!(
+                    "the call was executed, but its stored result cannot be read: {error}"
+                ),
             })
     }
 }

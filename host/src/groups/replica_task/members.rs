@@ -17,7 +17,7 @@ pub const BEHIND_MAX: u64 = 1_000;
 const CHANGE_TIME: Duration = Duration::from_secs(10);
 /// Maximum pending changes. An operator normally makes them sequentially.
 const CHANGES_MAX: usize = 16;
-const NO_MAJORITY: &str = "too few of the other voters answer to go on without it; start them and let them catch up, or remove them first";
+const NO_MAJORITY: &str = "too few of the other voters are responding to continue without it; start them and let them catch up, or remove them first";
 
 /// A pending change with a waiting requester.
 pub(super) struct Changing {
@@ -37,15 +37,15 @@ impl ReplicaTask {
         let (name, roster) = (&self.parts.name, self.member.roster());
         let refusal = match &change {
             _ if self.changing.len() >= CHANGES_MAX => {
-                Some("too many changes of the members wait already".to_owned())
+                Some("too many membership changes are already pending".to_owned())
             }
             Change::Add(host) if !self.parts.origin.hosts.contains(host) => Some(format!(
-                "the configuration of {} does not place {name} on {host}; change the file there, and start that host again, first",
+                "the configuration of {} does not place {name} on {host}; first change the file there and restart that host",
                 self.parts.host
             )),
             Change::Add(host) => roster.id_of(host).map(|id| {
                 format!(
-                    "{host} has a replica of {name} already, number {}",
+                    "{host} already has a replica of {name}, number {}",
                     number(id)
                 )
             }),
@@ -113,12 +113,12 @@ impl ReplicaTask {
                     }
                 }
             } else if !self.member.group().leads() {
-                let lost = "this replica leads no more; whether the change was made, `bookshop-host group members` shows";
+                let lost = "this replica is no longer the leader; check `bookshop-host group members` to see whether the change was made";
                 let _ = changing.reply.send(Err(lost.into()));
                 continue;
             }
             if now >= changing.until {
-                let late = "the change was not made in time: a majority of the members has to be reachable; it may still be made later";
+                let late = "the change timed out: a majority of the members must be reachable; it may still be made later";
                 let _ = changing.reply.send(Err(late.into()));
                 continue;
             }
@@ -157,10 +157,10 @@ impl ReplicaTask {
         let name = &self.parts.name;
         let change = Change::Add(host.clone());
         let checked = if !self.parts.origin.hosts.contains(&host) {
-            Err(format!("{host} is no host of this service"))
+            Err(format!("{host} is not a host of this service"))
         } else if self.member.roster().kept_out.contains(&host) {
             Err(format!(
-                "{host} was removed from the group of {name}; `bookshop-host group add {name} {host}` takes it in again"
+                "{host} was removed from the group of {name}; add it again with `bookshop-host group add {name} {host}`"
             ))
         } else {
             self.member
@@ -311,7 +311,7 @@ impl ReplicaTask {
         let change = Change::Remove(host.clone());
         if self.member.check_change(&change).is_ok() {
             let line = format!(
-                "the configuration does not place {} on {host} any more: its replica is removed",
+                "the configuration no longer places {} on {host}: removing its replica",
                 self.parts.name
             );
             self.parts.log.info(None, &line);

@@ -18,7 +18,7 @@ impl ReplicaTask {
         }
         self.is_leaving = true;
         let line = format!(
-            "the replica of {} on this host, number {}, takes part no more: {reason}",
+            "the replica of {} on this host, number {}, is leaving its group: {reason}",
             self.parts.name,
             founding::number(self.member.id())
         );

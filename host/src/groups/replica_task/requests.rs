@@ -30,7 +30,10 @@ impl ReplicaTask {
             }
             Err(error) => self.parts.log.warn(
                 None,
-                &format!("a message of {} to {to} is lost: {error}", self.parts.name),
+                &format!(
+                    "dropped a message from {} to {to}: {error}",
+                    self.parts.name
+                ),
             ),
         }
     }
@@ -43,7 +46,7 @@ impl ReplicaTask {
                 Ok(message) => self.step(Input::Message(from, message)),
                 Err(error) => {
                     let name = &self.parts.name;
-                    let line = format!("a message of {from} for {name} is dropped: {error}");
+                    let line = format!("dropped a message from {from} for {name}: {error}");
                     self.parts.log.warn(None, &line);
                     Ok(())
                 }

@@ -81,17 +81,14 @@ impl ReplicaTask {
             .id_of(&to)
             .is_some_and(|id| roster.members.voters.contains(&id));
         let refusal = if !is_voter {
-            Some(format!(
-                "{to} has no replica of {} that may lead",
-                self.parts.name
-            ))
+            Some(format!("{to} has no voting replica of {}", self.parts.name))
         } else if self.member.standing().leader.as_ref() == Some(&to) {
             let _ = reply.send(Ok(()));
             return Ok(());
         } else if !self.member.group().leads() {
-            Some("this replica does not lead".to_owned())
+            Some("this replica is not the leader".to_owned())
         } else if self.handover.is_some() {
-            Some("another replica is taking over already".to_owned())
+            Some("a leadership transfer is already in progress".to_owned())
         } else {
             None
         };

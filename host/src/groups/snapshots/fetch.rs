@@ -118,7 +118,7 @@ impl Fetch {
             let is_ended = parts.send((part, bytes)).await.is_err();
             if is_last || is_ended {
                 drop(parts);
-                let gone = |_| "the thread that writes it ended".to_owned();
+                let gone = |_| "the snapshot writer thread exited unexpectedly".to_owned();
                 return written.await.map_err(gone)?;
             }
             self.show(|shown| {
@@ -144,7 +144,7 @@ impl Fetch {
             let read = fetched.and_then(|bytes| {
                 let length = bytes.len();
                 let from = &self.from;
-                let unreadable = || format!("{from} sent a part of a state that cannot be read");
+                let unreadable = || format!("{from} sent an unreadable snapshot chunk");
                 let part = part::decode(bytes);
                 part.map(|part| (part, length))
                     .map_err(|_| FetchError::Unreadable(unreadable()))
@@ -185,5 +185,5 @@ fn write(
             return Ok(staging);
         }
     }
-    Err("it was given up".into())
+    Err("the fetch was abandoned".into())
 }

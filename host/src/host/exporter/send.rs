@@ -100,9 +100,7 @@ pub async fn send(
     }
     if status.is_success() {
         return match settings.is_grpc {
-            true => Err(Failure::Permanent(
-                "it answers without a gRPC status".into(),
-            )),
+            true => Err(Failure::Permanent("its response has no gRPC status".into())),
             false => Ok(accepted(body)),
         };
     }

@@ -144,11 +144,7 @@ impl Environment<'_> {
 
     fn number(&self, set: Option<Set>) -> Option<u64> {
         let (name, value) = set?;
-        let warn = |_: &_| {
-            (self.warn)(format!(
-                "{name} is ignored: {value:?} is not a whole number"
-            ))
-        };
+        let warn = |_: &_| (self.warn)(format!("{name} is ignored: {value:?} is not an integer"));
         value.parse().inspect_err(warn).ok()
     }
 
@@ -232,7 +228,7 @@ impl Environment<'_> {
                 return Ok(None);
             };
             let read = os.disk.read(Path::new(&file)).map(Some);
-            read.map_err(|error| format!("cannot read {file}, which {name} names: {error}"))
+            read.map_err(|error| format!("cannot read {file}, which is set in {name}: {error}"))
         };
         let authority = read("CERTIFICATE")?;
         let identity = (read("CLIENT_CERTIFICATE")?, read("CLIENT_KEY")?);
@@ -246,7 +242,7 @@ impl Environment<'_> {
             (None, None) => config.with_no_client_auth(),
             (Some(chain), Some(key)) => {
                 let key = PrivateKeyDer::from_pem_slice(&key);
-                let key = key.map_err(|_| "the client key is not a private key in PEM")?;
+                let key = key.map_err(|_| "the client key is not a PEM private key")?;
                 let config = config.with_client_auth_cert(trust::parse(&chain), key);
                 config.map_err(|error| format!("the client certificate is unusable: {error}"))?
             }

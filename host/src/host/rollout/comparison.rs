@@ -143,7 +143,7 @@ impl Comparison {
         };
         let (before, beside) = (share(&self.before), self.beside.as_ref().map(share));
         let (known, when) = match beside {
-            Some(beside) if beside > before || self.before.calls == 0 => (beside, "beside it"),
+            Some(beside) if beside > before || self.before.calls == 0 => (beside, "other version"),
             Some(_) | None => (before, "before"),
         };
         let allowed = known.saturating_add(u64::from(rules.errors_max_permille) * 10);
@@ -170,7 +170,7 @@ impl Comparison {
         let (is, was) = (pace.half.as_micros(), other.half.as_micros());
         if self.beside.is_some() {
             let reason = format!(
-                "median latency is {is} µs, and {was} µs with the other version at the same time"
+                "median latency is {is} µs, versus {was} µs for the other version at the same time"
             );
             return match self.slow >= SLOW_MIN {
                 true => Verdict::Worse(reason),

@@ -17,7 +17,7 @@ pub(super) enum RolloutError {
     Turn(#[from] TurnError),
     #[error("the file that this host was started with cannot become the first revision")]
     First(#[source] ApplyError),
-    #[error("cannot apply what is better")]
+    #[error("cannot apply a canary step or rollback")]
     Own(#[source] ApplyError),
     #[error("component of {service}")]
     Spread {
@@ -40,7 +40,7 @@ pub(super) enum RolloutError {
 pub(super) enum Unfit {
     #[error("{}", .0.join("; "))]
     Services(Vec<String>),
-    #[error("cannot try to load its services: {0}")]
+    #[error("cannot test-load its services: {0}")]
     Engine(String),
     #[error(transparent)]
     Address(#[from] Box<StartError>),

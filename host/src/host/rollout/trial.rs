@@ -53,7 +53,7 @@ impl Rollout {
             }
             Some(reason) => {
                 let line = format!(
-                    "cannot run revision {revision} of the cluster file and goes back to what it ran before: {reason}"
+                    "cannot run revision {revision} of the cluster file, and is rolling back to the previous one: {reason}"
                 );
                 self.log.error(None, &line);
                 self.taken.taken.fail(reason);

@@ -61,7 +61,7 @@ impl Rollout {
             }
             if clock.monotonic() >= until {
                 let line = format!(
-                    "does not wait any longer until {} could run revision {revision}",
+                    "stopped waiting for {} to be ready for revision {revision}",
                     missing.join(", ")
                 );
                 self.log.warn(None, &line);
@@ -80,7 +80,7 @@ impl Rollout {
 
     fn stays(&self, host: &str, revision: u64) {
         let line = format!(
-            "stays with revision {}, since {host} could not run revision {revision}",
+            "stays on revision {}, because {host} could not run revision {revision}",
             self.taken.taken.revision()
         );
         self.log.warn(None, &line);

@@ -60,11 +60,11 @@ impl Rollout {
         };
         // The previous version may be unable to read what the new one has written.
         if let Err(reason) = self.supervisor.fits(service, before.clone()).await {
-            let line = format!("{worse}; it stays all the same: {}", chain(&reason));
+            let line = format!("{worse}; keeping it anyway: {}", chain(&reason));
             self.log.warn(Some(service), &line);
             return Ok(());
         }
-        let line = format!("{worse}; {} is put back", short_digest(&before.digest));
+        let line = format!("{worse}; rolling back to {}", short_digest(&before.digest));
         self.log.warn(Some(service), &line);
         self.supervisor.swap(service, before, 0).await?;
         let now = self.os.clock.monotonic();
@@ -99,7 +99,8 @@ impl Rollout {
                 Verdict::Good if watched >= longest => return Ok(()),
                 Verdict::Good if watched >= rules.watch && !is_late => return Ok(()),
                 Verdict::Doubtful(doubt) if watched >= longest => {
-                    let line = format!("{doubt}; it stays, since so few calls say little");
+                    let line =
+                        format!("{doubt}; keeping it, because there were too few calls to decide");
                     self.log.warn(Some(&slot.service.name), &line);
                     return Ok(());
                 }

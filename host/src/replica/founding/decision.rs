@@ -240,7 +240,7 @@ impl Situation {
     fn without_leader(&self) -> String {
         let hosts = names(self.replicas().map(|(host, _)| host));
         match hosts.is_empty() {
-            true => "no host with a replica answers".into(),
+            true => "no host with a replica is responding".into(),
             false => format!("the replicas on {hosts} have no leader"),
         }
     }
@@ -279,7 +279,7 @@ impl Situation {
         }
         match layout.hosts.first() {
             Some(first) if first != self.host.as_str() => {
-                Err(format!("{first} has not begun to found it"))
+                Err(format!("{first} has not started founding it"))
             }
             Some(_) | None => {
                 let lineage = Lineage {
@@ -305,7 +305,7 @@ impl Situation {
         );
         if !silent.is_empty() {
             return Err(format!(
-                "a new group needs all of its hosts, and there is no answer from {silent}"
+                "a new group needs all of its hosts, and there is no response from {silent}"
             ));
         }
         let answers = peers.filter_map(|peer| Some((&peer.host, peer.survey.as_ref()?)));
@@ -344,7 +344,7 @@ impl Situation {
             return Ok(0);
         }
         Err(format!(
-            "there is no answer from {silent}, which may have its state"
+            "there is no response from {silent}, which may have its state"
         ))
     }
 
@@ -376,17 +376,17 @@ impl Situation {
         let late = founders.iter().filter(|(_, it)| !agrees(&it.replica));
         match names(late.map(|(host, _)| *host)) {
             late if late.is_empty() => Decision::Start,
-            late => Decision::Wait(format!("{late} must still agree to found it")),
+            late => Decision::Wait(format!("waiting for {late} to agree to found it")),
         }
     }
 }
 
-const CONTROL_SILENT: &str = "the service control has not confirmed this host's cluster file";
+const CONTROL_SILENT: &str = "the control service has not confirmed this host's cluster file";
 const NOT_ACTIVE: &str =
-    "the active revision describes it differently than the file that this host runs";
+    "the active revision and this host's cluster file configure it differently";
 
 fn other_file(host: &HostName) -> String {
-    format!("the cluster file of {host} describes it differently")
+    format!("the cluster file of {host} configures it differently")
 }
 
 fn names<'a>(hosts: impl Iterator<Item = &'a HostName>) -> String {

@@ -16,7 +16,7 @@ impl Group {
     /// # Panics
     /// If this replica is not the leader.
     pub fn reserve(&mut self) -> u64 {
-        assert!(self.leads(), "only a leader makes entries");
+        assert!(self.leads(), "only a leader proposes entries");
         let (index, meta) = (self.last_index() + 1, self.speculative_meta());
         self.pending.push_back(Pending {
             index,

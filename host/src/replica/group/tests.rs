@@ -74,7 +74,7 @@ impl Host {
         let mut actions = Vec::new();
         self.group
             .step(self.now, event, &mut actions)
-            .expect("the state is fine");
+            .expect("the state is valid");
         self.carry_out(actions);
     }
 
@@ -87,7 +87,7 @@ impl Host {
                     meta,
                     time_ms,
                 } => {
-                    assert!(self.job.is_none(), "one at a time");
+                    assert!(self.job.is_none(), "only one job runs at a time");
                     self.job = Some((job, view, meta, time_ms));
                 }
                 Action::Append { index, entry } => {
@@ -119,7 +119,7 @@ impl Host {
 
     /// Runs the pending job and checks that it is the expected one.
     fn run(&mut self, expected: &str, guest: impl FnOnce(&mut Work)) {
-        let (job, view, meta, time_ms) = self.job.take().expect("something to run");
+        let (job, view, meta, time_ms) = self.job.take().expect("a job is pending");
         let described = match job {
             Job::Command { id, .. } => format!("command {}", id.0),
             Job::Timer { key, .. } => format!("timer {key}"),
@@ -128,7 +128,7 @@ impl Host {
         assert_eq!(described, expected);
         let mut work = Work::new(view, meta, time_ms, 1 << 20, Access::Write);
         guest(&mut work);
-        let effects = work.finish().expect("within its bounds");
+        let effects = work.finish().expect("the changes are within limits");
         let answer = Recorded {
             type_hash: [0; 16],
             reply: format!("answer of {expected}").into(),
@@ -152,7 +152,7 @@ impl Host {
         let mut actions = Vec::new();
         for (index, entry) in self.log.iter().filter(|(index, _)| *index > applied) {
             let applied = self.group.apply(*index, entry, &mut actions);
-            applied.expect("the state is fine");
+            applied.expect("the state is valid");
         }
         self.carry_out(actions);
         self.step(Event::Tick);

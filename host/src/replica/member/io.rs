@@ -97,7 +97,7 @@ pub enum MemberError {
     #[error(transparent)]
     Group(#[from] GroupError),
     /// The roster cannot be decoded.
-    #[error("the group's members cannot be understood")]
+    #[error("the group's membership record cannot be decoded")]
     Roster(#[from] crate::replica::bytes::Unreadable),
     /// The roster cannot be read.
     #[error(transparent)]

@@ -32,10 +32,10 @@ pub enum Change {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
     /// Another replica is the leader, or there is no leader.
-    #[error("this replica does not lead")]
+    #[error("this replica is not the leader")]
     NotLeading,
     /// Only one change can run at a time.
-    #[error("another change of the members is under way")]
+    #[error("another membership change is in progress")]
     Busy,
     /// The group has no such replica.
     #[error("the group has no such replica on that host")]
@@ -72,7 +72,7 @@ impl<C: Consensus> Member<C> {
 
     #[allow(
         clippy::type_complexity,
-        reason = "what a proposal is made of, used twice here"
+        reason = "the parts of a proposal, used only twice in this file"
     )]
     fn plan(
         &self,

@@ -56,7 +56,7 @@ mod tests {
     fn what_was_applied_waits_for_company_and_goes_first() {
         let mut news = News::default();
         news.hurry();
-        assert!(!news.is_urgent(), "there is nothing");
+        assert!(!news.is_urgent(), "no events are pending");
         news.applied(7);
         assert!(!news.is_urgent());
         news.push(Event::Persisted(3));

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 /// A log record is not a valid entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("entry {index} of the log cannot be understood, although its checksum is right")]
+#[error("log entry {index} cannot be decoded, although its checksum is valid")]
 pub struct RecordError {
     /// The entry's index.
     pub index: u64,

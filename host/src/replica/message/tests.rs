@@ -59,12 +59,12 @@ fn empty(kind: MessageKind) -> Message {
 
 #[track_caller]
 fn written(message: &Message) -> Bytes {
-    encode(message).expect("it is within all bounds")
+    encode(message).expect("the message is within all limits")
 }
 
 #[track_caller]
 fn check_refused(message: &Message, expected: &str) {
-    let error = encode(message).expect_err("it is beyond a bound");
+    let error = encode(message).expect_err("the message exceeds a limit");
     assert_eq!(error.to_string(), expected);
 }
 
@@ -139,7 +139,7 @@ fn a_length_that_lies_takes_no_memory() {
     let many = [head, &[0xff, 0xff, 0x03]].concat();
     assert_eq!(decode(many.into()), Err(MessageError::Unreadable));
     let more = [head, &[0xff, 0xff, 0xff, 0xff, 0x0f]].concat();
-    let error = decode(more.into()).expect_err("too many");
+    let error = decode(more.into()).expect_err("too many entries");
     assert_eq!(
         error.to_string(),
         "the message has 4294967295 entries, at most 65536 are allowed"
@@ -178,7 +178,10 @@ fn what_nobody_would_read_is_not_written() {
         "the message has 65537 entries, at most 65536 are allowed",
     );
     let mut message = full();
-    let snapshot = message.snapshot.as_mut().expect("it has one");
+    let snapshot = message
+        .snapshot
+        .as_mut()
+        .expect("the message has a snapshot");
     snapshot.members.outgoing = vec![1; MEMBERS_MAX + 1];
     check_refused(
         &message,

@@ -81,11 +81,12 @@ fn a_query_may_read_and_nothing_else() {
 fn the_quota_counts_what_is_stored_then() {
     let pair = |bytes: usize| PAIR_BYTES + 2 + bytes as u64;
     let mut full = work(&[("a", "1"), ("b", "2")], 2 * pair(1) + 10, Access::Write);
-    full.set(b"c", vec![0; 10]).expect("alone it has room");
+    full.set(b"c", vec![0; 10]).expect("the write alone fits");
     assert!(matches!(full.finish(), Err(WorkError::Full(_))));
     let mut work = work(&[("a", "1"), ("b", "2")], 2 * pair(1) + 10, Access::Write);
     work.delete(b"a").expect("room");
-    work.set(b"c", vec![0; 10]).expect("the place of a");
+    work.set(b"c", vec![0; 10])
+        .expect("deleting a freed the space");
     assert_eq!(work.finish().expect("room").data_bytes, pair(1) + pair(10));
 }
 
@@ -103,7 +104,7 @@ fn what_does_not_fit_into_an_entry_is_refused_at_once() {
     work.set(b"a", half.clone()).expect("half fits");
     // An overwritten key still counts once.
     work.set(b"a", half.clone())
-        .expect("it takes its own place");
+        .expect("an overwrite needs no extra space");
     assert!(matches!(
         work.set(b"b", half),
         Err(WorkError::TooLarge { .. })
@@ -134,11 +135,12 @@ fn keys_and_payloads_have_a_longest_length() {
 fn what_is_written_again_and_again_counts_once() {
     let mut work = work(&[], u64::MAX, Access::Write);
     for _ in 0..ENTRY_BYTES_MAX / 8 {
-        work.set(b"a", vec![7]).expect("it takes its own place");
+        work.set(b"a", vec![7])
+            .expect("an overwrite needs no extra space");
     }
     for _ in 0..ENTRY_BYTES_MAX / 64 {
         work.set_timer("t".into(), 5, vec![])
-            .expect("it takes its own place");
+            .expect("an overwrite needs no extra space");
     }
 }
 

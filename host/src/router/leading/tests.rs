@@ -124,12 +124,12 @@ impl Scene {
     /// `name` is the test's name.
     fn new(name: &str, file: &str) -> Self {
         let os = Os::real();
-        let config = Config::parse(Path::new("test.toml"), file).expect("a good file");
+        let config = Config::parse(Path::new("test.toml"), file).expect("a valid file");
         let log = Log::silent("alpha", Arc::clone(&os.clock));
         let peers = Arc::new(Peers::new(&config, &host("alpha"), log.clone(), os.clone()));
         #[allow(
             clippy::disallowed_methods,
-            reason = "a test has no data folder to put this into"
+            reason = "a test has no data directory for these files"
         )]
         let folder = std::env::temp_dir().join(format!(
             "bookshop-leading-{name}-{}",
@@ -139,12 +139,12 @@ impl Scene {
             .and_then(|registrar| registrar.init(&[host("alpha")], DAYS_DEFAULT))
             .expect("certificates");
         let credentials = Credentials::load(&folder, &config.cluster.name, &host("alpha"), &os);
-        let credentials = credentials.expect("just made");
+        let credentials = credentials.expect("the credentials were just created");
         #[allow(
             clippy::disallowed_methods,
-            reason = "what was made above is of no more use"
+            reason = "removes the temporary directory created above"
         )]
-        std::fs::remove_dir_all(&folder).expect("it is there");
+        std::fs::remove_dir_all(&folder).expect("the directory exists");
         let chaos = Chaos::new(&config, &host("alpha"), log.clone(), os.clone());
         let wire = Wire::new(Arc::clone(&peers), credentials, chaos, os.clone());
         let outgoing = Outgoing::new(peers, Arc::new(wire), os.clone());
@@ -207,19 +207,22 @@ impl Scene {
     async fn command(&mut self) -> Command {
         match self.requests.recv().await {
             Some(Request::Command(command)) => command,
-            Some(_) | None => panic!("it is a command"),
+            Some(_) | None => panic!("expected a command"),
         }
     }
 }
 
 fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
-    let service = config.service("keeper").expect("it is there").clone();
+    let service = config
+        .service("keeper")
+        .expect("the service is configured")
+        .clone();
     let room = Room {
         calls: 1,
         memory_bytes: 1 << 20,
     };
     let (engine, _) = engine::runtime(room).expect("an engine");
-    let bytes = wat::parse_str(COMPONENT).expect("a component's text");
+    let bytes = wat::parse_str(COMPONENT).expect("valid component WAT");
     let loaded = Loaded {
         digest: String::new(),
         bytes: bytes.len(),
@@ -229,7 +232,7 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
     let linker = ServiceLinker::new(&engine).expect("a linker");
     let pre = linker
         .link(&service, &loaded, &Exporters::new())
-        .expect("it imports nothing");
+        .expect("the component imports nothing");
     let name: Arc<str> = "keeper".into();
     let service = Arc::new(Service {
         id: ServiceId(0),
@@ -275,7 +278,7 @@ fn was_maybe_executed(answer: Result<Payload, CallError>) -> bool {
     match answer {
         Err(CallError::Unavailable { maybe_executed, .. }) => maybe_executed,
         Err(other) => panic!("{other}"),
-        Ok(_) => panic!("it was executed"),
+        Ok(_) => panic!("the call unexpectedly succeeded"),
     }
 }
 
@@ -311,9 +314,12 @@ fn a_command_whose_slice_moves_does_not_blame_the_leader() {
         // No second attempt is made, so the deadline expires while the call waits.
         scene.standing.send_modify(|it| it.serves = false);
         let moved = CallError::Redirected { to: "alpha".into() };
-        command.reply.send(Err(moved)).expect("somebody waits");
+        command
+            .reply
+            .send(Err(moved))
+            .expect("the caller is waiting");
         let Err(error) = calling.await.expect("no panic") else {
-            panic!("it was executed");
+            panic!("the call unexpectedly succeeded");
         };
         let error = error.to_string();
         assert!(
@@ -336,14 +342,20 @@ fn a_command_goes_on_as_soon_as_there_is_a_leader_again() {
             .standing
             .send_replace(standing(2, Role::Follower, Some("beta")));
         let redirected = CallError::Redirected { to: "beta".into() };
-        command.reply.send(Err(redirected)).expect("somebody waits");
+        command
+            .reply
+            .send(Err(redirected))
+            .expect("the caller is waiting");
         task::yield_now().await;
         scene
             .standing
             .send_replace(standing(3, Role::Leader, Some("alpha")));
         let command = scene.command().await;
         assert_eq!(command.arguments, [Val::U32(7)]);
-        command.reply.send(Ok(Vec::new())).expect("somebody waits");
+        command
+            .reply
+            .send(Ok(Vec::new()))
+            .expect("the caller is waiting");
         let answer = calling.await.expect("no panic");
         assert!(matches!(answer, Ok(Payload::Values(values)) if values.is_empty()));
     });
@@ -360,7 +372,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         command
             .reply
             .send(Err(unavailable(true)))
-            .expect("somebody waits");
+            .expect("the caller is waiting");
         assert!(was_maybe_executed(calling.await.expect("no panic")));
 
         let calling = task::spawn(scene.call(LONG, Reach::Cluster, Some("key")));
@@ -368,10 +380,13 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         command
             .reply
             .send(Err(unavailable(true)))
-            .expect("somebody waits");
+            .expect("the caller is waiting");
         let command = scene.command().await;
         assert_eq!(command.envelope.idempotency_key.as_deref(), Some("key"));
-        command.reply.send(Ok(Vec::new())).expect("somebody waits");
+        command
+            .reply
+            .send(Ok(Vec::new()))
+            .expect("the caller is waiting");
         assert!(calling.await.expect("no panic").is_ok());
 
         // A refusal of the second attempt implies nothing about the first.
@@ -379,7 +394,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         for maybe_executed in [true, false] {
             let refusal = Err(unavailable(maybe_executed));
             let command = scene.command().await;
-            command.reply.send(refusal).expect("somebody waits");
+            command.reply.send(refusal).expect("the caller is waiting");
         }
         assert!(was_maybe_executed(calling.await.expect("no panic")));
 
@@ -392,7 +407,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         command
             .reply
             .send(Err(unavailable(true)))
-            .expect("somebody waits");
+            .expect("the caller is waiting");
         assert!(was_maybe_executed(calling.await.expect("no panic")));
     });
 }
@@ -408,7 +423,7 @@ fn what_a_leader_refuses_is_refused() {
         command
             .reply
             .send(Err(unavailable(false)))
-            .expect("somebody waits");
+            .expect("the caller is waiting");
         assert!(!was_maybe_executed(calling.await.expect("no panic")));
     });
 }
@@ -436,7 +451,10 @@ fn a_host_that_does_not_lead_says_who_does_and_one_that_will_soon_waits() {
             .standing
             .send_replace(standing(5, Role::Leader, Some("alpha")));
         let command = scene.command().await;
-        command.reply.send(Ok(Vec::new())).expect("somebody waits");
+        command
+            .reply
+            .send(Ok(Vec::new()))
+            .expect("the caller is waiting");
         assert!(calling.await.expect("no panic").is_ok());
     });
 }
@@ -445,7 +463,7 @@ fn a_host_that_does_not_lead_says_who_does_and_one_that_will_soon_waits() {
 fn a_query_waits_for_a_leaders_word_at_most_until_its_deadline() {
     Scene::run("read", async |scene| {
         let services = Arc::clone(&scene.router.services);
-        let slot = services.get(ServiceId(0)).expect("it is there");
+        let slot = services.get(ServiceId(0)).expect("the service exists");
         let deadline = scene.os.clock.monotonic() + SOON;
         let envelope = Envelope::enter(scene.os.entropy.as_ref(), &"test".into(), deadline, 4);
         let read = scene.router.read(slot, None, &envelope).await;

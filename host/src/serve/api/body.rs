@@ -178,7 +178,7 @@ mod tests {
             self: Pin<&mut Self>,
             _context: &mut Context<'_>,
         ) -> Poll<Option<Result<Frame<Bytes>, Self::Error>>> {
-            unreachable!("the length was enough to refuse it")
+            unreachable!("the declared length is enough to refuse the body")
         }
 
         fn size_hint(&self) -> SizeHint {

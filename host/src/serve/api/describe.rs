@@ -15,8 +15,8 @@ pub fn about(config: &Config, host: &HostName) -> Value {
         "host": host.as_str(),
         "requests": {
             "POST /call/{interface or service}/{function}": "calls a function; the body is a JSON array of its arguments, or an object by parameter name",
-            "GET /functions": "everything that can be called",
-            "GET /types/{interface or service}/{function}": "one function and its types",
+            "GET /functions": "lists all callable functions",
+            "GET /types/{interface or service}/{function}": "describes one function and its types",
         },
     })
 }

@@ -22,20 +22,20 @@ pub enum ApiError {
     Origin(#[from] OriginError),
     /// There is no such path: 404.
     #[error(
-        "there is no {path}; there are POST /call/{{interface or service}}/{{function}}, GET /types/{{interface or service}}/{{function}}, GET /functions and GET /"
+        "unknown path {path}; the routes are POST /call/{{interface or service}}/{{function}}, GET /types/{{interface or service}}/{{function}}, GET /functions and GET /"
     )]
     NoSuchPath {
         /// The requested path.
         path: String,
     },
     /// The path requires another method: 405.
-    #[error("this path takes {allowed} only")]
+    #[error("this path accepts only {allowed}")]
     WrongMethod {
         /// The allowed method.
         allowed: &'static str,
     },
     /// The body exceeds the service's limit: 413.
-    #[error("the body may have {limit} bytes, by limits.arguments of {service}")]
+    #[error("the body exceeds the limit of {limit} bytes, set by limits.arguments of {service}")]
     TooLarge {
         /// The callee.
         service: String,

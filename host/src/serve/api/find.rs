@@ -63,7 +63,7 @@ fn of_service<'a>(slot: &'a Slot, function: &str) -> Result<Found<'a>, ApiError>
         many => {
             let names: Vec<String> = many.iter().map(|one| one.name.to_string()).collect();
             Err(ApiError::Ambiguous(format!(
-                "several interfaces of {service} have a function {function}; say which: {}",
+                "several interfaces of {service} have a function {function}; specify one: {}",
                 names.join(" or ")
             )))
         }
@@ -160,9 +160,9 @@ fn several(candidates: &[(&Slot, String)], target: &str, function: &str) -> ApiE
         .collect();
     let names = names.join(" or ");
     ApiError::Ambiguous(if is_one_service {
-        format!("there are several versions of {target}; say which: {names}")
+        format!("there are several versions of {target}; specify one: {names}")
     } else {
-        format!("several services export {target}; say which: {names}")
+        format!("several services export {target}; specify one: {names}")
     })
 }
 

@@ -113,8 +113,7 @@ impl Form {
 
 /// Builds a 200 response with a JSON body.
 pub fn json_response(value: &impl Serialize) -> Response<Full<Bytes>> {
-    let text =
-        serde_json::to_vec(value).expect("names in JSON are texts, and nothing else can fail");
+    let text = serde_json::to_vec(value).expect("JSON keys are strings, and nothing else can fail");
     let mut response = Response::new(Full::new(Bytes::from(text)));
     response.headers_mut().insert(
         header::CONTENT_TYPE,

@@ -31,7 +31,7 @@ impl Options {
             let number = value.to_str().ok().and_then(|text| text.parse().ok());
             let milliseconds = number.filter(|number| *number > 0).ok_or_else(|| {
                 ApiError::Malformed(format!(
-                    "the header {TIMEOUT_HEADER} is not a whole number of milliseconds, at least 1"
+                    "the header {TIMEOUT_HEADER} must be an integer number of milliseconds, at least 1"
                 ))
             })?;
             options.timeout = Some(Duration::from_millis(milliseconds));
@@ -41,7 +41,7 @@ impl Options {
             let fits = |key: &&str| (1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&key.len());
             let key = key.filter(fits).ok_or_else(|| {
                 ApiError::Malformed(format!(
-                    "the header {IDEMPOTENCY_KEY_HEADER} is not 1 to {IDEMPOTENCY_KEY_BYTES_MAX} ASCII characters"
+                    "the header {IDEMPOTENCY_KEY_HEADER} must be 1 to {IDEMPOTENCY_KEY_BYTES_MAX} ASCII characters"
                 ))
             })?;
             options.idempotency_key = Some(key.into());
@@ -49,7 +49,7 @@ impl Options {
         if let Some(value) = headers.get(CONSISTENCY_HEADER) {
             if value != STALE {
                 return Err(ApiError::Malformed(format!(
-                    "the header {CONSISTENCY_HEADER} can only be {STALE}; without it, a query sees everything that was answered before it began"
+                    "the header {CONSISTENCY_HEADER} can only be {STALE}; without it, a query sees every command that completed before the query started"
                 )));
             }
             options.is_stale_ok = true;

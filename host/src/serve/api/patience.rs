@@ -204,7 +204,7 @@ mod tests {
         };
         tokio::select! {
             biased;
-            result = &mut read => panic!("cut off in the middle of a call: {result:?}"),
+            result = &mut read => panic!("disconnected in the middle of a call: {result:?}"),
             () = passes => {}
         }
         let answered = clock.monotonic();

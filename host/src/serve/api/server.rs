@@ -68,7 +68,7 @@ where
     let name = name(chain).ok_or_else(|| {
         io::Error::new(
             io::ErrorKind::PermissionDenied,
-            "the certificate names nobody who may call",
+            "the certificate does not identify an authorized caller",
         )
     })?;
     connection(api, stream, Caller::Certified(name), stop).await;

@@ -66,7 +66,7 @@ pub fn timed_out() -> Response<Body> {
     failure(
         StatusCode::REQUEST_TIMEOUT,
         "REQUEST_TIMEOUT",
-        "the rest of the request did not come in time",
+        "the rest of the request did not arrive in time",
     )
 }
 

@@ -66,7 +66,7 @@ impl Keeper {
             let since = clock.monotonic();
             self.daemon
                 .note(|condition| condition.phase = Phase::Running { since });
-            self.info("the daemon runs");
+            self.info("the daemon is running");
             let reason = match self.live(run, wanted).await {
                 Err(Changed) => return Changed,
                 Ok(Ok(())) => {
@@ -85,7 +85,7 @@ impl Keeper {
             let milliseconds = delay.as_millis();
             self.log.error(
                 Some(&self.service),
-                &format!("the daemon failed and runs again in {milliseconds} ms: {reason}"),
+                &format!("the daemon failed and restarts in {milliseconds} ms: {reason}"),
             );
             self.daemon.note(|condition| {
                 condition.phase = Phase::Waiting { since: now };
@@ -120,16 +120,16 @@ impl Keeper {
         self.daemon
             .note(|condition| condition.phase = Phase::Stopping { since });
         match timeout(clock, self.drain_timeout, life).await {
-            Ok(Ok(())) => self.info("the daemon has finished, as it was told to"),
+            Ok(Ok(())) => self.info("the daemon stopped as requested"),
             Ok(Err(reason)) => self.log.warn(
                 Some(&self.service),
-                &format!("the daemon failed when it was told to finish: {reason}"),
+                &format!("the daemon failed while stopping: {reason}"),
             ),
             Err(_elapsed) => {
                 let seconds = self.drain_timeout.as_secs_f64();
                 self.log.warn(
                     Some(&self.service),
-                    &format!("the daemon did not finish within cluster.drain-timeout, {seconds} s, and was ended"),
+                    &format!("the daemon did not stop within cluster.drain-timeout ({seconds} s) and was terminated"),
                 );
             }
         }

@@ -367,7 +367,7 @@ impl GroupHandle {
         asked.map_err(|_closed| gone())?;
         made.await.map_err(|_dropped| gone())??;
         let positions = self.positions().await;
-        positions.ok_or_else(|| "it takes no part in its group".into())
+        positions.ok_or_else(|| "the replica is not participating in its group".into())
     }
 
     /// Returns the log positions, or `None` if this replica is not participating.

@@ -23,7 +23,7 @@ impl Dispatch for Nobody {
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
         Box::pin(std::future::ready(Err(CallError::Unavailable {
             service: invocation.function.to_string(),
-            message: "nobody is called while a migration is tried".into(),
+            message: "other services cannot be called during a migration dry run".into(),
             maybe_executed: false,
         })))
     }
@@ -72,7 +72,7 @@ impl SupervisorTask {
                     continue;
                 }
                 return Err(
-                    "its state cannot be read here now, to try its migration on a copy".into(),
+                    "its state cannot currently be read here, so its migration cannot be tested on a copy".into(),
                 );
             };
             for meta in snapshot.states() {
@@ -96,7 +96,7 @@ impl SupervisorTask {
         let Some(name) = version.migration.clone() else {
             return match migrated {
                 Some(digest) => Err(format!(
-                    "the state is in the form of version {}, and this one exports no {} to make it its own",
+                    "the state is in the format of version {}, and this version exports no {} to migrate it",
                     short_digest(&digest),
                     MIGRATION_INTERFACE
                 )),

@@ -114,7 +114,7 @@ impl SupervisorTask {
         match loaded.digest == component.digest {
             true => Ok(loaded),
             false => Err(format!(
-                "{} is damaged; it is fetched again from another host",
+                "{} is damaged; it will be fetched again from another host",
                 component.path.display()
             )),
         }

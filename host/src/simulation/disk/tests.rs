@@ -42,7 +42,7 @@ fn a_crash_leaves_any_sectors_of_what_was_not_synced() {
         let (disk, file) = overwritten(seed);
         disk.crash();
         seen.insert(sectors(&disk));
-        assert!(file.sync().is_err(), "handles end with a crash");
+        assert!(file.sync().is_err(), "a crash invalidates handles");
     }
     assert_eq!(seen.len(), 8);
 }
@@ -73,7 +73,7 @@ fn names_are_durable_once_their_folder_is_synced() {
         disk.rename(old, new).unwrap();
         disk.crash();
         let names = disk.list(Path::new("data")).unwrap();
-        assert!(names.len() <= 1, "a rename is never half done");
+        assert!(names.len() <= 1, "a rename is atomic");
         assert!(seed % 2 == 1 || names.len() == 1);
         seen.insert(names);
     }
@@ -101,7 +101,10 @@ fn faults_happen_when_they_are_configured() {
     });
     file.write_at(0, &[b'c'; SECTOR_BYTES]).unwrap();
     file.sync().unwrap();
-    assert!(sectors(&disk).starts_with('c'), "until memory is gone");
+    assert!(
+        sectors(&disk).starts_with('c'),
+        "the write is visible until the crash"
+    );
     disk.crash();
     assert!(!sectors(&disk).contains('c'));
     let file = disk.open(Path::new(FILE)).unwrap();

@@ -143,7 +143,7 @@ impl Durable {
             let having = voters.iter().filter(has).count();
             if having * 2 <= voters.len() && !voters.is_empty() {
                 return Err(format!(
-                    "entry {index} of term {term} of group {} counts as committed with {having} of {} disks",
+                    "entry {index} of term {term} of group {} counts as committed, but is on only {having} of {} disks",
                     group.0,
                     voters.len()
                 ));

@@ -60,13 +60,13 @@ impl Entries {
         known.before = known.before.or(before);
         if known.kind != kind || known.data != *data {
             return Err(format!(
-                "{} has another entry {index} of term {term} than somebody else",
+                "{} has a different entry {index} of term {term} than another replica",
                 at(group, host)
             ));
         }
         if before.is_some() && known.before != before {
             return Err(format!(
-                "{} has entry {index} of term {term} after one of term {before:?}, where somebody else has it after one of term {:?}",
+                "{} has entry {index} of term {term} after one of term {before:?}, but another replica has it after one of term {:?}",
                 at(group, host),
                 known.before
             ));

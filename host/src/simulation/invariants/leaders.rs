@@ -22,7 +22,7 @@ impl Leaders {
         });
         if known != host {
             return Err(format!(
-                "{} leads in term {term}, in which {known} does",
+                "{} is the leader of term {term}, but so is {known}",
                 at(group, host)
             ));
         }

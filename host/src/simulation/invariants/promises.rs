@@ -28,7 +28,7 @@ impl Promises {
         let known = *self.0.entry(vote).or_insert(message.to);
         if known != message.to {
             return Err(format!(
-                "{} votes for replica {} in term {}, and has voted for {known}",
+                "{} votes for replica {} in term {}, but has already voted for {known}",
                 at(group, host),
                 message.to,
                 message.term

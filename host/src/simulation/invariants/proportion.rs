@@ -30,7 +30,7 @@ fn check_folder(host: &SimHost, folder: &str, bytes_max: u64) -> Result<(), Stri
         return Ok(());
     }
     Err(format!(
-        "{} has {used_bytes} bytes in {folder}, and {bytes_max} are enough for what it keeps",
+        "{} uses {used_bytes} bytes in {folder}, but {bytes_max} are enough for its data",
         host.name
     ))
 }

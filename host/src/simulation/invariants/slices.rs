@@ -23,7 +23,10 @@ pub fn check(partition: &Snapshot) -> Result<(), String> {
         }
         let stage = || partition.stage(Slice::of_key(&key[1..])?);
         if [DATA, MESSAGE, TIMER, MIGRATED].contains(&key[0]) && stage() != Some(Stage::Owned) {
-            return Err(format!("{key:?} is left of a slice that is {:?}", stage()));
+            return Err(format!(
+                "{key:?} is left over from a slice that is {:?}",
+                stage()
+            ));
         }
     }
     let (count, meta) = (|kind: u8| keys[usize::from(kind)], partition.meta);
@@ -31,7 +34,7 @@ pub fn check(partition: &Snapshot) -> Result<(), String> {
         ("bytes", meta.data_bytes, data_bytes),
         ("messages", meta.messages, count(MESSAGE)),
         ("timers", meta.timers, count(TIMER)),
-        ("listed timers", meta.timers, count(TIMER_ORDER)),
+        ("indexed timers", meta.timers, count(TIMER_ORDER)),
         ("used keys", meta.expired_sessions, count(EXPIRED_ORDER)),
         (
             "sessions",
@@ -41,7 +44,7 @@ pub fn check(partition: &Snapshot) -> Result<(), String> {
     ] {
         if counted != found {
             return Err(format!(
-                "a partition counts {counted} {what}, and has {found}"
+                "a partition counts {counted} {what}, but has {found}"
             ));
         }
     }

@@ -20,7 +20,7 @@ pub enum OpenError {
         what: String,
     },
     /// A newer version of the binary wrote the store. Nothing was changed.
-    #[error("state store {} has format {found}, this program knows up to {known}; use the newer program", .path.display())]
+    #[error("state store {} has format {found}, but this binary supports formats up to {known}; use the newer binary", .path.display())]
     NewerFormat {
         /// The file.
         path: PathBuf,
@@ -30,7 +30,7 @@ pub enum OpenError {
         known: u32,
     },
     /// There is no disk space to create the store. An existing store can be opened on a full disk.
-    #[error("no room on the disk for state store {}; make room and start again", .path.display())]
+    #[error("no disk space for state store {}; free some space and start again", .path.display())]
     Full {
         /// The file.
         path: PathBuf,
@@ -73,13 +73,13 @@ pub enum ReadError {
 pub enum StoreError {
     /// The disk is full. The write is not acknowledged, and after a restart either all or none of
     /// it exists. The same call succeeds once there is space. Reads continue to work.
-    #[error("no room on the disk for state store {}", .path.display())]
+    #[error("no disk space for state store {}", .path.display())]
     Full {
         /// The file.
         path: PathBuf,
     },
     /// The host has the maximum number of groups.
-    #[error("state store {} has {groups_max} groups, no more fit", .path.display())]
+    #[error("state store {} already has the maximum of {groups_max} groups", .path.display())]
     TooManyGroups {
         /// The file.
         path: PathBuf,

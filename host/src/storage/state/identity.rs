@@ -48,7 +48,7 @@ pub(super) fn read(file: &dyn BlockFile, path: &Path) -> Result<u64, OpenError> 
     file.read_at(0, &mut block)
         .map_err(|error| Fault::of_io(error).opening(path))?;
     if block[..16] != MAGIC {
-        return Err(damaged("it does not begin like a state store"));
+        return Err(damaged("it does not start with a state store header"));
     }
     let number =
         |at: usize| u32::from_le_bytes([block[at], block[at + 1], block[at + 2], block[at + 3]]);
@@ -70,7 +70,7 @@ pub(super) fn read(file: &dyn BlockFile, path: &Path) -> Result<u64, OpenError> 
     });
     acknowledged
         .max()
-        .ok_or_else(|| damaged("both counts of its commits are unreadable"))
+        .ok_or_else(|| damaged("both copies of its commit count are unreadable"))
 }
 
 /// Durably records that `count` commits were acknowledged. The two slots alternate, so a crash can

@@ -168,11 +168,11 @@ fn read_contents(database: &Database, pages: &Pages, acknowledged: u64) -> Resul
     let count = count
         .get(COUNT)
         .map_err(|error| explain(error.into()))?
-        .ok_or_else(|| Fault::Damaged("it has no count of its commits".to_owned()))?
+        .ok_or_else(|| Fault::Damaged("it has no commit count".to_owned()))?
         .value();
     if count < acknowledged {
         return Err(Fault::Damaged(format!(
-            "it is as of commit {count}, but commit {acknowledged} was acknowledged"
+            "it is at commit {count}, but commit {acknowledged} was acknowledged"
         )));
     }
     let groups = groups

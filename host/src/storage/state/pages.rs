@@ -235,7 +235,7 @@ impl Shared {
         if end > self.length.load(Ordering::Acquire) {
             return Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,
-                format!("a page at {offset} would lie behind the end of the file"),
+                format!("a page at {offset} would be past the end of the file"),
             ));
         }
         if !self.is_stashing.load(Ordering::Acquire) {

@@ -53,14 +53,14 @@ impl Stash {
     /// Buffers a whole block.
     pub(super) fn write(&mut self, block: u64, bytes: Block) {
         self.begin();
-        let last = self.epochs.back_mut().expect("there is one since begin");
+        let last = self.epochs.back_mut().expect("begin created an epoch");
         last.blocks.insert(block, bytes);
     }
 
     /// Buffers a length change.
     pub(super) fn set_len(&mut self, length: u64) {
         self.begin();
-        let last = self.epochs.back_mut().expect("there is one since begin");
+        let last = self.epochs.back_mut().expect("begin created an epoch");
         last.shortest = Some(
             last.shortest
                 .map_or(length, |shortest| shortest.min(length)),

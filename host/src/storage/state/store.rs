@@ -418,7 +418,8 @@ impl Inner {
             Ok((stored, table))
         };
         let (stored, table) = open().map_err(|error| self.pages.explain(error))?;
-        let stored = stored.ok_or_else(|| Fault::Damaged(format!("group {} is gone", group.0)))?;
+        let stored =
+            stored.ok_or_else(|| Fault::Damaged(format!("group {} is missing", group.0)))?;
         let group = read_group(group.0, stored.value())?;
         Ok((group.applied, table))
     }

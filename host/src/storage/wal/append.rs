@@ -47,7 +47,10 @@ pub(super) fn put(log: &mut Log, group: u32, index: u64, payload: &[u8]) {
             }
         }
     }
-    let part = log.batch.last_mut().expect("room was reserved in it");
+    let part = log
+        .batch
+        .last_mut()
+        .expect("space was reserved in the batch");
     let start = Stored::Entry {
         group,
         index,
@@ -74,7 +77,10 @@ pub(super) fn state(log: &mut Log, group: u32, bytes: &[u8]) -> Result<(), Appen
     let carried_bytes = log.carried_bytes - before + after;
     check(log, carried_bytes, log.carried_bytes_max)?;
     reserve(log, HEADER_BYTES + bytes.len(), For::Upkeep)?;
-    let part = log.batch.last_mut().expect("room was reserved in it");
+    let part = log
+        .batch
+        .last_mut()
+        .expect("space was reserved in the batch");
     Stored::State { group, bytes }.encode(&mut part.bytes);
     log.carried_bytes = carried_bytes;
     log.groups.0.entry(group).or_default().state = Some(bytes.to_vec());
@@ -118,7 +124,10 @@ pub(super) fn note_compaction(log: &mut Log) {
     if reserve(log, bytes, For::Upkeep).is_err() || !frees(log) {
         return;
     }
-    let part = log.batch.last_mut().expect("room was reserved in it");
+    let part = log
+        .batch
+        .last_mut()
+        .expect("space was reserved in the batch");
     for (id, group) in &mut log.groups.0 {
         if group.logged < group.compacted {
             Stored::Compacted {
@@ -136,7 +145,10 @@ pub(super) fn restart(log: &mut Log, group: u32, through: u64) -> Result<(), App
     let more = known.map_or(POSITIONS_BYTES, |_| 0);
     check(log, log.carried_bytes + more, log.carried_bytes_max)?;
     reserve(log, HEADER_BYTES, For::Upkeep)?;
-    let part = log.batch.last_mut().expect("room was reserved in it");
+    let part = log
+        .batch
+        .last_mut()
+        .expect("space was reserved in the batch");
     Stored::Restarted { group, through }.encode(&mut part.bytes);
     for segment in &mut log.segments {
         segment.lasts.remove(&group);
@@ -187,14 +199,14 @@ fn cross(log: &mut Log, purpose: For) -> Result<(), AppendError> {
     if purpose == For::Entry && log.spares.ready() < 2 && !frees_by_crossing(log) && !make(log)? {
         return Err(AppendError::Full);
     }
-    let segment = log.spares.take().expect("one is ready");
+    let segment = log.spares.take().expect("a spare segment is ready");
     let (number, position) = (segment.number, segment.used);
     log.segments.push_back(segment);
     begin_part(log, number, position);
     if log.mutant == Some(Mutant::ForgetStates) {
         return Ok(());
     }
-    let part = log.batch.last_mut().expect("it was just begun");
+    let part = log.batch.last_mut().expect("the part was just started");
     log.groups.carry(&mut part.bytes);
     Ok(())
 }
@@ -252,5 +264,6 @@ fn check(log: &Log, bytes: usize, bytes_max: usize) -> Result<(), AppendError> {
 }
 
 fn to_u32(bytes: usize) -> u32 {
-    u32::try_from(bytes).expect("batches are shorter than segments, and those than 4 GiB")
+    u32::try_from(bytes)
+        .expect("batches are smaller than segments, and segments are smaller than 4 GiB")
 }

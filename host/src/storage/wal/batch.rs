@@ -128,7 +128,7 @@ pub(super) fn read(
         Some(Sector::Damaged) => return damaged(position, "a wrong checksum"),
     };
     let Some(header) = header else {
-        return damaged(position, "a batch without header");
+        return damaged(position, "a batch without a header");
     };
     batch.clear();
     let mut older = false;

@@ -18,7 +18,7 @@ pub enum OpenError {
         what: String,
     },
     /// A newer version of the binary wrote the log.
-    #[error("{} has log format {version}, this program knows up to {}: use a newer one", .file.display(), super::VERSION)]
+    #[error("{} has log format {version}, but this binary supports formats up to {}: use a newer binary", .file.display(), super::VERSION)]
     NewerFormat {
         /// The file.
         file: PathBuf,
@@ -26,7 +26,7 @@ pub enum OpenError {
         version: u32,
     },
     /// There is no disk space for the first segment.
-    #[error("no room for the log in {}: it needs {bytes} bytes", .folder.display())]
+    #[error("no disk space for the log in {}: it needs {bytes} bytes", .folder.display())]
     Full {
         /// The log's directory.
         folder: PathBuf,
@@ -56,13 +56,13 @@ impl OpenError {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AppendError {
     /// The disk is full. Appends succeed again once there is space.
-    #[error("no room on the disk for more of the log")]
+    #[error("no disk space to extend the log")]
     Full,
     /// The batch has reached its maximum size. Sync, then append again.
-    #[error("the batch of the log is full until it is synced")]
+    #[error("the log's batch is full until it is synced")]
     BatchFull,
     /// The record does not fit in any segment.
-    #[error("{bytes} bytes are too much for the log, it takes {bytes_max}")]
+    #[error("{bytes} bytes exceed the log's limit of {bytes_max}")]
     TooLarge {
         /// The actual size.
         bytes: usize,
@@ -79,13 +79,13 @@ pub enum AppendError {
 #[derive(Debug, thiserror::Error)]
 pub enum SyncError {
     /// The disk is full. Nothing is lost, and the same call succeeds once there is space.
-    #[error("no room on the disk for {}", .file.display())]
+    #[error("no disk space for {}", .file.display())]
     Full {
         /// The file.
         file: PathBuf,
     },
     /// A live entry in an old segment cannot be read.
-    #[error("an entry that is needed cannot be kept")]
+    #[error("an entry that is still needed cannot be preserved")]
     Unreadable(#[from] ReadError),
     /// The disk failed.
     #[error("cannot write {}", .file.display())]

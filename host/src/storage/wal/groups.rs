@@ -164,7 +164,7 @@ impl Groups {
                 }
                 if known.last != last || compacted > last {
                     return Err(format!(
-                        "group {group} should be at {last} and is at {}",
+                        "group {group} should be at {last}, but is at {}",
                         known.last
                     ));
                 }

@@ -53,7 +53,7 @@ pub(super) fn open(
     assert!(
         (SEGMENT_BYTES_MIN..=SEGMENT_BYTES_MAX).contains(&segment_bytes)
             && segment_bytes.is_multiple_of(SECTOR_BYTES as u64),
-        "{segment_bytes} bytes are no length for a segment"
+        "invalid segment size: {segment_bytes} bytes"
     );
     let io_error = |source| OpenError::Io {
         file: folder.to_path_buf(),
@@ -148,7 +148,7 @@ fn complete(
         what,
     };
     if let Some((group, index)) = groups.missing() {
-        let what = format!("entry {index} of group {group} is missing at the beginning of the log");
+        let what = format!("entry {index} of group {group} is missing at the start of the log");
         return Err(corrupt(None, what));
     }
     for (group, index) in must_have {
@@ -158,7 +158,7 @@ fn complete(
         });
         if last < *index {
             let what =
-                format!("the log of group {group} ends at {last}, and {index} was acknowledged");
+                format!("the log of group {group} ends at {last}, but {index} was acknowledged");
             return Err(corrupt(
                 walked.segments.get(walked.begun.wrapping_sub(1)),
                 what,

@@ -28,7 +28,7 @@ pub(super) fn read(
     let mut sectors = Vec::new();
     for index in low..high.min(known.last + 1) {
         let location = known.location(index);
-        let location = location.expect("everything from the first to the last index is known");
+        let location = location.expect("every index from first to last has a location");
         bytes += location.bytes as usize;
         if bytes > bytes_max && !entries.is_empty() {
             break;
@@ -53,7 +53,7 @@ fn entry(
     }
     let oldest = log.segments.front().map_or(0, |segment| segment.number);
     let segment = log.segments.get((location.segment - oldest) as usize);
-    let segment = segment.expect("a segment is kept as long as an entry in it is needed");
+    let segment = segment.expect("a segment is retained while it has a live entry");
     let record = start - HEADER_BYTES..start + length;
     let bytes = read_part(segment, location.batch, record, sectors)?;
     let expected = Stored::Entry {

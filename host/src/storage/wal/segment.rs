@@ -211,7 +211,7 @@ impl Spares {
             Ok(true) => Ok(true),
             Ok(false) => {
                 let made = self.making.take();
-                let file = made.expect("the step has made it").file;
+                let file = made.expect("`prepare` created the file").file;
                 let segment = self.name(&path, file)?;
                 self.ready.push_back(segment);
                 (self.refused, self.refused_max) = (0, 0);
@@ -239,7 +239,7 @@ impl Spares {
             let file = self.disk.create(path)?;
             self.making = Some(Making { file, bytes: 0 });
         }
-        let making = self.making.as_mut().expect("it was just made");
+        let making = self.making.as_mut().expect("`making` was just set");
         let bytes = (making.bytes + step).min(self.segment_bytes);
         making.file.allocate(bytes)?;
         making.bytes = bytes;
@@ -255,7 +255,7 @@ impl Spares {
     }
 
     fn sectors(&self) -> u32 {
-        u32::try_from(self.segment_bytes / SECTOR_BYTES as u64).expect("the options were checked")
+        u32::try_from(self.segment_bytes / SECTOR_BYTES as u64).expect("the options were validated")
     }
 
     /// Writes and syncs the next segment's header in `file`.
@@ -272,7 +272,7 @@ impl Spares {
         self.disk.sync_folder(&self.folder)?;
         self.next_number = number
             .checked_add(1)
-            .ok_or_else(|| io::Error::other("the log has used up all segment numbers"))?;
+            .ok_or_else(|| io::Error::other("the log has run out of segment numbers"))?;
         Ok(Segment {
             number,
             path: numbered,

@@ -38,7 +38,10 @@ fn write(log: &mut Log) -> Result<(), SyncError> {
         // The first part may belong to the previous batch's segment or to a newly started one.
         let at = log.segments.len() - log.batch.len();
         let (segment, part) = (&mut log.segments[at], &mut log.batch[0]);
-        assert_eq!(part.segment, segment.number, "a part goes to its segment");
+        assert_eq!(
+            part.segment, segment.number,
+            "a part must be written to its own segment"
+        );
         batch::write(
             &mut part.bytes,
             log.next_sequence,
@@ -105,7 +108,7 @@ pub(super) fn mark(log: &mut Log) -> Result<(), SyncError> {
         return Err(SyncError::Failed);
     }
     let segment = log.segments.back();
-    let segment = segment.expect("there is always a segment to write to");
+    let segment = segment.expect("the log always has an active segment");
     if log.marked || !log.batch.is_empty() || segment.used == segment.sectors {
         return Ok(());
     }

@@ -193,7 +193,7 @@ impl Walk<'_> {
             let what = if sectors == 0 {
                 "no valid header".to_owned()
             } else {
-                format!("{length} sectors are left of {sectors}")
+                format!("truncated to {length} of {sectors} sectors")
             };
             self.problem(&path, 0, what)?;
             return Ok(None);
@@ -236,7 +236,7 @@ impl Walk<'_> {
             if let Some(proof) = end.proof {
                 let what = match end.found {
                     Found::Damaged { what, .. } => what,
-                    Found::Torn => "a batch of which sectors are missing",
+                    Found::Torn => "a batch with missing sectors",
                     Found::Nothing | Found::Batch(_) => "a missing batch",
                 };
                 let what = format!("{what}, although sector {proof} was written later");
@@ -306,7 +306,7 @@ impl Walk<'_> {
     ) -> Result<(), OpenError> {
         match self.expected {
             Some(expected) if expected != sequence => {
-                let what = format!("batch {sequence} where {expected} should be");
+                let what = format!("found batch {sequence}, expected {expected}");
                 self.problem(&segment.path, position, what)
             }
             // The remains of a torn batch are erased before any later write.
@@ -375,8 +375,7 @@ impl Walk<'_> {
         })?;
         let mut start = HEADER_BYTES;
         while start < batch.len() {
-            let (record, bytes) =
-                Stored::decode(&batch[start..]).ok_or("a record that cannot be read")?;
+            let (record, bytes) = Stored::decode(&batch[start..]).ok_or("an unreadable record")?;
             if let Stored::Entry { group, index, .. } = record {
                 segment.lasts.insert(group, index);
             }

@@ -15,35 +15,38 @@ const TAKEN: [&str; 2] = ["service", "le"];
 pub enum MetricError {
     /// The metric name is invalid.
     #[error(
-        "the metric {0:?} is not recorded: a name has up to 64 letters, digits and _, does not begin with a digit, and ends with _total, _bucket, _sum or _count only if it is that of a counter"
+        "metric {0:?} not recorded: a name may have up to 64 letters, digits and _, must not start with a digit, and may end with _total, _bucket, _sum or _count only for a counter"
     )]
     Name(String),
     /// A label name is invalid.
     #[error(
-        "the metric {0} is not recorded: {1:?} cannot be the name of a label, which has up to 64 letters, digits and _, begins with neither a digit nor __, is there once, and is not service or le"
+        "metric {0} not recorded: invalid label name {1:?}; a label name may have up to 64 letters, digits and _, must not start with a digit or __, must be unique, and must not be service or le"
     )]
     Label(String, String),
     /// The metric has too many labels.
-    #[error("the metric {0} is not recorded: it has more than 8 labels")]
+    #[error("metric {0} not recorded: it has more than 8 labels")]
     Labels(String),
     /// The metric was first recorded with different labels.
-    #[error("the metric {0} is not recorded with these labels: before, it had [{1}]")]
+    #[error("metric {0} not recorded with these labels: it already has the labels [{1}]")]
     OtherLabels(String, String),
     /// The metric was first recorded with a different type.
-    #[error("the metric {0} is not recorded as something else: it is a {1}")]
+    #[error("metric {0} not recorded with this type: it is already a {1}")]
     Kind(String, Kind),
     /// An earlier service has a metric with the same name and a different type.
-    #[error("the metric {0} is not shown: another service has a {1} of this name")]
+    #[error("metric {0} not exported: another service has a {1} with the same name")]
     OtherService(String, Kind),
     /// The value is NaN, infinite, or negative in a histogram.
-    #[error("a value of the metric {0} is not recorded: it is not finite, or negative")]
+    #[error("value of metric {0} not recorded: it is negative or not finite")]
     Value(String),
     /// The service has reached its metric limit.
-    #[error("further metrics are not recorded: the service has {}", METRICS_MAX)]
+    #[error(
+        "further metrics are not recorded: the service has reached the limit of {}",
+        METRICS_MAX
+    )]
     TooMany,
     /// The service has reached its limit of label combinations.
     #[error(
-        "its metrics have more than {} combinations of labels: further ones are recorded as others",
+        "the service's metrics have more than {} label combinations: further ones are recorded as others",
         SERIES_MAX
     )]
     TooManySeries,

@@ -8,7 +8,7 @@ fn labels(labels: &[(&str, &str)]) -> Labels {
 /// Returns a metric's series, keyed by label values.
 fn series(metrics: &Metrics, name: &str) -> Vec<(String, Value)> {
     let found = metrics.snapshot().into_iter().find(|it| it.name == name);
-    let series = found.expect("it is there").series.into_iter();
+    let series = found.expect("the metric exists").series.into_iter();
     let joined = |(values, value): (Vec<String>, Value)| (values.join(" "), value);
     series.map(joined).collect()
 }
@@ -18,7 +18,7 @@ fn each_kind_keeps_what_it_is_told() {
     let metrics = Metrics::default();
     let record = |name: &str, change: Change| {
         let recorded = metrics.record(name, Vec::new(), change);
-        recorded.expect("it is right");
+        recorded.expect("the change is valid");
     };
     record("orders", Change::Count(2));
     record("orders_total", Change::Count(3));
@@ -34,7 +34,7 @@ fn each_kind_keeps_what_it_is_told() {
     assert_eq!(only("running"), Value::Number(2.0));
     assert_eq!(only("left"), Value::Number(8.5));
     let Value::Distribution { counts, sum, .. } = only("size") else {
-        panic!("it is a histogram");
+        panic!("expected a histogram");
     };
     assert_eq!((counts[0], counts[1], counts[2]), (2, 1, 0));
     assert_eq!((counts.last(), sum), (Some(&1), 3e9 + 2.5));
@@ -60,7 +60,7 @@ fn check(name: &str, pairs: &[(&str, &str)], change: Change, expected: &str) {
     let before = metrics.record("known", labels(&[("a", "1")]), Change::Count(1));
     assert_eq!(before, Ok(()));
     let error = metrics.record(name, labels(pairs), change);
-    let error = error.expect_err("it is refused");
+    let error = error.expect_err("the change should be rejected");
     assert!(error.to_string().contains(expected), "{error}");
     assert!(metrics.is_new(&error) && !metrics.is_new(&error));
     assert_eq!(metrics.snapshot().len(), 1);

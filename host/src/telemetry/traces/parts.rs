@@ -107,7 +107,7 @@ mod tests {
         let second = Duration::from_secs;
         let notes = Arc::new(Notes::new(second(1)));
         let begin = |name: &str, now: u64| Part::begin(&notes, name, second(now));
-        let first = begin("score", 2).expect("there is room");
+        let first = begin("score", 2).expect("the limit is not reached");
         let _open = begin("mail ann@example.org", 3);
         assert_eq!(notes.parts.innermost(), Some(1));
         first.end(second(4));

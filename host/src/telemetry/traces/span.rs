@@ -21,7 +21,7 @@ pub struct SpanId(pub u64);
 
 /// The string is not a valid trace or span ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not an identity of a trace, which has 32 hexadecimal digits")]
+#[error("invalid trace ID: expected 32 hexadecimal digits")]
 pub struct NoIdentity;
 
 impl fmt::Display for TraceId {

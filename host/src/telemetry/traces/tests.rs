@@ -66,7 +66,11 @@ fn what_any_thread_recorded_is_found_at_once() {
     assert_eq!(found.len(), 2);
     drop(recorders);
     assert_eq!(traces.find(&[TraceId(9)], None).len(), 1);
-    assert_eq!(lock(&traces.buffers).len(), 0, "of threads that are gone");
+    assert_eq!(
+        lock(&traces.buffers).len(),
+        0,
+        "buffers of exited threads are dropped"
+    );
 }
 
 #[test]
@@ -125,7 +129,7 @@ fn what_failed_or_was_slow_outlives_the_rest() {
     let many = (100..1_000).map(|it| span(it, "a", 20 * SECOND_US, 5));
     store.add(many.collect());
     drop(store.choose(30 * SECOND_US));
-    assert_eq!(store.recent.len(), 400, "the bound is reached");
+    assert_eq!(store.recent.len(), 400, "the limit is reached");
     let found = |id| !store.find(&[TraceId(id)], None).is_empty();
     assert_eq!(
         [1, 2, 15, 100, 999].map(found),
@@ -189,10 +193,10 @@ fn a_kept_trace_is_completed_by_what_others_know() {
     assert_eq!(store.find(&[TraceId(1)], None).len(), 2);
     assert!(
         store.find(&[TraceId(9)], None).is_empty(),
-        "nobody keeps it"
+        "the trace is not retained"
     );
     assert!(
         store.choose(20 * SECOND_US).is_empty(),
-        "they are asked once"
+        "other hosts are queried only once"
     );
 }

@@ -77,14 +77,14 @@ impl Authority {
     pub fn read_all(folder: &Folder) -> Result<Vec<Self>, CertificateError> {
         let text = |path: &Path| {
             let content = folder.read(path)?.unwrap_or_default();
-            String::from_utf8(content).map_err(|_| unusable(path, "is not text"))
+            String::from_utf8(content).map_err(|_| unusable(path, "is not valid UTF-8"))
         };
         let (path, key_path) = (folder.authority(), folder.authority_key());
         let mut keys = Vec::new();
         for key in PrivateKeyDer::pem_slice_iter(text(&key_path)?.as_bytes()) {
             let key = key.map_err(|error| unusable(&key_path, &pem::broken(&error)))?;
             keys.push(KeyPair::try_from(&key).map_err(|_| {
-                unusable(&key_path, "holds a key that cannot be used; write an ECDSA P-256 or P-384, Ed25519 or RSA key as PKCS #8")
+                unusable(&key_path, "holds an unsupported key; use an ECDSA P-256 or P-384, Ed25519 or RSA key in PKCS #8 format")
             })?);
         }
         let certificates = text(&path)?;

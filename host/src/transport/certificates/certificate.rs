@@ -35,9 +35,9 @@ impl Facts {
     /// The bytes are not a valid certificate. The message is a noun phrase that follows "holds".
     pub fn read(certificate: &CertificateDer<'_>) -> Result<Self, String> {
         let (rest, parsed) = X509Certificate::from_der(certificate)
-            .map_err(|_| "something that is no certificate".to_owned())?;
+            .map_err(|_| "data that is not a certificate".to_owned())?;
         if !rest.is_empty() {
-            return Err("a certificate with something behind its end".to_owned());
+            return Err("a certificate with trailing data".to_owned());
         }
         let names = parsed
             .subject_alternative_name()

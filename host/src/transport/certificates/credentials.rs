@@ -75,8 +75,8 @@ impl Credentials {
         Folder::check_name(&who)?;
         let folder = Folder::new(folder, Arc::clone(&os.disk));
         let now = os.clock.wall();
-        let (files, usable) =
-            files::look(&folder, &who, None, now)?.expect("nothing is in effect yet");
+        let (files, usable) = files::look(&folder, &who, None, now)?
+            .expect("the first load has no previous files to match");
         if usable.facts.ends < now {
             let date = date(usable.facts.ends);
             return Err(CertificateError::Ended { who, date });
@@ -205,7 +205,7 @@ impl Credentials {
                     if is_new {
                         let ends = date(self.0.current.load().facts.ends);
                         let message = format!(
-                            "took new certificates of {}; this host's ends on {ends}",
+                            "loaded new certificates from {}; this host's certificate expires on {ends}",
                             self.0.folder.path.display()
                         );
                         log.info(None, &message);
@@ -217,7 +217,7 @@ impl Credentials {
                     if refused.as_ref() != Some(&reason) {
                         log.error(
                             None,
-                            &format!("kept the old certificates, since the new ones cannot be used: {reason}"),
+                            &format!("kept the old certificates because the new ones are unusable: {reason}"),
                         );
                         refused = Some(reason);
                     }
@@ -245,9 +245,9 @@ impl Credentials {
         let state = if current.is_revoked {
             "was revoked".to_owned()
         } else if ends < now {
-            format!("ended on {}", date(ends))
+            format!("expired on {}", date(ends))
         } else if ends < now.saturating_add(WARN_BEFORE) {
-            format!("ends on {}", date(ends))
+            format!("expires on {}", date(ends))
         } else {
             return None;
         };

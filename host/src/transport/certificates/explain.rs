@@ -20,7 +20,7 @@ pub fn explain(error: &io::Error) -> String {
     match error.kind() {
         ErrorKind::UnexpectedEof => "it closed the connection during the handshake".to_owned(),
         ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted | ErrorKind::BrokenPipe => {
-            "it broke off the connection during the handshake".to_owned()
+            "it aborted the connection during the handshake".to_owned()
         }
         _ => error.to_string(),
     }
@@ -40,11 +40,9 @@ fn tls(error: &Error) -> String {
             | PeerIncompatible::ServerDoesNotSupportTls12Or13
             | PeerIncompatible::ServerTlsVersionIsDisabledByOurConfig,
         ) => "it does not speak TLS 1.3",
-        Error::NoApplicationProtocol => {
-            "it offers no protocol that is spoken here (HTTP/2 between hosts)"
-        }
+        Error::NoApplicationProtocol => "it offers no supported protocol (hosts use HTTP/2)",
         Error::AlertReceived(alert) => return received(*alert),
-        other => return format!("the handshake with it failed: {other}"),
+        other => return format!("the handshake failed: {other}"),
     };
     said.to_owned()
 }
@@ -54,25 +52,25 @@ fn certificate(reason: &CertificateError) -> String {
     let said = match reason {
         CertificateError::Other(other) => match other.0.downcast_ref::<Refusal>() {
             Some(refusal) => return refusal.to_string(),
-            None => return format!("its certificate is refused: {other}"),
+            None => return format!("its certificate was rejected: {other}"),
         },
         CertificateError::ExpiredContext { not_after, .. } => {
-            return format!("its certificate ended on {}", day(not_after));
+            return format!("its certificate expired on {}", day(not_after));
         }
         CertificateError::NotValidYetContext { not_before, .. } => {
             let day = day(not_before);
             return format!(
-                "its certificate begins on {day}, after this host's clock; compare the clocks"
+                "its certificate is not valid until {day}, which is ahead of this host's clock; check for clock skew"
             );
         }
         CertificateError::Revoked => "its certificate was revoked",
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "its certificate is not signed by this cluster's authority"
+            "its certificate is not signed by this cluster's CA"
         }
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-            "its certificate is not for this side of a connection"
+            "its certificate is not valid for this side of a connection"
         }
-        other => return format!("its certificate is refused: {other}"),
+        other => return format!("its certificate was rejected: {other}"),
     };
     said.to_owned()
 }
@@ -80,21 +78,25 @@ fn certificate(reason: &CertificateError) -> String {
 /// Explains the alert that the remote side sent before closing the connection.
 fn received(alert: AlertDescription) -> String {
     let said = match alert {
-        AlertDescription::CertificateRequired => "it asks for a certificate, and got none",
-        AlertDescription::CertificateRevoked => "it says that this side's certificate was revoked",
-        AlertDescription::CertificateExpired => {
-            "it says that this side's certificate ended, or has not begun"
+        AlertDescription::CertificateRequired => "it requires a certificate and received none",
+        AlertDescription::CertificateRevoked => {
+            "it reports that this side's certificate was revoked"
         }
-        AlertDescription::UnknownCA => "it does not trust the authority of this side's certificate",
+        AlertDescription::CertificateExpired => {
+            "it reports that this side's certificate has expired or is not yet valid"
+        }
+        AlertDescription::UnknownCA => "it does not trust the CA of this side's certificate",
         AlertDescription::BadCertificate
         | AlertDescription::CertificateUnknown
         | AlertDescription::UnsupportedCertificate
-        | AlertDescription::AccessDenied => "it refuses this side's certificate; its log says why",
+        | AlertDescription::AccessDenied => {
+            "it rejected this side's certificate; see its log for the reason"
+        }
         AlertDescription::ProtocolVersion => "it does not speak TLS 1.3",
         AlertDescription::NoApplicationProtocol => {
-            "it offers no protocol that is spoken here (HTTP/2 between hosts)"
+            "it offers no supported protocol (hosts use HTTP/2)"
         }
-        other => return format!("it ended the handshake: {other:?}"),
+        other => return format!("it aborted the handshake: {other:?}"),
     };
     said.to_owned()
 }

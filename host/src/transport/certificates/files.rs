@@ -110,7 +110,7 @@ impl Files {
             );
             roots.add(authority).map_err(|error| {
                 unusable(format!(
-                    "holds a certificate that cannot be an authority ({error})"
+                    "holds a certificate that cannot act as a CA ({error})"
                 ))
             })?;
         }
@@ -123,7 +123,7 @@ impl Files {
         let own = Arc::new(self.certified_key(folder, who, &chain, &provider)?);
         is_signed(&chain, &facts, who, &roots, &provider, now).map_err(|error| {
             let reason = format!(
-                "is not signed by an authority of {} ({error}); copy the files of one `bookshop-host certs` together",
+                "is not signed by a CA in {} ({error}); copy a matching set of files from `bookshop-host certs`",
                 folder.authority().display()
             );
             unusable(&path, reason)
@@ -158,7 +158,7 @@ impl Files {
             }
         }
         let reason = format!(
-            "holds no key that fits {}; copy both files of one `bookshop-host certs` together",
+            "holds no key that matches {}; copy a matching certificate and key from `bookshop-host certs`",
             folder.certificate(who).display()
         );
         Err(unusable(&path, reason))
@@ -181,7 +181,7 @@ impl Files {
         if lists.iter().all(is_genuine) {
             Ok(lists)
         } else {
-            Err(unusable(&path, "holds a list that its authority did not sign; restore it, or run `bookshop-host certs revoke` again".to_owned()))
+            Err(unusable(&path, "holds a revocation list that its CA did not sign; restore the file, or run `bookshop-host certs revoke` again".to_owned()))
         }
     }
 }
@@ -254,7 +254,7 @@ fn names(path: &Path, facts: &Facts, who: &Identity) -> Result<(), CertificateEr
         None => Err(unusable(
             path,
             format!(
-                "names nobody; its alternative names need {}",
+                "has no identity; its subject alternative names must include {}",
                 who.dns_name()
             ),
         )),

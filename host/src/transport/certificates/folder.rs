@@ -75,11 +75,11 @@ impl Folder {
     pub fn check_name(who: &Identity) -> Result<(), CertificateError> {
         let file = format!("{}{CERTIFICATE_ENDING}", who.name);
         let reason = if file.ends_with(KEY_ENDING) {
-            "files that end so hold keys"
+            "that suffix is reserved for key files"
         } else if who.role == Role::Host && (file == AUTHORITY || file == REVOKED) {
-            "that file is the cluster's own"
+            "that file name is reserved for the cluster"
         } else if who.role == Role::Host && who.name == DEFAULT {
-            "its data folder could be that of the certificates"
+            "its data directory could collide with the certificate directory"
         } else {
             return Ok(());
         };

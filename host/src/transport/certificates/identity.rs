@@ -93,7 +93,7 @@ impl Identity {
     #[must_use]
     pub fn server_name(&self) -> ServerName<'static> {
         ServerName::try_from(self.dns_name())
-            .expect("kebab-case names of at most 63 characters are labels of a DNS name")
+            .expect("kebab-case names of at most 63 characters are valid DNS labels")
     }
 
     /// Parses a DNS name. Returns `None` if it has a different form.

@@ -53,7 +53,8 @@ fn config(
     Folder::check_name(who)?;
     let folder = Folder::new(folder, Arc::clone(&os.disk));
     let now = os.clock.wall();
-    let (_, usable) = files::look(&folder, who, None, now)?.expect("nothing is in effect yet");
+    let (_, usable) = files::look(&folder, who, None, now)?
+        .expect("the first load has no previous files to match");
     if usable.facts.ends < now {
         let date = date(usable.facts.ends);
         return Err(CertificateError::Ended {

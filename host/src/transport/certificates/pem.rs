@@ -6,8 +6,8 @@ use rustls::pki_types::pem::Error;
 /// Describes a PEM parse error, in a form that follows the file name.
 pub(super) fn broken(error: &Error) -> String {
     match error {
-        Error::MissingSectionEnd { .. } => "holds a block that is cut off".to_owned(),
-        other => format!("holds something that is no PEM ({other})"),
+        Error::MissingSectionEnd { .. } => "holds a truncated PEM block".to_owned(),
+        other => format!("holds invalid PEM data ({other})"),
     }
 }
 

@@ -36,13 +36,13 @@ impl fmt::Display for Prepared {
         let hosts = hosts.join(", ");
         let folder = self.folder.display();
         match (self.authority, self.hosts.is_empty()) {
-            (true, true) => write!(f, "made a development authority in {folder}"),
+            (true, true) => write!(f, "created a development CA in {folder}"),
             (true, false) => write!(
                 f,
-                "made a development authority in {folder}, and certificates for {hosts}"
+                "created a development CA in {folder}, and certificates for {hosts}"
             ),
-            (false, false) => write!(f, "made certificates in {folder} for {hosts}"),
-            (false, true) => write!(f, "made no certificates in {folder}"),
+            (false, false) => write!(f, "created certificates in {folder} for {hosts}"),
+            (false, true) => write!(f, "created no certificates in {folder}"),
         }
     }
 }

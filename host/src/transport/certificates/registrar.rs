@@ -118,13 +118,13 @@ impl Registrar {
         };
         is_there(
             self.folder.authority(),
-            "run `bookshop-host certs rotate FILE` to replace certificates, with --authority to replace the authority",
+            "run `bookshop-host certs rotate FILE` to replace certificates, or add --authority to replace the CA",
         )?;
         for host in &hosts {
             Folder::check_name(host)?;
             is_there(
                 self.folder.certificate(host),
-                "it belongs to another authority; move it away first",
+                "it belongs to another CA; move it away first",
             )?;
         }
         self.add_authority()?;
@@ -217,7 +217,7 @@ impl Registrar {
             .iter()
             .find(|authority| authority.facts.subject == facts.issuer)
             .ok_or_else(|| {
-                let reason = "is of an authority that is not trusted, so nobody takes it anyway";
+                let reason = "was issued by an untrusted CA, so it is already rejected";
                 unusable(&path, reason.to_owned())
             })?;
         let list_path = self.folder.revoked();

@@ -26,7 +26,7 @@ impl List {
     /// # Errors
     /// A list is invalid. The message is meant to follow the file name.
     pub fn read_all(content: &[u8]) -> Result<Vec<Self>, String> {
-        let text = std::str::from_utf8(content).map_err(|_| "is not text".to_owned())?;
+        let text = std::str::from_utf8(content).map_err(|_| "is not valid UTF-8".to_owned())?;
         let lists: Vec<_> = pem::blocks(text, "X509 CRL");
         if lists.is_empty() {
             return Err("holds no revocation list; remove it if nothing is revoked".to_owned());
@@ -35,9 +35,8 @@ impl List {
     }
 
     fn read(pem: &str) -> Result<Self, String> {
-        let broken = |error: &dyn std::fmt::Display| {
-            format!("holds something that is no revocation list ({error})")
-        };
+        let broken =
+            |error: &dyn std::fmt::Display| format!("holds an invalid revocation list ({error})");
         let der = CertificateRevocationListDer::from_pem_slice(pem.as_bytes())
             .map_err(|error| pem::broken(&error))?;
         let (_, parsed) =

@@ -56,7 +56,7 @@ impl Clock for TestClock {
         Box::pin(async move {
             // Yield, or a sleep loop would monopolize the thread.
             task::yield_now().await;
-            let moment = u64::try_from(moment.as_millis()).expect("a test is short");
+            let moment = u64::try_from(moment.as_millis()).expect("test durations fit in a u64");
             monotonic_ms.fetch_max(moment, Ordering::Relaxed);
         })
     }
@@ -73,10 +73,7 @@ struct Scene {
 impl Scene {
     /// Creates a scene with an empty directory. `name` is the test's name.
     fn empty(name: &str) -> Self {
-        #[allow(
-            clippy::disallowed_methods,
-            reason = "a test has no data folder to put this into"
-        )]
+        #[allow(clippy::disallowed_methods, reason = "tests have no data directory")]
         let folder = std::env::temp_dir().join(format!(
             "bookshop-certs-{name}-{}",
             crate::os::process::id()
@@ -161,7 +158,7 @@ impl Drop for Scene {
     fn drop(&mut self) {
         #[allow(
             clippy::disallowed_methods,
-            reason = "a test removes what it made; the host never removes a whole folder"
+            reason = "test cleanup; the host never removes a whole directory"
         )]
         // The directory may not exist if the test failed early.
         let _ = std::fs::remove_dir_all(&self.folder);

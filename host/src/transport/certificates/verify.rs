@@ -19,13 +19,13 @@ use std::sync::Arc;
 /// The reason for rejecting a possibly genuine certificate. Displays after "refused ADDRESS: ".
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
-    #[error("its certificate is of cluster {theirs}, not of {ours}")]
+    #[error("its certificate belongs to cluster {theirs}, not {ours}")]
     OtherCluster { theirs: String, ours: ClusterName },
     #[error("its certificate names neither a host nor a client of a cluster")]
     Unnamed,
-    #[error("its certificate is of {who}, and only hosts may connect here")]
+    #[error("its certificate belongs to {who}, and only hosts may connect here")]
     NotAHost { who: Identity },
-    #[error("its certificate is of {who}, not of {wanted}")]
+    #[error("its certificate belongs to {who}, not {wanted}")]
     OtherHost { who: Identity, wanted: String },
 }
 

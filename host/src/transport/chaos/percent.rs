@@ -39,14 +39,14 @@ impl TryFrom<f64> for Percent {
     fn try_from(percent: f64) -> Result<Self, ChaosError> {
         if !(0.0..=100.0).contains(&percent) {
             return Err(ChaosError::Invalid(format!(
-                "{percent}% is out of range; write a share from 0% to 100%"
+                "{percent}% is out of range; use a value from 0% to 100%"
             )));
         }
         // The value is in range, so the cast loses neither sign nor magnitude.
         let millionths = (percent * PER_PERCENT).round() as u32;
         if millionths == 0 && percent > 0.0 {
             return Err(ChaosError::Invalid(format!(
-                "{percent}% is less than can be told apart; write 0.0001% or more"
+                "{percent}% is below the smallest step; use 0.0001% or more"
             )));
         }
         Ok(Self { millionths })
@@ -76,7 +76,7 @@ impl FromStr for Percent {
                 let is_number = is_decimal(&meant) && meant.parse::<f64>().is_ok();
                 let example = if is_number { meant } else { "20" };
                 Err(ChaosError::Invalid(format!(
-                    "{text:?} is not a share of messages; write a number with a percent sign, for example {example}%"
+                    "{text:?} is not a percentage; write a number with a percent sign, for example {example}%"
                 )))
             }
         }

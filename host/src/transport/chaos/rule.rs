@@ -48,7 +48,7 @@ impl Delay {
     pub fn new(mean: Duration, jitter: Duration) -> Result<Self, ChaosError> {
         if jitter > mean {
             return Err(ChaosError::Invalid(format!(
-                "the jitter {} is more than the delay {}, so some messages would have to leave before they are sent; lower the jitter",
+                "the jitter {} exceeds the delay {}, so some delays would be negative; lower the jitter",
                 duration::format(jitter),
                 duration::format(mean)
             )));
@@ -56,7 +56,7 @@ impl Delay {
         let delay = Self { mean, jitter };
         if mean.saturating_add(jitter) > DELAY_MAX {
             return Err(ChaosError::Invalid(format!(
-                "a delay of {delay} can be longer than {}; write less, or drop the messages",
+                "a delay of {delay} can exceed {}; use a shorter delay, or drop the messages",
                 duration::format(DELAY_MAX)
             )));
         }
@@ -114,16 +114,15 @@ impl Fault {
         let invalid = |message: String| Err(ChaosError::Invalid(message));
         if drop.is_none() && delay.is_none() {
             return invalid(
-                "nothing to inject; say what share of messages to drop, or how long to delay them"
-                    .into(),
+                "nothing to inject; specify a percentage of messages to drop, or a delay".into(),
             );
         }
         match lasts {
             Some(Duration::ZERO) => {
-                invalid("a fault that ends at once does nothing; write a longer time".into())
+                invalid("a fault with zero duration has no effect; use a longer duration".into())
             }
             Some(lasts) if lasts > LASTS_MAX => invalid(format!(
-                "a fault can end by itself after {} at most; without a time it lasts until it is healed",
+                "a fault's duration can be at most {}; without a duration it lasts until it is healed",
                 duration::format(LASTS_MAX)
             )),
             Some(_) | None => Ok(Self { drop, delay, lasts }),

@@ -26,7 +26,7 @@ fn config(chaos: &str) -> Config {
     };
     let hosts: String = [("alpha", 1), ("beta", 2), ("gamma", 3)].map(host).concat();
     let text = format!("[cluster]\nname = \"test\"\n{hosts}{chaos}");
-    Config::parse(Path::new("config/cluster.toml"), &text).expect("a good file")
+    Config::parse(Path::new("config/cluster.toml"), &text).expect("a valid cluster file")
 }
 
 fn fixture(chaos: &str, seed: u64) -> Fixture {

@@ -28,7 +28,7 @@ impl Incoming {
         };
         let digest = request.uri().path()[COMPONENT_PATH.len()..].to_owned();
         if !is_digest(&digest) {
-            return Err(malformed(format!("{digest:?} is no sha256 digest")));
+            return Err(malformed(format!("{digest:?} is not a sha256 digest")));
         }
         match *request.method() {
             Method::HEAD => match depot.has(&digest).await {
@@ -38,7 +38,9 @@ impl Incoming {
             },
             Method::GET => read(depot, &digest, unread).await,
             Method::PUT => self.keep(depot, &digest, request).await,
-            _ => Err(malformed("components are asked for or handed over".into())),
+            _ => Err(malformed(
+                "components support only HEAD, GET and PUT".into(),
+            )),
         }
     }
 
@@ -51,14 +53,16 @@ impl Incoming {
         let _room = depot.room().await.map_err(|error| unavailable(&error))?;
         let read = Limited::new(request.into_body(), COMPONENT_BYTES_MAX).collect();
         let read = timeout(self.os.clock.as_ref(), CARRY_TIMEOUT, read).await;
-        let read = read.map_err(|Elapsed| malformed("a component does not end".into()))?;
+        let read = read.map_err(|Elapsed| malformed("timed out reading the component".into()))?;
         let read =
-            read.map_err(|error| malformed(format!("a component cannot be read: {error}")))?;
+            read.map_err(|error| malformed(format!("cannot read the component: {error}")))?;
         let bytes = read.to_bytes();
         match depot.put(bytes).await {
             Ok(kept) if kept == digest => Ok(empty(StatusCode::OK)),
             // The upload stays under its actual digest until it is removed as unused.
-            Ok(kept) => Err(malformed(format!("the component {digest} came as {kept}"))),
+            Ok(kept) => Err(malformed(format!(
+                "the component {digest} arrived with digest {kept}"
+            ))),
             Err(DepotError::Full { .. }) => Ok(empty(StatusCode::INSUFFICIENT_STORAGE)),
             Err(error) => Err(unavailable(&error)),
         }

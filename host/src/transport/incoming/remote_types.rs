@@ -24,12 +24,11 @@ impl Incoming {
         let read = Limited::new(request.into_body(), TOLD_BYTES_MAX).collect();
         let bytes = timeout(self.os.clock.as_ref(), FIRST_MESSAGE_TIMEOUT, read)
             .await
-            .map_err(|Elapsed| malformed("the types do not end".into()))?
-            .map_err(|error| malformed(format!("the types cannot be read: {error}")))?
+            .map_err(|Elapsed| malformed("timed out reading the types".into()))?
+            .map_err(|error| malformed(format!("cannot read the types: {error}")))?
             .to_bytes();
-        let told: SentTypes = serde_json::from_slice(&bytes).map_err(|error| {
-            malformed(format!("the types are not what is expected here: {error}"))
-        })?;
+        let told: SentTypes = serde_json::from_slice(&bytes)
+            .map_err(|error| malformed(format!("invalid types: {error}")))?;
         self.services
             .foreign
             .learn(&slot.service.name, &function, told);

@@ -26,9 +26,8 @@ impl Incoming {
         let service = request.uri().path()[SNAPSHOT_PATH.len()..].to_owned();
         unread.check(&service)?;
         let bytes = self.question(request).await?;
-        let request = ChunkRequest::from_bytes(bytes).map_err(|error| {
-            malformed(format!("the question for a snapshot is not one: {error}"))
-        })?;
+        let request = ChunkRequest::from_bytes(bytes)
+            .map_err(|error| malformed(format!("invalid snapshot request: {error}")))?;
         match sources.snapshots.chunk(&service, request).await {
             Ok(part) => answer(unread, seal(&part), &service),
             Err(error) => Ok(refusal(error)),
@@ -54,10 +53,9 @@ impl Incoming {
         let read = Limited::new(request.into_body(), REQUEST_BYTES_MAX).collect();
         let read = timeout(self.os.clock.as_ref(), FIRST_MESSAGE_TIMEOUT, read).await;
         let read =
-            read.map_err(|Elapsed| malformed("a question about replicas does not end".into()))?;
-        let read = read.map_err(|error| {
-            malformed(format!("a question about replicas cannot be read: {error}"))
-        })?;
+            read.map_err(|Elapsed| malformed("timed out reading the replica request".into()))?;
+        let read =
+            read.map_err(|error| malformed(format!("cannot read the replica request: {error}")))?;
         Ok(read.to_bytes())
     }
 }

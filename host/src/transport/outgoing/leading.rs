@@ -249,7 +249,7 @@ impl Outgoing {
                 biased;
                 attempted = attempt => attempted,
                 () = self.replaced(index, watching.clone(), patience) => Err(Failed {
-                    error: self.unavailable(index, slot, "was replaced as the leader and did not answer", true),
+                    error: self.unavailable(index, slot, "was replaced as the leader and did not respond", true),
                     did_nothing: false,
                     led: None,
                 }),

@@ -67,14 +67,14 @@ impl Outgoing {
         }
         let read = message::read(response.into_body(), ANSWER_BYTES_MAX).await;
         let answer = read.map_err(|error| {
-            let reason = format!("broke off its answer: {error}");
+            let reason = format!("aborted its response: {error}");
             self.unavailable(index, slot, &reason, false)
         })?;
         let answer = serde_json::from_slice::<Waited>(&answer);
         let answer = answer.map_err(|error| CallError::Incompatible {
             service: wait.service.clone(),
             message: format!(
-                "the answer of host {} is not what is expected here ({error}); run the same version on all hosts",
+                "invalid response from host {} ({error}); run the same version on all hosts",
                 self.peers.get(index).name
             ),
         })?;
@@ -97,7 +97,7 @@ impl Outgoing {
         *request.method_mut() = http::Method::POST;
         *request.uri_mut() = uri
             .parse()
-            .expect("the name of a configured service is letters, digits and dashes");
+            .expect("service names contain only letters, digits and dashes");
         let headers = request.headers_mut();
         headers.insert(
             header::CONTENT_TYPE,

@@ -82,7 +82,7 @@ impl Place {
                     false => Ok(lookup.await),
                 };
                 let found = found.unwrap_or_else(|Elapsed| Ok(vec![known.ip()]));
-                found.map_err(|error| format!("cannot be found as {machine}: {error}"))?
+                found.map_err(|error| format!("cannot be resolved as {machine}: {error}"))?
             }
         };
         let mut why = "has no address".to_owned();
@@ -154,8 +154,8 @@ mod tests {
     async fn a_name_is_followed_to_where_somebody_listens() {
         let os = Os::real();
         let listener = os.network.listen("127.0.0.1:0".parse().expect("one"));
-        let listener = listener.expect("there are free ports");
-        let port = listener.local_addr().expect("it is bound").port();
+        let listener = listener.expect("a port is free");
+        let port = listener.local_addr().expect("the listener is bound").port();
         let text = format!(
             "[cluster]\nname = \"c\"\n[[host]]\nname = \"a\"\nhttp = \"127.0.0.1:1\"\npeer = \"machine.test:{port}\"\napi = \"127.0.0.1:3\"\nadmin = \"127.0.0.1:4\"\n"
         );
@@ -173,7 +173,7 @@ mod tests {
         let (address, _) = place
             .connect(&moving(&["127.0.0.2", "127.0.0.1"]))
             .await
-            .expect("it listens");
+            .expect("the second address is listening");
         assert_eq!(address.to_string(), format!("127.0.0.1:{port}"));
         assert_eq!(place.address(), address);
         assert_eq!(place.moved("127.0.0.9:1".parse().expect("one")), None);

@@ -35,7 +35,7 @@ const BETA: usize = 1;
 const GAMMA: usize = 2;
 
 fn peers() -> Peers {
-    let config = Config::parse(Path::new("test.toml"), FILE).expect("the file is right");
+    let config = Config::parse(Path::new("test.toml"), FILE).expect("the cluster file is valid");
     let (own, os) = (config.hosts[0].name.clone(), Os::real());
     let log = Log::new("alpha", Arc::clone(&os.clock));
     Peers::new(&config, &own, log, os)
@@ -64,7 +64,10 @@ fn a_leader_is_silent_from_half_a_timeout_on_until_another_must_have_been_electe
         assert_eq!(is_silence(silent, election), expected, "{silent_ms} ms");
     }
     let peers = peers();
-    assert!(!peers.is_silent(BETA), "it never spoke");
+    assert!(
+        !peers.is_silent(BETA),
+        "a peer that never sent a message is not silent"
+    );
 }
 
 /// Returns the hosts that 100 requests prefer, and how many requests share the first one's host.

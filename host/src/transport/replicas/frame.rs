@@ -31,7 +31,7 @@ pub const GREETING_BYTES_MAX: usize = 2 + NAME_BYTES_MAX;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The declared length exceeds the limit.
-    #[error("it sends a frame of {length} bytes, at most {max} are allowed")]
+    #[error("it sent a frame of {length} bytes, but the limit is {max}")]
     TooLong {
         /// The declared length.
         length: usize,
@@ -39,18 +39,18 @@ pub enum FrameError {
         max: usize,
     },
     /// The checksum does not match the body.
-    #[error("it sends a frame whose checksum is wrong")]
+    #[error("it sent a frame with a bad checksum")]
     Damaged,
     /// The body cannot be parsed.
-    #[error("it sends a frame that is not what is expected here")]
+    #[error("it sent a malformed frame")]
     Malformed,
     /// The peer uses another protocol version.
     #[error(
-        "it speaks version {0} of the protocol between replicas, this program speaks {VERSION}; run the same program on all hosts"
+        "it uses version {0} of the replica protocol, but this binary uses {VERSION}; run the same binary on all hosts"
     )]
     OtherVersion(u8),
     /// The peer belongs to another cluster.
-    #[error("it says that it is of cluster {0:?}")]
+    #[error("it claims to belong to cluster {0:?}")]
     OtherCluster(String),
 }
 
@@ -131,7 +131,7 @@ pub fn read_message(mut body: Bytes) -> Result<(Box<str>, Bytes), FrameError> {
 #[must_use]
 pub fn greeting(cluster: &str, lane: ReplicaLane) -> Vec<u8> {
     let mut out = Vec::new();
-    let lane = u8::try_from(lane.index()).expect("there are two");
+    let lane = u8::try_from(lane.index()).expect("there are only two lanes");
     put(&mut out, &[&[VERSION, lane], cluster.as_bytes()]);
     out
 }
@@ -190,7 +190,7 @@ mod tests {
 
     /// Returns the body of a complete frame.
     fn body(frame: &[u8], max: usize) -> Result<Bytes, FrameError> {
-        let (header, body) = frame.split_first_chunk().expect("it has a header");
+        let (header, body) = frame.split_first_chunk().expect("the frame has a header");
         let header = Header::read(*header, max)?;
         assert_eq!(header.length, body.len());
         header.check(body)?;
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_length_is_believed_up_to_a_bound() {
-        let error = body(&message(), 13).expect_err("it has 14");
+        let error = body(&message(), 13).expect_err("the body has 14 bytes");
         assert_eq!(
             error.to_string(),
             "it sends a frame of 14 bytes, at most 13 are allowed"

@@ -80,7 +80,7 @@ impl Inner {
             handshake::shake_hands(stream, &self.peers, &self.credentials, &self.os).await?;
         let (_, session) = tls.get_ref();
         if session.alpn_protocol() != Some(certificates::REPLICA) {
-            return Err("it wants to speak another protocol with replicas".into());
+            return Err("it did not negotiate the replica protocol".into());
         }
         let chain = session.peer_certificates().unwrap_or_default().to_vec();
         let mut frames = Frames::new(tls);
@@ -97,7 +97,7 @@ impl Inner {
             Err(_elapsed) => {
                 let seconds = GREETING_TIMEOUT.as_secs();
                 return Err(format!(
-                    "it said nothing within {seconds} s after its handshake"
+                    "it sent nothing within {seconds} s after its handshake"
                 ));
             }
         };
@@ -180,7 +180,7 @@ impl Inner {
         let returned = reader.superseded.notified();
         match timeout(self.os.clock.as_ref(), RETURN_TIMEOUT, returned).await {
             Ok(()) => Ended::Superseded,
-            Err(_elapsed) => Ended::Gone("it did not come again".into()),
+            Err(_elapsed) => Ended::Gone("it did not reconnect".into()),
         }
     }
 
@@ -191,7 +191,7 @@ impl Inner {
         if let Some(before) = before {
             before.superseded.notify_one();
             if lane == ReplicaLane::Control && !before.is_leaving.load(Ordering::Relaxed) {
-                let reason = "it came again, so its end of the connection before is gone";
+                let reason = "it reconnected, so its end of the previous connection is gone";
                 self.note(peer, Way::In, false, reason);
             }
         }

@@ -102,7 +102,7 @@ impl Inner {
         // A link with injected drops must not connect, because a real partition would deliver no
         // response.
         if self.chaos.fate(peer) == Fate::Drop {
-            return Err("does not answer".into());
+            return Err("does not respond".into());
         }
         let connected = timeout(
             self.os.clock.as_ref(),
@@ -128,7 +128,7 @@ impl Inner {
             .await
             .map_err(|error| {
                 format!(
-                    "is not to be trusted at {address}: {}",
+                    "failed the TLS handshake at {address}: {}",
                     certificates::explain(&error)
                 )
             })?;
@@ -148,9 +148,11 @@ impl Inner {
                 tls: frames.into_stream(),
                 changes,
             }),
-            Ok(_) => Err("takes messages of replicas in another form".into()),
-            Err(StreamError::Frame(error)) => Err(format!("does not welcome replicas: {error}")),
-            Err(StreamError::Ended(_)) => Err("takes no messages of replicas".into()),
+            Ok(_) => Err("uses a different format for replica messages".into()),
+            Err(StreamError::Frame(error)) => {
+                Err(format!("sent an invalid welcome frame: {error}"))
+            }
+            Err(StreamError::Ended(_)) => Err("does not accept replica messages".into()),
         }
     }
 
@@ -212,7 +214,7 @@ async fn silence(tls: &mut TlsStream<TcpStream>) -> String {
     let mut byte = [0];
     match tls.read(&mut byte).await {
         Ok(0) => "it closed the connection".into(),
-        Ok(_) => "it sends where it should read".into(),
+        Ok(_) => "it sent data on a one-way connection".into(),
         Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
             "its end of the connection is gone".into()
         }

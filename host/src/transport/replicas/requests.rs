@@ -61,7 +61,7 @@ impl ReplicaRequests for Replicas {
                 CHUNK_TIMEOUT,
             );
             open(asked.await?).ok_or_else(|| {
-                FetchError::Unreadable(format!("{from} sent a part of a snapshot that is damaged"))
+                FetchError::Unreadable(format!("{from} sent a corrupt snapshot chunk"))
             })
         })
     }
@@ -83,10 +83,10 @@ impl Replicas {
         let unreachable = |reason: &str| FetchError::Unreachable(format!("{host} {reason}"));
         let unreadable = |reason: &str| FetchError::Unreadable(format!("{host} {reason}"));
         let index = self.inner.peers.find(host.as_str());
-        let index = index.ok_or_else(|| unreachable("is no other host of the cluster file"))?;
+        let index = index.ok_or_else(|| unreachable("is not a peer in the cluster file"))?;
         let request = Request::post(format!("https://peer{path}"))
             .body(message::full(question))
-            .map_err(|error| unreadable(&format!("cannot be asked: {error}")))?;
+            .map_err(|error| unreadable(&format!("cannot be queried: {error}")))?;
         let asked = async {
             let response = match self.wire.exchange(index, Lane::Bulk, request).await {
                 Ok(response) => response,
@@ -103,20 +103,20 @@ impl Replicas {
                 StatusCode::OK => {}
                 StatusCode::GONE => return Err(FetchError::Gone),
                 StatusCode::NOT_FOUND => return Err(FetchError::NotServing),
-                _ => return Err(unreachable(&format!("answers {status}"))),
+                _ => return Err(unreachable(&format!("responded with {status}"))),
             }
             let body = Limited::new(response.into_body(), bytes_max)
                 .collect()
                 .await;
             let body =
-                body.map_err(|error| unreadable(&format!("broke off its answer: {error}")))?;
+                body.map_err(|error| unreadable(&format!("aborted its response: {error}")))?;
             Ok(body.to_bytes())
         };
         let asked = timeout(self.inner.os.clock.as_ref(), within, asked);
         asked.await.unwrap_or_else(|_elapsed| {
             let within_ms = within.as_millis();
             Err(unreachable(&format!(
-                "did not answer within {within_ms} ms"
+                "did not respond within {within_ms} ms"
             )))
         })
     }

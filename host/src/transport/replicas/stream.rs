@@ -117,7 +117,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
                     let bytes = header.length.max(MESSAGE_BYTES_MIN);
                     let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
                     let permit = Arc::clone(room).acquire_many_owned(bytes).await;
-                    Some(permit.map_err(|_| StreamError::Ended("this host stops".into()))?)
+                    Some(permit.map_err(|_| StreamError::Ended("this host is stopping".into()))?)
                 }
                 Some(_) | None => None,
             };
@@ -189,7 +189,7 @@ mod tests {
     }
 
     fn message(body: Bytes) -> Bytes {
-        frame::read_message(body).expect("it is one").1
+        frame::read_message(body).expect("a valid message").1
     }
 
     #[tokio::test]
@@ -201,7 +201,7 @@ mod tests {
             let pieces = bytes.clone();
             let writing = task::spawn(async move {
                 for part in pieces.chunks(piece) {
-                    ours.write_all(part).await.expect("there is room");
+                    ours.write_all(part).await.expect("the buffer has capacity");
                 }
             });
             let mut frames = Frames::new(theirs);

@@ -70,7 +70,10 @@ async fn a_peer_is_lost_once_and_found_again() {
 async fn a_partition_swallows_messages_and_closes_nothing() {
     let scene = Scene::new("partition");
     let (mut alpha, mut beta) = scene.pair().await;
-    let beta_index = alpha.peers.find("beta").expect("it is in the file");
+    let beta_index = alpha
+        .peers
+        .find("beta")
+        .expect("beta is in the cluster file");
     let cut = Fault::new(Some(Percent::ALL), None, None).expect("a fault");
     alpha.chaos.set(beta_index, cut).expect("enabled");
     for lane in LANES {
@@ -89,7 +92,10 @@ async fn a_partition_swallows_messages_and_closes_nothing() {
 async fn a_delayed_message_holds_up_none_behind_it() {
     let scene = Scene::new("delay");
     let (alpha, mut beta) = scene.pair().await;
-    let beta_index = alpha.peers.find("beta").expect("it is in the file");
+    let beta_index = alpha
+        .peers
+        .find("beta")
+        .expect("beta is in the cluster file");
     let delay = Delay::new(Duration::from_millis(30), Duration::ZERO).expect("a delay");
     let slow = Fault::new(None, Some(delay), None).expect("a fault");
     alpha.chaos.set(beta_index, slow).expect("enabled");
@@ -225,7 +231,7 @@ async fn parts_of_snapshots_and_introductions_are_asked_for() {
     let large = replicas
         .fetch_chunk(&beta, "orders", request(7, usize::MAX))
         .await
-        .expect("as much as anybody gets");
+        .expect("the chunk is capped at the maximum size");
     assert_eq!(large.len(), crate::replica::network::CHUNK_BYTES_MAX);
     let gone = replicas.fetch_chunk(&beta, "orders", request(8, 10)).await;
     assert_eq!(gone, Err(FetchError::Gone));

@@ -22,7 +22,7 @@ pub enum DecodeError {
     },
     /// The values exceed the size limit. Raise the limit or send less.
     #[error(
-        "{place}, byte {offset}: the values take more than {bytes_max} bytes; send less, or raise the limit"
+        "{place}, byte {offset}: the values exceed {bytes_max} bytes; send less, or raise the limit"
     )]
     TooLarge {
         /// The location at which the limit was exceeded.
@@ -35,7 +35,7 @@ pub enum DecodeError {
     /// The values may be within the size limit, but are so numerous that they need too much memory.
     /// Send fewer per call.
     #[error(
-        "{place}, byte {offset}: the values need more than {memory_bytes_max} bytes of memory; send less at once"
+        "{place}, byte {offset}: the values need more than {memory_bytes_max} bytes of memory; send less per call"
     )]
     TooMuchMemory {
         /// The location at which the bound was exceeded.
@@ -65,7 +65,7 @@ impl<'bytes> Decoder<'bytes> {
             left => Err(DecodeError::Malformed {
                 place: "the message".to_owned(),
                 offset: self.input.offset(),
-                what: format!("bytes behind the last value: {left}"),
+                what: format!("trailing bytes after the last value: {left}"),
             }),
         }
     }
@@ -276,7 +276,7 @@ impl<'bytes> Decoder<'bytes> {
         let character = str::from_utf8(utf8)
             .ok()
             .and_then(|text| text.chars().next());
-        character.ok_or_else(|| malformed(start, "not the UTF-8 of a character".to_owned()))
+        character.ok_or_else(|| malformed(start, "not a valid UTF-8 character".to_owned()))
     }
 
     fn text<'plan>(&mut self) -> Taken<'plan, String> {
@@ -303,7 +303,10 @@ impl<'bytes> Decoder<'bytes> {
         let index = self.input.unsigned(32)?;
         cases.get(index as usize).ok_or_else(|| {
             let count = cases.len();
-            malformed(start, format!("case {index} of a type that has {count}"))
+            malformed(
+                start,
+                format!("case index {index} is out of range for {count} cases"),
+            )
         })
     }
 
@@ -315,7 +318,7 @@ impl<'bytes> Decoder<'bytes> {
             1 => Ok(true),
             other => Err(malformed(
                 self.input.offset() - 1,
-                format!("{kind} begins with 0 or 1, not {other}"),
+                format!("{kind} must start with 0 or 1, not {other}"),
             )),
         }
     }
@@ -332,7 +335,7 @@ impl<'bytes> Decoder<'bytes> {
             let count = names.len();
             return Err(malformed(
                 start + bytes.len() - 1,
-                format!("a bit is set behind the last of {count} flags"),
+                format!("a bit is set beyond the last of {count} flags"),
             ));
         }
         let count = bytes.iter().map(|byte| byte.count_ones() as usize).sum();
@@ -352,7 +355,7 @@ impl<'bytes> Decoder<'bytes> {
     /// Rejects a non-canonical NaN in the last `bytes` bytes read.
     fn canonical<'plan>(&self, is_nan: bool, is_canonical: bool, bytes: usize) -> Taken<'plan, ()> {
         if is_nan && !is_canonical {
-            let what = "a NaN other than the canonical one".to_owned();
+            let what = "a non-canonical NaN".to_owned();
             return Err(malformed(self.input.offset() - bytes, what));
         }
         Ok(())

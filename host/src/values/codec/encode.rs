@@ -26,7 +26,7 @@ impl EncodeError {
     pub(super) fn count(values: usize, parts: usize) -> Self {
         Self {
             place: "the message".to_owned(),
-            what: format!("values: {values} where the type has {parts}"),
+            what: format!("found {values} values, expected {parts}"),
         }
     }
 }
@@ -98,7 +98,7 @@ impl Encoder {
             (Plan::FixedList(element, count), Val::FixedLengthList(items)) => {
                 if items.len() != *count as usize {
                     return Err(misfit(format!(
-                        "elements: {} where the type has {count}",
+                        "found {} elements, expected {count}",
                         items.len()
                     )));
                 }
@@ -119,7 +119,7 @@ impl Encoder {
             (Plan::Tuple(plans), Val::Tuple(values)) => {
                 if plans.len() != values.len() {
                     return Err(misfit(format!(
-                        "elements: {} where the type has {}",
+                        "found {} elements, expected {}",
                         values.len(),
                         plans.len()
                     )));
@@ -161,7 +161,7 @@ impl Encoder {
             (Plan::Flags(names), Val::Flags(set)) => return self.flags(names, set),
             (plan, value) => {
                 let (found, expected) = (kind(value), plan.kind());
-                return Err(misfit(format!("{found} where the type has {expected}")));
+                return Err(misfit(format!("found {found}, expected {expected}")));
             }
         }
         Ok(())
@@ -182,7 +182,7 @@ impl Encoder {
             match item {
                 Val::U8(byte) => self.bytes.push(*byte),
                 other => {
-                    let what = format!("{} where the type has u8", kind(other));
+                    let what = format!("found {}, expected u8", kind(other));
                     return Err(misfit(what).within(Step::Element(index)));
                 }
             }
@@ -205,14 +205,14 @@ impl Encoder {
     ) -> Encoded<'plan> {
         if fields.len() != values.len() {
             return Err(misfit(format!(
-                "fields: {} where the type has {}",
+                "found {} fields, expected {}",
                 values.len(),
                 fields.len()
             )));
         }
         for ((name, plan), (found, value)) in fields.iter().zip(values) {
             if name != found {
-                return Err(misfit(format!("a field {found} where the type has {name}")));
+                return Err(misfit(format!("found field {found}, expected {name}")));
             }
             self.value(plan, value)
                 .map_err(|misfit| misfit.within(Step::Field(name)))?;
@@ -230,11 +230,11 @@ impl Encoder {
             (None, None) => return Ok(()),
             (Some(plan), Some(value)) => self.value(plan, value),
             (Some(plan), None) => Err(misfit(format!(
-                "no payload where the type has {}",
+                "found no payload, expected {}",
                 plan.kind()
             ))),
             (None, Some(value)) => Err(misfit(format!(
-                "a payload ({}) where the type has none",
+                "found a payload ({}), expected none",
                 kind(value)
             ))),
         };

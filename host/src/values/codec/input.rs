@@ -121,12 +121,12 @@ impl<'bytes> Input<'bytes> {
                 let bytes = bits.div_ceil(7);
                 malformed(
                     self.offset(),
-                    format!("a number of {bits} bits with more than {bytes} bytes"),
+                    format!("a {bits}-bit integer is longer than {bytes} bytes"),
                 )
             }
             NotANumber::TooBig => malformed(
                 self.offset(),
-                format!("a number that does not fit into {bits} bits"),
+                format!("an integer does not fit in {bits} bits"),
             ),
         }
     }

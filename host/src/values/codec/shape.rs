@@ -12,7 +12,7 @@ use wasmtime::component::types::Type;
 /// `{"result": ["u8", null]}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[allow(missing_docs, reason = "each is called as it is in WIT")]
+#[allow(missing_docs, reason = "the variants are named after the WIT types")]
 pub enum Shape {
     Bool,
     S8,
@@ -58,7 +58,7 @@ impl Shape {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAValue {
     /// The type contains a handle, which is valid only within one instance.
-    #[error("{place}: {what} means nothing outside its instance; only plain values can be sent")]
+    #[error("{place}: {what} is only valid inside its instance; only plain values can be sent")]
     Handle {
         /// The location in the type, for example `argument request, field body`.
         place: String,

@@ -40,7 +40,7 @@ fn function_with(types: &str, signature: &str) -> ComponentFunc {
         .wasm_component_model_map(true)
         .wasm_component_model_fixed_length_lists(true);
     let engine = Engine::new(&config).expect("an engine");
-    let component = Component::new(&engine, wat::parse_str(text).expect("a component's text"));
+    let component = Component::new(&engine, wat::parse_str(text).expect("valid WAT"));
     let component = component.expect("a component");
     let ty = component.component_type();
     let function = ty.get_import(&engine, "f").expect("imported");
@@ -70,7 +70,7 @@ fn check(ty: &str, wave: &str, expected: Expect) {
 #[track_caller]
 fn check_value(message: &MessageType, value: Val, expected: Expect) {
     let values = [value];
-    let bytes = message.encode(&values).expect("the value has its type");
+    let bytes = message.encode(&values).expect("the value matches its type");
     expected.assert_eq(&hex::encode(&bytes));
     let counted = values_bytes(&values);
     assert_eq!(message.decode(&bytes, counted).expect("read"), values);
@@ -197,7 +197,7 @@ fn a_message_is_its_values_one_after_the_other() {
     let bytes = types
         .arguments
         .encode(&values)
-        .expect("they have their types");
+        .expect("the values match their types");
     assert_eq!(hex::encode(&bytes), "010178");
     assert_eq!(types.arguments.decode(&bytes, 100), Ok(values.to_vec()));
     assert_eq!(types.results.encode(&[Val::U16(300)]), Ok(vec![0xac, 2]));

@@ -86,7 +86,7 @@ impl<'a> Place<'a> {
             path: self.path.to_string(),
             message,
         });
-        Err(E::custom("a value of another type"))
+        Err(E::custom("a value of the wrong type"))
     }
 
     fn expected<T, E: Error>(&self, found: &Found<'_>) -> Result<T, E> {
@@ -210,7 +210,7 @@ impl<'a> Place<'a> {
                 }
                 Err(unknown) => {
                     let path = Path::Name(self.path, &unknown);
-                    let message = format!("there is no such field; there are {}", names(fields));
+                    let message = format!("unknown field; the fields are {}", names(fields));
                     return self.of(self.shape, &path).wrong(message);
                 }
             }
@@ -417,7 +417,7 @@ impl<'de> Visitor<'de> for Place<'_> {
                     Some(bytes) => self.bytes(&bytes),
                     None => {
                         let path = Path::Name(self.path, BASE64);
-                        let message = "expected a text in base64 (RFC 4648, section 4), with its padding and without line ends";
+                        let message = "expected a base64 string (RFC 4648, section 4), with padding and without line breaks";
                         return self.of(self.shape, &path).wrong(message.to_owned());
                     }
                 }

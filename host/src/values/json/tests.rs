@@ -41,8 +41,8 @@ fn type_of(ty: &str) -> Type {
         .wasm_component_model_map(true)
         .wasm_component_model_fixed_length_lists(true);
     let engine = Engine::new(&config).expect("an engine");
-    let component = Component::new(&engine, wat::parse_str(text).expect("a component's text"))
-        .expect("a component");
+    let component =
+        Component::new(&engine, wat::parse_str(text).expect("valid WAT")).expect("a component");
     let ty = component.component_type();
     let function = ty.get_import(&engine, "f").expect("imported");
     let ComponentItem::ComponentFunc(function) = function.ty else {

@@ -27,9 +27,9 @@ impl fmt::Display for Found<'_> {
             Self::Bool(value) => write!(formatter, "{value}"),
             Self::Number(number) => write!(formatter, "the number {number}"),
             Self::Text(text) if text.chars().count() <= 40 => {
-                write!(formatter, "the text {text:?}")
+                write!(formatter, "the string {text:?}")
             }
-            Self::Text(_) => formatter.write_str("a long text"),
+            Self::Text(_) => formatter.write_str("a long string"),
             Self::Array(count) => write!(formatter, "an array of {count}"),
             Self::Object => formatter.write_str("an object"),
         }
@@ -48,8 +48,8 @@ fn one_of<'a>(names: impl Iterator<Item = &'a String>) -> String {
 
 /// Describes the JSON form of a shape's values.
 pub(super) fn expectation(shape: &Shape) -> String {
-    let whole = |ty: &str| format!("a whole number ({ty})");
-    let wide = |ty: &str| format!("a whole number ({ty}), as a number or as text");
+    let whole = |ty: &str| format!("an integer ({ty})");
+    let wide = |ty: &str| format!("an integer ({ty}), as a number or a string");
     let float = |ty: &str| {
         format!(r#"a number ({ty}), "{NOT_A_NUMBER}", "{INFINITY}" or "{NEGATIVE_INFINITY}""#)
     };
@@ -65,10 +65,10 @@ pub(super) fn expectation(shape: &Shape) -> String {
         Shape::U64 => wide("u64"),
         Shape::F32 => float("f32"),
         Shape::F64 => float("f64"),
-        Shape::Char => "a text of one character".into(),
+        Shape::Char => "a one-character string".into(),
         Shape::String => "a text".into(),
         Shape::List(item) if **item == Shape::U8 => {
-            format!("an array of numbers, a text or {{\"{BASE64}\": …}}")
+            format!("an array of numbers, a string or {{\"{BASE64}\": …}}")
         }
         Shape::List(_) => "an array".into(),
         Shape::FixedList(_, length) => format!("an array of {length}"),

@@ -34,7 +34,7 @@ impl<'a> Written<'a> {
 }
 
 /// Wasmtime derives both the value and the type from the same declaration.
-const MATCHES: &str = "a value has the type it was made with";
+const MATCHES: &str = "a value matches the type that it was created with";
 
 impl Serialize for Written<'_> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {

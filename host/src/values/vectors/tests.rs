@@ -12,7 +12,7 @@ fn check(json: &str, expected: Expect) {
     let values = vectors(&shape(json));
     let texts: Vec<String> = values
         .iter()
-        .map(|value| value.to_wave().expect("it can be written"))
+        .map(|value| value.to_wave().expect("the value has a WAVE form"))
         .collect();
     expected.assert_eq(&texts.join(" "));
 }
@@ -57,7 +57,9 @@ fn what_is_large_stays_within_bounds_and_can_be_sent() {
     }
     let message = MessageType::new(vec![("value".to_owned(), nested.clone())]);
     for value in vectors(&nested) {
-        let bytes = message.encode(&[value]).expect("it has the type");
+        let bytes = message
+            .encode(&[value])
+            .expect("the value matches its type");
         assert!(bytes.len() < 1 << 20, "{} bytes", bytes.len());
     }
     let map = r#"{"tuple": ["u8", {"map": ["string", "u8"]}]}"#;

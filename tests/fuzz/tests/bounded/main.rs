@@ -22,7 +22,9 @@ const PEAK_MEMORY_KB_MAX: u64 = 400 << 10;
 /// Returns the value of an environment variable, or `default`.
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).ok();
-    text.map_or(default, |text| text.parse().expect("a whole number"))
+    text.map_or(default, |text| {
+        text.parse().expect("setting should be an integer")
+    })
 }
 
 /// Calls `try_one` with `count` seeded generators and prints the number of executions.
@@ -43,7 +45,7 @@ fn whatever_a_message_says_the_decoder_keeps_its_promises() {
         let head = random.bytes(TYPE_BYTES);
         let (ty, _) = of_input(&head);
         let valid = values::of_message(&ty, random).map(|values| {
-            let bytes = ty.encode(&values).expect("the values have their types");
+            let bytes = ty.encode(&values).expect("values should match their types");
             let counted = values_bytes(&values);
             assert!(ty.decode(&bytes, counted).expect("read") == values);
             assert!(counted == 0 || ty.decode(&bytes, counted - 1).is_err());
@@ -60,10 +62,10 @@ fn whatever_a_message_says_the_decoder_keeps_its_promises() {
         }
         fuzz::decode(&[head, random.bytes(TYPE_BYTES)].concat());
     });
-    println!("decode: {intact} messages were read as written, {mutated} after mutations");
+    println!("decode: {intact} intact and {mutated} mutated messages decoded");
     assert!(intact > 0 && mutated > intact);
     if let Some(peak) = peak_memory_kb() {
-        println!("decode: the process had at most {} MiB", peak >> 10);
+        println!("decode: peak memory {} MiB", peak >> 10);
         assert!(peak < PEAK_MEMORY_KB_MAX, "{peak} kB");
     }
 }
@@ -75,7 +77,7 @@ fn every_beginning_of_a_message_is_refused_or_read() {
         let Some(values) = values::of_message(&ty, random) else {
             return;
         };
-        let bytes = ty.encode(&values).expect("the values have their types");
+        let bytes = ty.encode(&values).expect("values should match their types");
         for length in 0..bytes.len() {
             let beginning = ty.decode(&bytes[..length], usize::MAX);
             assert!(beginning.is_err(), "{length} of {} bytes", bytes.len());
@@ -121,7 +123,7 @@ fn whatever_another_replica_says_it_is_refused_or_read() {
             },
         }),
     };
-    let valid = message::encode(&valid).expect("it is small");
+    let valid = message::encode(&valid).expect("message should encode");
     let mut read = 0_u64;
     run("replica", 500_000, |random| {
         let mut bytes = valid.to_vec();
@@ -130,7 +132,7 @@ fn whatever_another_replica_says_it_is_refused_or_read() {
         }
         read += u64::from(fuzz::replica(&bytes));
     });
-    println!("replica: {read} were messages");
+    println!("replica: {read} valid messages");
     assert!(read > 0);
 }
 
@@ -157,7 +159,7 @@ fn whatever_json_says_it_is_refused_or_read() {
 #[test]
 fn whatever_a_cluster_file_says_it_is_refused_with_a_reason_or_read() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/cluster.toml");
-    let text = std::fs::read(&file).expect("the shop's cluster file");
+    let text = std::fs::read(&file).expect("failed to read the shop's cluster file");
     run("config", 10_000, |random| {
         let mut text = text.clone();
         for _ in 0..=random.below(4) {

@@ -113,7 +113,7 @@ fn elements(shape: &Shape, count: usize, random: &mut Random) -> Option<Vec<Val>
 /// generated.
 #[allow(
     clippy::option_option,
-    reason = "one says that there is no payload, the other that there can be none"
+    reason = "the inner None means no payload, the outer None means no value can be generated"
 )]
 fn payload(shape: Option<&Shape>, random: &mut Random) -> Option<Option<Box<Val>>> {
     match shape {

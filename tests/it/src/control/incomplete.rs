@@ -34,8 +34,8 @@ async fn until_ready(hosts: &Hosts, host: &str) {
 }
 
 fn edit(hosts: &Hosts, change: impl FnOnce(String) -> String) {
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
-    std::fs::write(&hosts.file, change(text)).expect("it can be written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
+    std::fs::write(&hosts.file, change(text)).expect("failed to write the cluster file");
 }
 
 /// Runs a command against alpha, and returns its exit code and all its output.
@@ -93,15 +93,16 @@ async fn without_a_revision_nothing_removes_a_store_unless_the_loss_is_accepted(
     );
     let hosts = start(alpha, &(store("kept", alpha) + &carts + gone)).await;
     until_problem(&hosts, "revision-not-running", "missing.wasm").await;
-    let original = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let original = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     edit(&hosts, |text| text.replace(&carts, "").replace(gone, ""));
     let (code, said) = apply(&hosts, &[]).await;
     assert!(code == 2 && said.contains("--accept-data-loss"), "{said}");
 
     // The component arrives while the file on disk lacks the store.
     let component = hosts.file.with_file_name("missing.wasm");
-    std::fs::copy(paths::guest("fixture-neighbour"), component).expect("it was built");
-    let first = until("there is a revision", async || {
+    std::fs::copy(paths::guest("fixture-neighbour"), component)
+        .expect("failed to copy the component");
+    let first = until("a revision exists", async || {
         let state = operate(&hosts, "alpha", &["control"]).await;
         state["current"]["config"].as_str().map(str::to_owned)
     })
@@ -116,14 +117,14 @@ async fn apply_delivers_a_component_that_was_missing_at_the_start() {
     let hosts = start(alpha, "\n[service.gone]\nwasm = \"missing.wasm\"\n").await;
     // The same cluster file in another directory, where the component exists.
     let folder = hosts.file.with_file_name("elsewhere");
-    std::fs::create_dir(&folder).expect("it is new");
+    std::fs::create_dir(&folder).expect("failed to create the directory");
     std::fs::copy(
         paths::guest("fixture-neighbour"),
         folder.join("missing.wasm"),
     )
-    .expect("it was built");
+    .expect("failed to copy the component");
     let file = folder.join("cluster.toml");
-    std::fs::copy(&hosts.file, &file).expect("it was written");
+    std::fs::copy(&hosts.file, &file).expect("failed to copy the cluster file");
     let (code, said) = command(&hosts, &["apply", &file.display().to_string(), "--yes"]).await;
     assert_eq!(code, 0, "{said}");
     hosts.serves("alpha").await;
@@ -135,7 +136,7 @@ async fn a_host_with_a_service_that_failed_to_load_is_not_ready() {
     let alpha = &HOSTS[..1];
     let mut hosts = Hosts::prepare(alpha, KEYS, &placed("caller", "fixture-caller", alpha, ""));
     hosts.launch("alpha");
-    let refusal = until("it names the service", async || {
+    let refusal = until("/readyz names the service", async || {
         let page = page(hosts.address("alpha").admin, "/readyz").await?;
         page.body
             .contains("caller could not be loaded")
@@ -149,7 +150,7 @@ async fn a_host_with_a_service_that_failed_to_load_is_not_ready() {
 #[tokio::test]
 async fn a_store_that_waits_for_a_host_leaves_the_others_ready() {
     let mut hosts = start(&HOSTS, &queue(&HOSTS)).await;
-    until("there is a revision", async || {
+    until("a revision exists", async || {
         let state = operate(&hosts, "alpha", &["control"]).await;
         (state["standings"].as_array()?.len() == HOSTS.len()).then_some(())
     })

@@ -24,7 +24,7 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
     let call = async |at: &str, function: &str, arguments| {
         let answer = hosts.call(at, function, &arguments).await;
         let answer = answer.unwrap_or_else(|error| panic!("{function} at {at}: {error}"));
-        answer.as_u64().expect("a number")
+        answer.as_u64().expect("result should be a number")
     };
     for number in 0..ACCOUNTS {
         call("alpha", "ledger.book", booking(&account(number))).await;
@@ -41,10 +41,10 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
     })
     .await;
     // An empty custom section makes this a different version.
-    let bytes = std::fs::read(paths::guest("fixture-ledger")).expect("it was built");
+    let bytes = std::fs::read(paths::guest("fixture-ledger")).expect("guest should be built");
     let next = hosts.file.with_file_name("next.wasm");
     std::fs::write(&next, [bytes.as_slice(), &[0, 2, 1, b'x']].concat())
-        .expect("it can be written");
+        .expect("failed to write the component");
 
     let is_done = Cell::new(false);
     let customer = async |place: usize| {
@@ -78,7 +78,7 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
                 (balance >= BONUS).then_some(balance / BONUS)
             })
             .await;
-            assert_eq!(migrations, 1, "each account is migrated once");
+            assert_eq!(migrations, 1, "each account should be migrated once");
         }
     }
     hosts.stop_all().await;

@@ -21,20 +21,20 @@ fn volatile(more: &str) -> String {
 
 async fn ok(host: &TestHost, function: &str, arguments: &[&str]) -> String {
     let called = host.call(function, arguments).await;
-    called.expect("the call succeeds").join(" ")
+    called.expect("call should succeed").join(" ")
 }
 
 #[tokio::test]
 async fn handles_reads_and_scans_end_at_their_limits() {
     let folder = paths::data().join(paths::unique("files"));
-    std::fs::create_dir_all(&folder).expect("there is room");
-    std::fs::write(folder.join("large"), vec![0; (1 << 20) + 7]).expect("there is room");
+    std::fs::create_dir_all(&folder).expect("failed to create the directory");
+    std::fs::write(folder.join("large"), vec![0; (1 << 20) + 7]).expect("failed to write the file");
     let host = TestHost::start(&volatile(&format!("files = {folder:?}"))).await;
     // Each timer takes two handles.
     ok(&host, "bounds.hold", &["2048"]).await;
     let failure = host.call("bounds.hold", &["2049"]).await;
     assert_failure(
-        &failure.expect_err("too many"),
+        &failure.expect_err("too many handles should trap"),
         "trapped",
         &["4096 handles"],
     );
@@ -44,14 +44,18 @@ async fn handles_reads_and_scans_end_at_their_limits() {
     }
     assert_eq!(ok(&host, "bounds.fill-and-scan", &["10001"]).await, "10000");
     host.stop().await;
-    std::fs::remove_dir_all(folder).expect("the test made it");
+    std::fs::remove_dir_all(folder).expect("failed to remove the directory");
 }
 
 #[tokio::test]
 async fn more_than_sixteen_mebibytes_of_randomness_at_once_trap() {
     let host = hostile(r#"limits = { result = "32MiB" }"#).await;
     let failure = host.call("hostile.random-bytes", &["16777217"]).await;
-    assert_failure(&failure.expect_err("too much"), "trapped", &["16777216"]);
+    assert_failure(
+        &failure.expect_err("too many random bytes should trap"),
+        "trapped",
+        &["16777216"],
+    );
     host.stop().await;
 }
 
@@ -60,12 +64,12 @@ async fn scratch_outlives_a_trap_and_nothing_volatile_outlives_the_host() {
     let name = paths::unique("host");
     let start = async || {
         let started = TestHost::try_start(&name, &volatile("")).await;
-        started.expect("the host starts")
+        started.expect("host should start")
     };
     let host = start().await;
     ok(&host, "bounds.keep", &["\"done\"", "false"]).await;
     let trapped = host.call("bounds.keep", &["\"trapped\"", "true"]).await;
-    assert_failure(&trapped.expect_err("it traps"), "trapped", &[]);
+    assert_failure(&trapped.expect_err("call should trap"), "trapped", &[]);
     assert_eq!(
         ok(&host, "bounds.kept", &["\"done\""]).await,
         "(true, true)"
@@ -138,16 +142,16 @@ async fn a_wait_for_a_change_returns_the_old_position_after_a_minute() {
     let file = cluster_file(&name, &sections);
     let (host, _) = crate::test_host::start_on(os, &name, &file)
         .await
-        .expect("the host starts");
+        .expect("host should start");
     let client = bookshop_host::client::Client::connect(host.api, &Os::real()).await;
-    let client = client.expect("the host listens");
+    let client = client.expect("failed to connect");
     let (began, far) = (clock.monotonic(), 1_000_000);
     let arguments = serde_json::json!(["bounds", far, 86_400_000]);
     let options = bookshop_host::client::CallOptions::default();
     let waited = client
         .call_json("waiter", "wait", &arguments, &options)
         .await;
-    let position = waited.expect("it is answered")["ok"].as_u64();
+    let position = waited.expect("call should succeed")["ok"].as_u64();
     assert!(position.is_some_and(|position| position <= far));
     assert!(clock.monotonic() - began >= Duration::from_secs(60));
     host.stop().await;
@@ -162,12 +166,15 @@ async fn a_host_without_address_space_for_its_pool_says_so_and_serves() {
     let mut shell = Command::new("sh");
     shell.args(["-c", limited]).arg(paths::program()).arg(&file);
     let shell = shell.stdin(Stdio::null()).stderr(Stdio::piped());
-    let mut process = shell.kill_on_drop(true).spawn().expect("it starts");
+    let mut process = shell
+        .kill_on_drop(true)
+        .spawn()
+        .expect("failed to run the binary");
     let mut lines = BufReader::new(process.stderr.take().expect("piped")).lines();
     let mut log = String::new();
     while !log.contains("alpha serves") {
-        let line = lines.next_line().await.expect("the log is text");
-        log += &line.unwrap_or_else(|| panic!("the host ended: {log}"));
+        let line = lines.next_line().await.expect("log should be UTF-8");
+        log += &line.unwrap_or_else(|| panic!("the host exited: {log}"));
     }
     assert!(log.contains("cannot reserve memory"), "{log}");
     let api = addresses[0].api.to_string();

@@ -9,7 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 fn now_ms() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.expect("it is after 1970").as_millis() as u64
+    now.expect("clock should be after 1970").as_millis() as u64
 }
 
 /// Makes gamma the leader of both groups, and checks their time through the hosts that are `up`.
@@ -19,7 +19,7 @@ async fn check_with_gamma_leading(hosts: &Hosts, up: &[&str]) {
         let transfer = [
             "group", "transfer", group, "--to", "gamma", "--admin", &admin,
         ];
-        until("gamma leads", async || {
+        until("gamma is the leader", async || {
             (run(&transfer).await.0 == 0).then_some(())
         })
         .await;
@@ -28,7 +28,10 @@ async fn check_with_gamma_leading(hosts: &Hosts, up: &[&str]) {
     for host in up {
         for function in ["bounds.query-time", "bounds.command-time"] {
             let time = hosts.call(host, function, &json!([])).await;
-            let time_ms = time.expect("it is answered").as_u64().expect("a number");
+            let time_ms = time
+                .expect("call should succeed")
+                .as_u64()
+                .expect("time should be a number");
             // The wrong clock is hours off, so the margin can be generous.
             let error_ms = time_ms.abs_diff(now_ms());
             assert!(

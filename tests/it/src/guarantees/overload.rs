@@ -22,7 +22,7 @@ async fn a_command_that_cannot_begin_in_time_is_refused_without_effect() {
     };
     host.call("bounds.count", &["\"first\""])
         .await
-        .expect("it leads");
+        .expect("replica should be the leader");
     let refused = async {
         host.until_under_way("bounds", 1, 0).await;
         let options = within(3);
@@ -30,11 +30,15 @@ async fn a_command_that_cannot_begin_in_time_is_refused_without_effect() {
             .await
     };
     let (slow, refused) = tokio::join!(host.call("bounds.nap", &["4000"]), refused);
-    slow.expect("the slow command ends");
-    assert_failure(&refused.expect_err("it cannot begin"), "overloaded", &[]);
+    slow.expect("slow command should succeed");
+    assert_failure(
+        &refused.expect_err("command should not start in time"),
+        "overloaded",
+        &[],
+    );
     host.call("bounds.count", &["\"last\""])
         .await
-        .expect("the queue is empty");
+        .expect("queue should be empty");
     let counted = host.call("bounds.time-left", &["\"late\""]).await;
     assert_eq!(counted, Ok(vec!["none".to_owned()]));
     host.stop().await;
@@ -82,7 +86,7 @@ async fn the_call_after_4096_that_wait_for_a_leader_is_refused() {
     // One connection carries at most 1,024 calls.
     for count in [1_000, 1_000, 1_000, 1_000, 97] {
         let client = Client::connect(hosts.address("alpha").api, &hosts.os).await;
-        let client = client.expect("the host listens");
+        let client = client.expect("failed to connect");
         for client in std::iter::repeat_n(client, count) {
             calls.spawn(async move {
                 let (arguments, options) = (json!([]), CallOptions::default());
@@ -92,8 +96,8 @@ async fn the_call_after_4096_that_wait_for_a_leader_is_refused() {
             });
         }
     }
-    let first = calls.join_next().await.expect("there are calls");
-    let first = first.expect("no task panics");
+    let first = calls.join_next().await.expect("calls should be in flight");
+    let first = first.expect("task panicked");
     assert!(
         matches!(
             first,

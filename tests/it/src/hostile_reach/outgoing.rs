@@ -35,7 +35,7 @@ async fn connections_are_reused_within_a_service_and_proxies_get_only_granted_re
     let fetch = async |service: &str, authority: &str, path: &str| {
         let (arguments, options) = (json!([authority, path]), CallOptions::default());
         let called = client.call_json(service, "fetch", &arguments, &options);
-        called.await.expect("the guest answers").to_string()
+        called.await.expect("call should succeed").to_string()
     };
 
     // Loopback is reached directly, and the redirect is not followed.

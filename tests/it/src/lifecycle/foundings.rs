@@ -57,13 +57,13 @@ async fn a_disk_of_another_founding_is_reported_and_never_mixed_in() {
     operator.write("alpha", "carts", "first").await;
     let (gamma, aside) = (operator.hosts.folder("gamma"), operator.path("aside"));
     operator.hosts.kill("gamma").await;
-    std::fs::rename(&gamma, &aside).expect("it can be moved");
+    std::fs::rename(&gamma, &aside).expect("failed to move the directory");
     operator.lose_disk("alpha").await;
     operator.lose_disk("beta").await;
     start(&mut operator, &layout).await;
     operator.write("alpha", "carts", "second").await;
     operator.lose_disk("gamma").await;
-    std::fs::rename(&aside, &gamma).expect("it can be moved");
+    std::fs::rename(&aside, &gamma).expect("failed to move the directory back");
     operator.launch("gamma", &layout);
     operator.until_problem("alpha", "different foundings").await;
     operator.expect_keys("carts", &["second"]).await;
@@ -92,9 +92,11 @@ async fn a_group_of_an_earlier_version_gets_one_identity_on_all_hosts() {
     let names: Vec<HostName> = HOSTS.map(|host| host.parse().expect("a name")).into();
     for (id, host) in (1..).zip(HOSTS) {
         let (blocks, folder) = (&operator.hosts.os.blocks, operator.hosts.folder(host));
-        std::fs::create_dir_all(&folder).expect("it can be made");
+        std::fs::create_dir_all(&folder).expect("failed to create the directory");
         let store = Store::open(blocks.as_ref(), &folder.join(STATE_FOLDER)).expect("a store");
-        let group = store.register("carts").expect("it has room");
+        let group = store
+            .register("carts")
+            .expect("failed to register the group");
         let options = wal::Options::default();
         let opened = Log::open(
             Arc::clone(blocks),
@@ -106,8 +108,8 @@ async fn a_group_of_an_earlier_version_gets_one_identity_on_all_hosts() {
         let (mut log, _) = opened.expect("a log");
         let identity = Identity::first("carts", id, Roster::first(&names), Birth::Started);
         log.set_state(group.0, &identity.to_bytes())
-            .expect("it has room");
-        log.sync().expect("it is written");
+            .expect("failed to set the group's state");
+        log.sync().expect("failed to sync the log");
     }
     // Gamma misses the migration, and must still be recognized as part of the same group.
     operator.launch("alpha", &layout);

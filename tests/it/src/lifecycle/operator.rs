@@ -58,7 +58,7 @@ impl Operator {
     /// Prepares hosts with or without the control service, but does not start them.
     pub fn prepare(has_control: bool) -> Self {
         let hosts = Hosts::prepare(&HOSTS, &format!("{KEYS}control = {has_control}\n"), "");
-        let head = std::fs::read_to_string(&hosts.file).expect("it was written");
+        let head = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
         Self { hosts, head }
     }
 
@@ -99,7 +99,7 @@ impl Operator {
             };
         }
         let file = self.path(&(paths::unique("file") + ".toml"));
-        std::fs::write(&file, text + more).expect("it can be written");
+        std::fs::write(&file, text + more).expect("failed to write the cluster file");
         file
     }
 
@@ -107,9 +107,10 @@ impl Operator {
     pub fn component(&self, version: u8) -> PathBuf {
         let file = self.path(&format!("ledger-{version}.wasm"));
         if !file.exists() {
-            let mut bytes = std::fs::read(paths::guest("fixture-ledger")).expect("it is built");
+            let mut bytes =
+                std::fs::read(paths::guest("fixture-ledger")).expect("guest should be built");
             bytes.extend([0, 3, 1, b'v', version]);
-            std::fs::write(&file, bytes).expect("it can be written");
+            std::fs::write(&file, bytes).expect("failed to write the component");
         }
         file
     }
@@ -129,7 +130,8 @@ impl Operator {
     /// Kills a host and deletes everything in its data directory.
     pub async fn lose_disk(&mut self, host: &str) {
         self.hosts.kill(host).await;
-        std::fs::remove_dir_all(self.hosts.folder(host)).expect("the host had a directory");
+        std::fs::remove_dir_all(self.hosts.folder(host))
+            .expect("failed to remove the data directory");
     }
 
     /// Runs a command against the first running host. Returns the exit code and the output.
@@ -245,7 +247,7 @@ impl Operator {
     }
 
     pub async fn write(&self, host: &str, name: &str, key: &str) {
-        let what = format!("{name} takes {key} through {host}");
+        let what = format!("{name} accepts {key} through {host}");
         until(&what, async || {
             self.try_write(host, name, key).await.then_some(())
         })
@@ -295,7 +297,7 @@ impl Operator {
 
     /// Returns the founding of each group that has started on a host.
     pub async fn foundings(&self, host: &str) -> BTreeMap<String, String> {
-        let status = until(&format!("{host} answers"), async || {
+        let status = until(&format!("{host} responds"), async || {
             self.hosts.status(host).await
         })
         .await;

@@ -55,7 +55,7 @@ struct Sequence {
 #[test]
 fn sequences_of_operator_actions_lose_nothing_and_bring_nothing_back() {
     let seeds = Mutex::new(seeds());
-    let next = || seeds.lock().expect("nobody panics with the lock").next();
+    let next = || seeds.lock().expect("lock poisoned").next();
     let work = || {
         let has_failed = |seed: &u64| std::panic::catch_unwind(|| play(*seed)).is_err();
         std::iter::from_fn(next)
@@ -66,7 +66,7 @@ fn sequences_of_operator_actions_lose_nothing_and_bring_nothing_back() {
         let workers = [(); WORKERS].map(|()| scope.spawn(work));
         workers
             .into_iter()
-            .flat_map(|it| it.join().expect("it catches panics"))
+            .flat_map(|it| it.join().expect("worker should catch panics"))
             .collect()
     });
     assert!(failed.is_empty(), "these seeds failed: {failed:?}");
@@ -79,7 +79,7 @@ fn seeds() -> Range<u64> {
     let range = text
         .split_once("..")
         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
-    range.expect("BOOKSHOP_SEQUENCE_SEEDS is a range, such as 0..200")
+    range.expect("BOOKSHOP_SEQUENCE_SEEDS should be a range, such as 0..200")
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -176,7 +176,7 @@ impl Sequence {
             self.operator.write(host, name, &key).await;
             self.contents
                 .get_mut(name)
-                .expect("it exists")
+                .expect("name should be in the model")
                 .acknowledged
                 .insert(key);
         }
@@ -231,7 +231,10 @@ impl Sequence {
         let mut seen = BTreeMap::new();
         for host in up {
             for (group, founding) in self.operator.foundings(host).await {
-                let name = group.split(':').next().expect("there is a first part");
+                let name = group
+                    .split(':')
+                    .next()
+                    .expect("split should yield a first part");
                 let is_placed = self
                     .layout
                     .get(name)

@@ -47,12 +47,12 @@ pub struct Server {
 impl Server {
     pub async fn start(answer: impl Fn(&Asked) -> Answer + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await;
-        let listener = listener.expect("a port is free");
-        let address = listener.local_addr().expect("it is bound");
+        let listener = listener.expect("failed to listen");
+        let address = listener.local_addr().expect("socket should be bound");
         let asked = Arc::new(Mutex::new(Vec::new()));
         let record = Arc::clone(&asked);
         let answer = Arc::new(move |asked: &Asked| {
-            record.lock().expect("nobody panicked").push(asked.clone());
+            record.lock().expect("lock poisoned").push(asked.clone());
             answer(asked)
         });
         tokio::spawn(async move {
@@ -67,7 +67,7 @@ impl Server {
 
     /// Returns all requests so far.
     pub fn asked(&self) -> Vec<Asked> {
-        self.asked.lock().expect("nobody panicked").clone()
+        self.asked.lock().expect("lock poisoned").clone()
     }
 }
 

@@ -24,11 +24,11 @@ fn activated(file: &Path, socket: TcpListener) -> Command {
 async fn a_wider_socket_serves_the_configured_address_and_probes_have_their_own_port() {
     let (file, addresses) = write_config_with(&["alpha"], KEYS, &neighbour());
     let http = addresses[0].http;
-    let socket = TcpListener::bind(("0.0.0.0", http.port())).expect("the port is free");
+    let socket = TcpListener::bind(("0.0.0.0", http.port())).expect("port should be free");
     let metrics = SocketAddr::from(([127, 0, 0, 1], free_ports(1)[0]));
     let mut command = activated(&file, socket);
     command.env("BOOKSHOP_METRICS_ADDRESS", metrics.to_string());
-    let mut host = command.spawn().expect("it starts");
+    let mut host = command.spawn().expect("failed to run the binary");
     let name = "Host: shop-0.shop\r\n";
     until("the host is ready", async || {
         let answer = get(metrics, "/readyz", name).await.ok()?;
@@ -41,7 +41,7 @@ async fn a_wider_socket_serves_the_configured_address_and_probes_have_their_own_
         (metrics, "/v1/status", " 404 "),
         (http, "/", " 404 "),
     ] {
-        let answer = get(address, path, name).await.expect("it answers");
+        let answer = get(address, path, name).await.expect("host should respond");
         assert_parts(&answer, &[expected]);
     }
     let other = SocketAddr::from(([127, 0, 0, 2], http.port()));
@@ -55,15 +55,19 @@ async fn a_socket_that_does_not_fit_is_named() {
     let (file, addresses) = write_config_with(&["alpha"], KEYS, &neighbour());
     let (http, admin) = (addresses[0].http, addresses[0].admin);
     let refusal = async |socket: std::io::Result<TcpListener>| {
-        let mut command = activated(&file, socket.expect("the port is free"));
-        let errors = command.output().await.expect("it starts").stderr;
+        let mut command = activated(&file, socket.expect("port should be free"));
+        let errors = command
+            .output()
+            .await
+            .expect("failed to run the binary")
+            .stderr;
         assert_parts(
             &String::from_utf8_lossy(&errors),
             &["service manager", "ListenStream="],
         );
     };
     refusal(TcpListener::bind(("0.0.0.0", admin.port()))).await;
-    let text = std::fs::read_to_string(&file).expect("it is there");
+    let text = std::fs::read_to_string(&file).expect("failed to read the cluster file");
     let everywhere = text.replace(&http.to_string(), &format!("0.0.0.0:{}", http.port()));
     std::fs::write(&file, everywhere).expect("written");
     refusal(TcpListener::bind(http)).await;

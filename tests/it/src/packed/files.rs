@@ -17,7 +17,7 @@ fn section(keys: &str) -> String {
 }
 
 fn write(file: PathBuf, text: &str) {
-    fs::create_dir_all(file.parent().expect("it has one")).expect("made");
+    fs::create_dir_all(file.parent().expect("file should have a parent directory")).expect("made");
     fs::write(file, text).expect("written");
 }
 
@@ -90,7 +90,7 @@ async fn keys_tokens_secrets_and_data_reach_no_component_and_no_archive() {
             .arg(paths::guest("fixture-program"))
             .env("XDG_CACHE_HOME", paths::data())
             .output();
-        let errors = exec.await.expect("it starts").stderr;
+        let errors = exec.await.expect("failed to run the binary").stderr;
         assert_parts(&String::from_utf8_lossy(&errors), &["would expose"]);
     }
     paths::remove_kept(&at("data/alpha"));
@@ -112,10 +112,10 @@ async fn a_packed_folder_has_what_the_directory_has() {
     (0..300).for_each(|page| write(site.join(format!("pages/{page}")), "page"));
     let archive = folder().join("site.tar");
     pack(&file, &archive).await;
-    let bytes = fs::read(&archive).expect("it was written");
+    let bytes = fs::read(&archive).expect("failed to read the archive");
     let has = |part: &str| bytes.windows(part.len()).any(|it| it == part.as_bytes());
     assert!(has("named on purpose") && !has("left out"));
-    assert!(!has("pages/0\""), "no layer per file");
+    assert!(!has("pages/0\""), "files should not get one layer each");
 
     let data = archive.with_file_name("test-data");
     fs::create_dir(&data).expect("made");
@@ -149,7 +149,7 @@ async fn an_archive_goes_to_standard_output_and_into_pipes() {
     let (file, _) = write_config_with(&["alpha"], KEYS, &section(""));
     let here = folder();
     pack(&file, &here.join("file.tar")).await;
-    let expected = fs::read(here.join("file.tar")).expect("it was written");
+    let expected = fs::read(here.join("file.tar")).expect("failed to read the archive");
     let shell = async |script: &str| {
         let mut shell = Command::new("sh");
         shell.args(["-c", script]).arg(paths::program()).arg(&file);
@@ -157,13 +157,13 @@ async fn an_archive_goes_to_standard_output_and_into_pipes() {
             .current_dir(&here)
             .output()
             .await
-            .expect("it starts")
+            .expect("failed to run the binary")
             .stdout
     };
     assert!(shell(r#""$0" pack "$1" -o - --json"#).await == expected);
     assert!(!here.join("-").exists());
     let piped = r#"mkfifo pipe; timeout 60 cat pipe & "$0" pack "$1" -o pipe >&2; wait"#;
     assert!(shell(piped).await == expected);
-    let pipe = fs::metadata(here.join("pipe")).expect("it is there");
+    let pipe = fs::metadata(here.join("pipe")).expect("pipe should exist");
     assert!(pipe.file_type().is_fifo());
 }

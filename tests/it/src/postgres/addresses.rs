@@ -43,7 +43,7 @@ async fn assert_answers(
         let said = host
             .call("sql.query", &arguments)
             .await
-            .expect("it answers")
+            .expect("call should succeed")
             .remove(0);
         assert!(
             said.contains(part),
@@ -174,7 +174,7 @@ async fn every_login_method_works_and_no_password_is_shown() {
             .arg("check")
             .arg(config)
             .output();
-        let output = output.await.expect("the program starts");
+        let output = output.await.expect("failed to run the binary");
         let said = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.success(), problem.is_none(), "{said}");
         assert_says(&said, problem.as_slice());
@@ -191,7 +191,7 @@ async fn openssl(folder: &Path, arguments: &str) {
         .current_dir(folder)
         .args(arguments.split(' '))
         .output();
-    let output = output.await.expect("openssl is installed");
+    let output = output.await.expect("failed to run openssl");
     assert!(
         output.status.success(),
         "{}",
@@ -202,7 +202,7 @@ async fn openssl(folder: &Path, arguments: &str) {
 #[tokio::test]
 async fn certificates_are_verified_as_libpq_does() {
     let folder = paths::data().join(paths::unique("certificates"));
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    std::fs::create_dir_all(&folder).expect("failed to create the directory");
     let request = |name: &str, subject: &str| {
         format!(
             "req -new -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout {name}.key -subj /CN={subject}"
@@ -221,7 +221,7 @@ async fn certificates_are_verified_as_libpq_does() {
         .await;
     }
     std::fs::write(folder.join("names"), "subjectAltName=DNS:localhost")
-        .expect("it can be written");
+        .expect("failed to write the file");
     for (name, subject, extensions) in [
         ("bare", "localhost", ""),
         ("modern", "db", " -extfile names"),
@@ -240,7 +240,9 @@ async fn certificates_are_verified_as_libpq_does() {
         .await;
     }
     let file = |name: &str| folder.join(name).display().to_string();
-    let read = |name: String| std::fs::read_to_string(file(&name)).expect("openssl wrote it");
+    let read = |name: String| {
+        std::fs::read_to_string(file(&name)).expect("openssl should have written the file")
+    };
     for (name, root) in [
         ("self-signed", "self-signed.crt"),
         ("bare", "root.crt"),
@@ -315,6 +317,9 @@ async fn assert_trusted_by_environment(server: &Postgres, root: &Path) {
     let client = cluster.client("alpha").await;
     let (arguments, options) = (json!(["shop", "SELECT 1", []]), Default::default());
     let said = client.call_json("sql", "query", &arguments, &options).await;
-    assert_says(&said.expect("it answers").to_string(), &["\"affected\":1"]);
+    assert_says(
+        &said.expect("call should succeed").to_string(),
+        &["\"affected\":1"],
+    );
     cluster.terminate().await;
 }

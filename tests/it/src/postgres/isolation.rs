@@ -15,7 +15,7 @@ async fn transact(host: &TestHost, statements: &[&str], end: &str) -> String {
         .collect();
     let steps = format!("[{}]", steps.join(", "));
     let called = host.call("sql.transact", &[&steps, end]).await;
-    called.expect("the component answers").remove(0)
+    called.expect("call should succeed").remove(0)
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ impl Registry {
     }
 
     fn keep(&self, tag: &str, manifest: &Value) {
-        let mut kept = self.kept.lock().expect("nobody panicked");
+        let mut kept = self.kept.lock().expect("lock poisoned");
         kept.insert(tag.into(), manifest.to_string().into());
     }
 }
@@ -51,7 +51,8 @@ async fn logins_are_found_in_every_form_that_docker_and_podman_write() {
     let script =
         "#!/bin/sh\ncat >/dev/null\necho '{\"Username\": \"ann\", \"Secret\": \"books\"}'\n";
     std::fs::write(&helper, script).expect("written");
-    std::fs::set_permissions(&helper, PermissionsExt::from_mode(0o755)).expect("it is there");
+    std::fs::set_permissions(&helper, PermissionsExt::from_mode(0o755))
+        .expect("failed to set permissions");
     let login = json!({ "auth": LOGIN });
     let (url, team) = (format!("https://{host}/v1/"), format!("{host}/team"));
     let pinned = pinned.as_str();
@@ -85,7 +86,10 @@ async fn logins_are_found_in_every_form_that_docker_and_podman_write() {
 #[tokio::test]
 async fn indexes_and_other_layer_types_are_pulled_or_named() {
     let (registry, pinned) = with_greeter().await;
-    let digest = pinned.split_once('@').expect("it is pinned").1;
+    let digest = pinned
+        .split_once('@')
+        .expect("reference should be pinned")
+        .1;
     let entry = |digest: &str, os: &str, architecture: &str| json!({ "digest": digest, "platform": { "os": os, "architecture": architecture } });
     let linux = entry(&format!("sha256:{}", "0".repeat(64)), "linux", "amd64");
     let wasm = entry(digest, "wasip2", "wasm");
@@ -94,7 +98,7 @@ async fn indexes_and_other_layer_types_are_pulled_or_named() {
     registry.keep("index", &json!({ "manifests": [linux] }));
     assert_parts(&registry.pull("index").await, &["index", "linux/amd64"]);
 
-    let manifest = registry.kept.lock().expect("nobody panicked")["1"].clone();
+    let manifest = registry.kept.lock().expect("lock poisoned")["1"].clone();
     let mut manifest: Value = serde_json::from_slice(&manifest).expect("JSON");
     for (media, expected) in [
         ("application/vnd.wasm.content.layer.v1+wasm", "@sha256:"),

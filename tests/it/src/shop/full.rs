@@ -85,15 +85,16 @@ async fn a_full_shop_charges_once_and_ships_what_it_has_charged() {
         format!("BK{:010}", ORDERS + 1),
         "one parcel for each order"
     );
-    let totals = totals(&hosts).await.expect("payment answers");
+    let totals = totals(&hosts).await.expect("payment should respond");
     assert_eq!(
         (&totals["committed"], &totals["prepared"]),
         (&json!(ORDERS + 1), &json!(0))
     );
 
-    let text = std::fs::read_to_string(&hosts.file).expect("it was written");
+    let text = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     let lowered = hosts.file.with_file_name("lowered.toml");
-    std::fs::write(&lowered, text.replace("48KiB", "8KiB")).expect("the folder is there");
+    std::fs::write(&lowered, text.replace("48KiB", "8KiB"))
+        .expect("failed to write the cluster file");
     let lowered = lowered.display().to_string();
     let (code, _, said) = run(&["apply", &lowered, "--dry-run", "--admin", &admin]).await;
     let warnings: Vec<&str> = said

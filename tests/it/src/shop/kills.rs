@@ -26,7 +26,7 @@ async fn no_checkout_fails_on_a_surviving_host_while_others_are_killed() {
     };
     let more_checkouts = async || {
         let wanted = answered.get() + 24;
-        until("checkouts go on", async || {
+        until("more checkouts complete", async || {
             (answered.get() >= wanted).then_some(())
         })
         .await;

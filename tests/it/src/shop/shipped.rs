@@ -14,14 +14,17 @@ pub const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
 /// overrides the storage limits of some services.
 pub fn sections(storage: &[(&str, &str)]) -> String {
     let file = paths::repository().join("config/cluster.toml");
-    let text = std::fs::read_to_string(file).expect("the file is shipped");
+    let text = std::fs::read_to_string(file).expect("failed to read config/cluster.toml");
     let mut sections = String::new();
     let mut service = "";
     for line in text.lines().skip_while(|it| !it.starts_with("[service.")) {
         let line = match line.split_once(" = ") {
             Some(("wasm", _)) => continue,
             Some(("build", build)) => {
-                let package = build.split('"').nth(1).expect("it names a package");
+                let package = build
+                    .split('"')
+                    .nth(1)
+                    .expect("build should name a package");
                 format!("wasm = {:?}", paths::guest(package))
             }
             Some(("limits", limits)) => {
@@ -93,18 +96,21 @@ pub async fn send(to: SocketAddr, request: &str, headers: &str, body: Option<&Va
     let request = format!(
         "{request} HTTP/1.0\r\nHost: {to}\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
     );
-    let mut stream = TcpStream::connect(to).await.expect("the host listens");
+    let mut stream = TcpStream::connect(to).await.expect("failed to connect");
     stream
         .write_all(request.as_bytes())
         .await
-        .expect("it is taken");
+        .expect("failed to send the request");
     let mut text = String::new();
     let read = tokio::time::timeout(PATIENCE, stream.read_to_string(&mut text)).await;
-    read.expect("it answers in time").expect("it is text");
-    let (head, body) = text.split_once("\r\n\r\n").expect("it has a head");
+    read.expect("host should respond in time")
+        .expect("response should be UTF-8");
+    let (head, body) = text
+        .split_once("\r\n\r\n")
+        .expect("response should have a head");
     let status = head.split(' ').nth(1).and_then(|it| it.parse().ok());
     Answer {
-        status: status.expect("it has a status"),
+        status: status.expect("response should have a status"),
         head: head.to_lowercase(),
         body: serde_json::from_str(body).unwrap_or_default(),
     }

@@ -15,12 +15,12 @@ use tokio::net::TcpStream;
 
 /// Sends a POST with extra header lines.
 async fn post(at: SocketAddr, path: &str, headers: &str) -> Reply {
-    let mut stream = TcpStream::connect(at).await.expect("the host listens");
+    let mut stream = TcpStream::connect(at).await.expect("failed to connect");
     let request = format!("POST {path} HTTP/1.0\r\nHost: test\r\n{headers}\r\n\r\n");
     stream
         .write_all(request.as_bytes())
         .await
-        .expect("it reads");
+        .expect("failed to send the request");
     Reply::read(&mut stream).await
 }
 
@@ -73,7 +73,7 @@ async fn no_read_returns_a_value_that_expired_during_an_outage() {
     hosts.kill("gamma").await;
     let unreachable = post(http, "/get/far/token", "Accept: */*").await;
     assert!(unreachable.body.starts_with("other: "), "{unreachable:?}");
-    until("the ttl is over", async || {
+    until("the TTL has expired", async || {
         (written.elapsed() > Duration::from_millis(1_100)).then_some(())
     })
     .await;
@@ -113,7 +113,7 @@ async fn a_cursor_of_the_first_draft_works_where_it_was_not_made() {
         let called = host
             .client
             .call_json(service, function, &arguments, &options);
-        called.await.expect("it answers")["ok"].clone()
+        called.await.expect("call should succeed")["ok"].clone()
     };
     answer("one", "fill", json!(["", 1_100])).await;
     let first = answer("one", "page", json!(["", null])).await;
@@ -131,7 +131,7 @@ async fn status_group_backup_and_restore_take_a_store() {
     let mut hosts = Hosts::start(&["alpha"], &counting(1, "")).await;
     let http = hosts.address("alpha").http;
     done(http, "set", "kept", &[b'1'; 5_000]).await;
-    let status = hosts.status("alpha").await.expect("it answers");
+    let status = hosts.status("alpha").await.expect("host should respond");
     let group = &status["groups"][0];
     assert_eq!(
         (&group["service"], &group["leader"]),
@@ -146,7 +146,7 @@ async fn status_group_backup_and_restore_take_a_store() {
         .to_string();
     operate(&hosts, "alpha", &["backup", &backup, "counts"]).await;
     hosts.stop("alpha").await;
-    std::fs::remove_dir_all(hosts.folder("alpha")).expect("the test made it");
+    std::fs::remove_dir_all(hosts.folder("alpha")).expect("failed to remove the data directory");
     let (code, _, said) = run(&["restore", &backup, &hosts.file.display().to_string()]).await;
     assert_eq!(code, 0, "{said}");
     hosts.launch("alpha");
@@ -180,8 +180,9 @@ async fn many_writers_of_large_values_cost_no_election() {
         return;
     }
     let hosts = Hosts::start(&HOSTS, &counting(3, "")).await;
-    let term =
-        async || hosts.status("alpha").await.expect("it answers")["groups"][0]["term"].clone();
+    let term = async || {
+        hosts.status("alpha").await.expect("host should respond")["groups"][0]["term"].clone()
+    };
     let value = || vec![b'x'; 256 << 10];
     done(hosts.address("alpha").http, "set", "first", &value()).await;
     let before = term().await;
@@ -191,7 +192,7 @@ async fn many_writers_of_large_values_cost_no_election() {
         writers.spawn(async move {
             for _ in 0..4 {
                 let answer = ask(at, "set", &writer.to_string(), &value()).await;
-                let (status, text) = answer.expect("the host answers");
+                let (status, text) = answer.expect("host should respond");
                 assert!(status == 200 || text.contains("overloaded"), "{text}");
             }
         });

@@ -26,7 +26,7 @@ async fn a_host_that_stops_exports_its_last_spans() {
     let cluster = Cluster::spawn_program(program, "run", &file, addresses, &[]);
     cluster.until_built().await;
     let stream = TcpStream::connect(cluster.host("alpha").http).await;
-    let mut stream = stream.expect("the host listens");
+    let mut stream = stream.expect("failed to connect");
     let request = format!(
         "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ntraceparent: 00-{TRACE}-00f067aa0ba902b7-01\r\n\r\n"
     );
@@ -39,7 +39,7 @@ async fn a_host_that_stops_exports_its_last_spans() {
     let trace = u128::from_str_radix(TRACE, 16).expect("hexadecimal");
     let asked = collector.asked();
     let last = asked.iter().find(|it| has(&it.body, &trace.to_be_bytes()));
-    let last = last.expect("the span was exported");
+    let last = last.expect("span should have been exported");
     assert_eq!(last.path, "/v1/traces");
     assert_eq!(last.header("x-api-key"), "secret");
     assert!(has(&last.body, b"http.response.status_code"));

@@ -318,7 +318,7 @@ impl Workload for Control {
         let expected = model.command(function, arguments, caller(client), time_ms)?;
         if model != self.model {
             return Err(format!(
-                "{} changed nothing and said {result}, where it should have said {expected}",
+                "{} changed nothing and returned {result}, but should have returned {expected}",
                 what()
             ));
         }
@@ -340,7 +340,7 @@ impl Workload for Control {
             let asked = look.ask(SERVICE, INTERFACE, function, arguments.clone());
             let actual = asked.map_err(|error| format!("{function}{arguments}: {error}"))?;
             same(
-                || format!("in the end {function}{arguments}"),
+                || format!("final {function}{arguments}"),
                 &actual,
                 &expected,
             )?;

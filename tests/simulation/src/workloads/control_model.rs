@@ -70,7 +70,7 @@ impl ControlModel {
             }
             (other, Caller::Host | Caller::Other(_)) => {
                 return Err(format!(
-                    "the registry has executed {other}, which is no command"
+                    "the registry executed {other}, which is not a command"
                 ));
             }
         })
@@ -87,9 +87,7 @@ impl ControlModel {
             "standings" => self.turns.standings(),
             "current-turn" => self.turns.current(now_ms),
             other => {
-                return Err(format!(
-                    "the registry has answered {other}, which is no query"
-                ));
+                return Err(format!("the registry served {other}, which is not a query"));
             }
         })
     }

@@ -72,7 +72,11 @@ impl Counts {
                 *self.sent.entry(text(&arguments[1]).to_owned()).or_default() += 1;
                 json!({ "ok": null })
             }
-            other => return Err(format!("{other} took effect, and is no command that does")),
+            other => {
+                return Err(format!(
+                    "{other} took effect, but is not a command that changes state"
+                ));
+            }
         })
     }
 
@@ -81,7 +85,7 @@ impl Counts {
             Some(due_ms) if due_ms <= time_ms => {}
             due => {
                 return Err(format!(
-                    "timer {key} went off at {time_ms}, where it is {due:?}"
+                    "timer {key} fired at {time_ms}, but is due at {due:?}"
                 ));
             }
         }
@@ -138,7 +142,7 @@ impl Workload for Counter {
     fn heard(&mut self, _client: usize, request: &Request, heard: &Heard) -> Result<(), String> {
         match heard {
             Heard::Result(result) if request.function == "count-and-trap" => {
-                Err(format!("what traps has returned {result}"))
+                Err(format!("a call that should trap returned {result}"))
             }
             Heard::Result(_) | Heard::Error(_) | Heard::Nothing => Ok(()),
         }
@@ -194,7 +198,7 @@ impl Workload for Counter {
             (None, Some(key), _) => counts.timer(key, committed.time_ms),
             // The service has no reply handler.
             (None, None, Some(_)) => Ok(()),
-            (None, None, None) => Err("an entry was made of nothing".into()),
+            (None, None, None) => Err("an entry has no cause".into()),
         }
     }
 
@@ -205,9 +209,7 @@ impl Workload for Counter {
             "counted" => json!(counts.counts.get(key).copied().unwrap_or(0)),
             "forget" if !counts.counts.contains_key(key) => json!(false),
             other => {
-                return Err(format!(
-                    "{other}[{key:?}] changed nothing, where it should have"
-                ));
+                return Err(format!("{other}[{key:?}] changed nothing, but should have"));
             }
         };
         same(|| looked.request.function.clone(), looked.result, &expected)
@@ -217,17 +219,13 @@ impl Workload for Counter {
         for (service, counts) in &self.services {
             if let Some((key, left)) = counts.sent.iter().find(|(_, left)| **left > 0) {
                 return Err(format!(
-                    "{left} messages of {service} for {key} were never received"
+                    "{left} messages from {service} for {key} were never received"
                 ));
             }
             for (key, count) in &counts.counts {
                 let asked = look.ask(service, INTERFACE, "counted", json!([key]));
                 let actual = asked.map_err(|error| format!("counted {key}: {error}"))?;
-                same(
-                    || format!("in the end {service} {key}"),
-                    &actual,
-                    &json!(count),
-                )?;
+                same(|| format!("final {service} {key}"), &actual, &json!(count))?;
             }
         }
         Ok(())

@@ -307,20 +307,20 @@ impl Workload for Database {
         let mut model = self.model.clone();
         let expected = model.command(function, arguments)?;
         if model != self.model {
-            return Err(format!("{} changed nothing, where it should have", what()));
+            return Err(format!("{} changed nothing, but should have", what()));
         }
         same(what, looked.result, &expected)
     }
 
     fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
         let checked = self.registers.check();
-        checked.map_err(|(key, verdict)| format!("what clients saw of {key} is {verdict}"))?;
+        checked.map_err(|(key, verdict)| format!("the history of {key} is {verdict}"))?;
         let mut ask = |function: &str, arguments: Value| {
             let expected = self.model.query(function, &arguments)?;
             let asked = look.ask(SERVICE, INTERFACE, function, arguments.clone());
             let actual = asked.map_err(|error| format!("{function}{arguments}: {error}"))?;
             same(
-                || format!("in the end {function}{arguments}"),
+                || format!("final {function}{arguments}"),
                 &actual,
                 &expected,
             )

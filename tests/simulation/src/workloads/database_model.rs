@@ -211,7 +211,7 @@ impl DatabaseModel {
             }
             other => {
                 return Err(format!(
-                    "the database has executed {other}, which is no command"
+                    "the database executed {other}, which is not a command"
                 ));
             }
         })
@@ -253,9 +253,7 @@ impl DatabaseModel {
                 } })
             }
             other => {
-                return Err(format!(
-                    "the database has answered {other}, which is no query"
-                ));
+                return Err(format!("the database served {other}, which is not a query"));
             }
         })
     }

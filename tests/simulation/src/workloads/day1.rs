@@ -50,9 +50,10 @@ impl Day1 {
                 Step::Call(function, arguments) => return Ok((function, arguments)),
                 Step::Wait(_) => self.returned = Some(Value::Null),
                 Step::Done(told) => {
-                    let told = told.map_err(|refusal| format!("it is refused: {refusal:?}"))?;
+                    let told =
+                        told.map_err(|refusal| format!("the demo was refused: {refusal:?}"))?;
                     let expected = json!(SEED_7.trim_end());
-                    same(|| "the demonstration".to_owned(), &json!(told), &expected)?;
+                    same(|| "the demo's output".to_owned(), &json!(told), &expected)?;
                     self.steps = Steps::new(NODES, SEED);
                 }
             }

@@ -51,7 +51,7 @@ impl Ledger {
     fn account(&mut self, name: &str, time_ms: u64) -> Result<&mut Account, String> {
         let account = self.accounts.entry(name.to_owned()).or_default();
         if time_ms < std::mem::replace(&mut account.time_ms, time_ms) {
-            return Err(format!("the time of {name} went back to {time_ms}"));
+            return Err(format!("the time of {name} moved backwards to {time_ms}"));
         }
         Ok(account)
     }
@@ -82,7 +82,11 @@ impl Ledger {
                 self.accounts.entry(to.to_owned()).or_default().incoming += 1;
                 json!({ "ok": null })
             }
-            other => return Err(format!("{other} took effect, and is no command that does")),
+            other => {
+                return Err(format!(
+                    "{other} took effect, but is not a command that changes state"
+                ));
+            }
         };
         same(
             || format!("{function}{arguments}"),
@@ -138,15 +142,15 @@ impl Workload for Ledger {
         let name = committed
             .timer
             .or(committed.reply)
-            .ok_or("an entry was made of nothing")?;
+            .ok_or("an entry has no cause")?;
         let account = self.account(name, committed.time_ms)?;
         account.balance += 1;
         if committed.reply.is_some() {
-            return take_one(&mut account.unanswered, "an answer was handled");
+            return take_one(&mut account.unanswered, "a reply was handled");
         }
         match account.timer_due_ms.take() {
             Some(due_ms) if due_ms <= committed.time_ms => Ok(()),
-            due => Err(format!("timer {name} went off, where it is {due:?}")),
+            due => Err(format!("timer {name} fired, but is due at {due:?}")),
         }
     }
 
@@ -164,7 +168,7 @@ impl Workload for Ledger {
             let asked = look.ask(SERVICE, INTERFACE, "balance", json!([name]));
             let actual = asked.map_err(|error| format!("{name}: {error}"))?;
             same(
-                || format!("in the end {name}"),
+                || format!("final balance of {name}"),
                 &actual,
                 &json!(account.balance),
             )?;

@@ -163,7 +163,7 @@ fn same(what: impl FnOnce() -> String, actual: &Value, expected: &Value) -> Resu
         return Ok(());
     }
     Err(format!(
-        "{}: {actual}, where the model has {expected}",
+        "{}: got {actual}, but the model expects {expected}",
         what()
     ))
 }

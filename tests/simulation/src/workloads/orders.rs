@@ -136,7 +136,7 @@ impl Deciders {
         let mut model = self.model.clone();
         let expected = model.command(function, arguments, looked.time_ms)?;
         if model != self.model {
-            return Err(format!("{} changed nothing, where it should have", what()));
+            return Err(format!("{} changed nothing, but should have", what()));
         }
         same(what, looked.result, &expected)
     }
@@ -148,18 +148,18 @@ impl Deciders {
             let expected = model.query("get", &json!([id]))?;
             let actual = look.ask(SERVICE, INTERFACE, "get", json!([id]));
             let actual = actual.map_err(|error| format!("get {id}: {error}"))?;
-            same(|| format!("in the end {id}"), &actual, &expected)?;
+            same(|| format!("final state of {id}"), &actual, &expected)?;
         }
         for (id, answer) in model.approved() {
             let is_queued = answer.is_some_and(|answer| answer.get("ok").is_some());
             if !is_queued && has_room {
                 return Err(format!(
-                    "order {id} is approved, the queue has room, and has it not"
+                    "order {id} is approved and the queue has capacity, but the order is not queued"
                 ));
             }
             if model.queued(id) != usize::from(is_queued) {
                 return Err(format!(
-                    "the history of order {id} does not say once what the queue said"
+                    "the history of order {id} does not record the queue's reply exactly once"
                 ));
             }
         }

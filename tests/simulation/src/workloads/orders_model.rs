@@ -61,7 +61,7 @@ impl OrdersModel {
             "record-decision" => Ok(self.record(&arguments[0], time_ms)),
             "claim" => Ok(self.claim(arguments, time_ms)),
             "advance" => Ok(self.advance(arguments, time_ms)),
-            other => Err(format!("orders has executed {other}, which is no command")),
+            other => Err(format!("orders executed {other}, which is not a command")),
         }
     }
 
@@ -154,7 +154,7 @@ impl OrdersModel {
             Some(_) => return Err(format!("order {id} was handed to the queue twice")),
             None => {
                 return Err(format!(
-                    "order {id} was handed to the queue, and is not approved"
+                    "order {id} was handed to the queue, but is not approved"
                 ));
             }
         }
@@ -168,14 +168,14 @@ impl OrdersModel {
     pub fn answered(&mut self, id: &str, time_ms: u64) -> Result<(), String> {
         let Some(Some(answer)) = self.handed.get(id) else {
             return Err(format!(
-                "the queue's answer about order {id} is handled, and there was none"
+                "a reply for order {id} was handled, but the queue sent none"
             ));
         };
         let is_queued = answer.get("ok").is_some() || answer["err"].get("already-queued").is_some();
         let (status, reason) = match () {
             () if is_queued => ("queued", None),
             () if is_full(answer) => ("approved", Some(WAITS)),
-            () => return Err(format!("the queue said {answer} about order {id}")),
+            () => return Err(format!("the queue replied {answer} for order {id}")),
         };
         let Some((_, record)) = self.records.get_mut(id) else {
             return Err(format!("there is no order {id}"));
@@ -214,7 +214,7 @@ impl OrdersModel {
                 let found = self.records.get(text(&arguments[0]));
                 Ok(json!({ "ok": found.map(|(_, record)| record) }))
             }
-            other => Err(format!("orders has answered {other}, which is no query")),
+            other => Err(format!("orders served {other}, which is not a query")),
         }
     }
 
@@ -230,7 +230,7 @@ impl OrdersModel {
             .ok_or_else(|| format!("the list is {result}"))?;
         if listed.len() > newest.len() {
             return Err(format!(
-                "{} orders are listed, where there are {}",
+                "{} orders are listed, but only {} exist",
                 listed.len(),
                 newest.len()
             ));

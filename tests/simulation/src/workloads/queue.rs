@@ -91,7 +91,7 @@ impl Workers {
                 arguments = serde_json::from_str(text).map_err(|error| error.to_string())?;
                 (function, &arguments)
             }
-            (None, None) => return Err("the queue has an entry that nobody caused".into()),
+            (None, None) => return Err("the queue has an entry with no cause".into()),
         };
         let expected = self.model.command(function, arguments, committed.time_ms)?;
         same(
@@ -118,7 +118,7 @@ impl Workers {
         let mut model = self.model.clone();
         let expected = model.command(function, arguments, looked.time_ms)?;
         if model != self.model {
-            return Err(format!("{} changed nothing, where it should have", what()));
+            return Err(format!("{} changed nothing, but should have", what()));
         }
         same(what, looked.result, &expected)
     }
@@ -128,7 +128,7 @@ impl Workers {
         let model = &self.model;
         if model.came() != model.left() + model.depth() {
             return Err(format!(
-                "{} orders came, {} left, and {} are there",
+                "{} orders were enqueued, {} were removed, and {} remain",
                 model.came(),
                 model.left(),
                 model.depth()
@@ -140,7 +140,7 @@ impl Workers {
             let actual = asked.map_err(|error| format!("{function}{arguments}: {error}"))?;
             if let Some(expected) = expected {
                 same(
-                    || format!("in the end {function}{arguments}"),
+                    || format!("final {function}{arguments}"),
                     &actual,
                     &expected,
                 )?;

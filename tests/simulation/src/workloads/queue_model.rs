@@ -109,7 +109,7 @@ impl QueueModel {
             }
             other => {
                 return Err(format!(
-                    "the queue has executed {other}, which is no command"
+                    "the queue executed {other}, which is not a command"
                 ));
             }
         })
@@ -211,7 +211,7 @@ impl QueueModel {
             "lease" => {
                 let Some(held) = self.leased(&json!(number)) else {
                     return Err(format!(
-                        "the timer of lease {number} went off, which is not out"
+                        "the timer of lease {number} fired, but the lease is not active"
                     ));
                 };
                 let Some(State::Leased {
@@ -224,7 +224,7 @@ impl QueueModel {
                 };
                 if now_ms < expires_at_ms {
                     return Err(format!(
-                        "lease {number} ran out at {now_ms}, before {expires_at_ms}"
+                        "lease {number} expired at {now_ms}, before {expires_at_ms}"
                     ));
                 }
                 self.fail(held, &format!("the lease of {worker} ran out"), now_ms);
@@ -238,7 +238,7 @@ impl QueueModel {
                 Some(state @ State::Delayed(_)) => *state = State::Ready,
                 other => {
                     return Err(format!(
-                        "the timer of order {number} went off, which is {other:?}"
+                        "the timer of order {number} fired, but its state is {other:?}"
                     ));
                 }
             },
@@ -331,7 +331,7 @@ impl QueueModel {
                 State::Ready | State::Delayed(_) | State::Leased { .. } => None,
             }),
             "oldest-age" | "peek" => return Ok(None),
-            other => return Err(format!("the queue has answered {other}, which is no query")),
+            other => return Err(format!("the queue served {other}, which is not a query")),
         }))
     }
 

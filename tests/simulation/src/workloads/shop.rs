@@ -89,7 +89,7 @@ impl Workload for Shop {
             let is_queued = answer.is_some_and(|answer| answer.get("ok").is_some());
             if is_queued != self.workers.model.had(id) {
                 return Err(format!(
-                    "order {id} is approved, the queue said {answer:?}, and it is not so"
+                    "order {id} is approved and the queue replied {answer:?}, but the queue's contents disagree"
                 ));
             }
         }

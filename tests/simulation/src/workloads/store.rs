@@ -86,7 +86,7 @@ impl Model {
                 }
                 json!({ "ok": is_same })
             }
-            other => return Err(format!("{other} is no command")),
+            other => return Err(format!("{other} is not a command")),
         })
     }
 
@@ -113,7 +113,7 @@ impl Model {
                 let live = keys.iter().filter(|key| self.0[**key].1 > time_ms);
                 json!({ "keys": live.collect::<Vec<_>>(), "next": next })
             }
-            other => return Err(format!("{other} is no query")),
+            other => return Err(format!("{other} is not a query")),
         })
     }
 }
@@ -188,7 +188,7 @@ impl Workload for Store {
             return Ok(());
         }
         let Some((_, request)) = committed.request else {
-            return Err("the store has an entry that nobody caused".into());
+            return Err("the store has an entry with no cause".into());
         };
         let Request {
             function,
@@ -217,7 +217,7 @@ impl Workload for Store {
         let mut model = self.model.clone();
         let expected = model.command(function, arguments, looked.time_ms)?;
         if model != self.model {
-            return Err(format!("{} changed nothing, where it should have", what()));
+            return Err(format!("{} changed nothing, but should have", what()));
         }
         same(what, looked.result, &expected)
     }
@@ -235,7 +235,7 @@ impl Workload for Store {
             let expected = self
                 .model
                 .query("scan", &arguments, look.time_ms(SERVICE))?;
-            same(|| format!("in the end scan{arguments}"), &actual, &expected)?;
+            same(|| format!("final scan{arguments}"), &actual, &expected)?;
         }
         Ok(())
     }

@@ -33,7 +33,7 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     // In a clone, the copies would only go stale.
     std::fs::remove_dir_all(folder)?;
     if !is_packed? {
-        bail!("cargo does not pack them");
+        bail!("cargo package failed");
     }
     let packed = built.folder.with_file_name("package");
     let file = |name: &str| packed.join(format!("{name}-{}.crate", built.version));

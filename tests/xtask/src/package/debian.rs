@@ -37,7 +37,7 @@ fi
 /// A file cannot be written, or `dpkg-deb` cannot be run.
 pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     let architecture = output(program(&built.root, "dpkg", &["--print-architecture"]));
-    let architecture = architecture.context("cannot run dpkg; this is made on a Debian")?;
+    let architecture = architecture.context("cannot run dpkg; build this package on Debian")?;
     let architecture = architecture.trim();
     let folder = empty(built.folder.join("deb"))?;
     copy(&built.file, &folder.join("usr/bin/bookshop-host"))?;
@@ -55,7 +55,7 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     )?;
     std::fs::create_dir_all(folder.join("etc/bookshop-host"))?;
     let control = format!(
-        "Package: bookshop-host\nVersion: {}\nArchitecture: {architecture}\nMaintainer: The Bookshop Host authors <bookshop-host@localhost>\nDepends: libc6 (>= {}), libgcc-s1, passwd\nSection: net\nPriority: optional\nDescription: Runs distributed applications made of WebAssembly components\n One program that links services, routes calls between hosts, replicates\n what they keep, and restarts what dies. Try it: bookshop-host demo\n",
+        "Package: bookshop-host\nVersion: {}\nArchitecture: {architecture}\nMaintainer: The Bookshop Host authors <bookshop-host@localhost>\nDepends: libc6 (>= {}), libgcc-s1, passwd\nSection: net\nPriority: optional\nDescription: Runs distributed applications made of WebAssembly components\n A single binary that links services, routes calls between hosts, replicates\n their state, and restarts them after failures. Try it: bookshop-host demo\n",
         built.version,
         libc(built)?
     );
@@ -69,14 +69,14 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     let mut command = program(&built.root, "dpkg-deb", &arguments);
     command.env("SOURCE_DATE_EPOCH", "0");
     if !succeeds(command)? {
-        bail!("dpkg-deb fails");
+        bail!("dpkg-deb failed");
     }
     std::fs::remove_dir_all(folder)?;
     Ok(vec![file])
 }
 
 fn write(path: &Path, text: &str, mode: u32) -> Result<()> {
-    let folder = path.parent().context("a file is in a folder")?;
+    let folder = path.parent().context("the file has no parent directory")?;
     std::fs::create_dir_all(folder)?;
     std::fs::write(path, text)?;
     Ok(std::fs::set_permissions(
@@ -90,7 +90,7 @@ fn libc(built: &Program) -> Result<String> {
     let file = built.file.display().to_string();
     let symbols = output(program(&built.root, "objdump", &["-T", &file]));
     let symbols = symbols.context("cannot run objdump; install binutils")?;
-    newest(&symbols).context("the program takes nothing from the C library")
+    newest(&symbols).context("the binary imports no glibc symbols")
 }
 
 fn newest(symbols: &str) -> Option<String> {

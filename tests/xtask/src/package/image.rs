@@ -117,7 +117,7 @@ impl Blob {
         let sum = output(program(&folder, "sha256sum", &["new"]));
         let sum = sum.context("cannot run sha256sum")?;
         let Some(digest) = sum.split_whitespace().next() else {
-            bail!("sha256sum prints nothing");
+            bail!("sha256sum printed nothing");
         };
         std::fs::rename(new, folder.join(digest))?;
         Ok(Self {

@@ -48,7 +48,7 @@ impl Program {
         if !built.status.success() {
             return Ok(None);
         }
-        let text = String::from_utf8(built.stdout).context("cargo prints JSON")?;
+        let text = String::from_utf8(built.stdout).context("cargo's output is not UTF-8")?;
         let messages = text
             .lines()
             .filter_map(|line| serde_json::from_str(line).ok());
@@ -62,7 +62,7 @@ impl Program {
             let found = values.find(of_program);
             let text = found.and_then(|it| it[key].as_str());
             text.map(PathBuf::from)
-                .with_context(|| format!("cargo does not say the {key}"))
+                .with_context(|| format!("cargo did not report the {key}"))
         };
         let file = empty(folder.clone())?.join(PROGRAM);
         let executable = value("compiler-artifact", "executable")?

@@ -65,6 +65,6 @@ pub fn tar(folder: &Path, archive: &Path, options: &[&str], names: &[&str]) -> R
     arguments.extend(names);
     match succeeds(program(folder, "tar", &arguments))? {
         true => Ok(()),
-        false => bail!("tar fails"),
+        false => bail!("tar failed"),
     }
 }

@@ -28,11 +28,13 @@ impl Beside {
             return Ok(Self(None));
         };
         let log = target.join(format!("{}.log", first.name()));
-        fs::create_dir_all(target).context("cannot make the target folder")?;
+        fs::create_dir_all(target).context("cannot create the target directory")?;
         let output =
             File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        let errors = output.try_clone().context("cannot share a file")?;
-        let this = std::env::current_exe().context("cannot tell where this program is")?;
+        let errors = output
+            .try_clone()
+            .context("cannot clone the log file handle")?;
+        let this = std::env::current_exe().context("cannot determine the path of this binary")?;
         let mut command = Command::new("nice");
         command
             .arg(this)

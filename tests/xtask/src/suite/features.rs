@@ -26,13 +26,13 @@ pub fn are_equal(root: &Path, packages: &[&str]) -> Result<bool> {
                 "{p} [{f}]",
             ];
             let arguments: Vec<&str> = ["tree"].into_iter().chain(form).chain(packages).collect();
-            output(cargo(root, &arguments)).context("cargo tree fails")
+            output(cargo(root, &arguments)).context("cargo tree failed")
         });
     let (program, tests) = (program?, tests?);
     let others = missing(&program, &tests);
     for package in &others {
         eprintln!(
-            "{package}: with other features in tests than in the program; both would be compiled, and all that is built on them"
+            "{package}: has different features in tests than in the binary; it and its dependents would be compiled twice"
         );
     }
     Ok(others.is_empty())

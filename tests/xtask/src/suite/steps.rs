@@ -161,7 +161,7 @@ impl Step {
 /// Converts a check's outcome to totals: one failure, or nothing.
 #[expect(
     clippy::unnecessary_wraps,
-    reason = "it ends a step, and steps may fail to run"
+    reason = "this is a step's return value, and steps can fail to run"
 )]
 fn check(is_ok: bool) -> Result<Totals> {
     Ok(Totals {

@@ -44,7 +44,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
         .into_iter()
         .filter(|name| !is_named(name) && !has_own_tests(tree, name))
         .map(|name| {
-            let message = "has no test of its own, and no test of the host names it".to_owned();
+            let message = "has no unit tests, and no host test names it".to_owned();
             Problem {
                 file: format!("components/{name}"),
                 line: 0,
@@ -138,8 +138,7 @@ mod tests {
 
     #[test]
     fn a_component_has_tests_of_its_own_or_is_named_by_one() {
-        let untested =
-            "components/orders: has no test of its own, and no test of the host names it";
+        let untested = "components/orders: has no unit tests, and no host test names it";
         check(&[("components/orders/src/lib.rs", "")], &[untested]);
         check(
             &[("components/orders/src/lib.rs", "#[test] fn f() {}")],

@@ -22,7 +22,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
 
 fn stranger(folder: &str) -> Problem {
     let message = format!(
-        "is not a folder of the top level; put it below one of {}",
+        "is not an allowed top-level directory; move it under one of {}",
         FOLDERS.join(", ")
     );
     Problem {
@@ -46,7 +46,7 @@ mod tests {
             ("docs/tour.md", ""),
             ("scripts/a.sh", ""),
         ];
-        let expected = "scripts: is not a folder of the top level; put it below one of components, config, docs, host, tests, wit";
+        let expected = "scripts: is not an allowed top-level directory; move it under one of components, config, docs, host, tests, wit";
         testing::check(super::check, &files, &[expected]);
     }
 }

@@ -29,14 +29,14 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
             (
                 format!("{FOLDER}{name}"),
                 format!(
-                    "the folder {name} is not in the table of {PAGE}; add a row where it belongs"
+                    "the directory {name} is not in the table of {PAGE}; add a row where it belongs"
                 ),
             )
         })
         .chain(gone.map(|name| {
             (
                 PAGE.to_owned(),
-                format!("the table names the folder {name}, which does not exist"),
+                format!("the table names the directory {name}, which does not exist"),
             )
         }))
         .map(|(file, message)| Problem {
@@ -52,7 +52,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
         for (line, used) in uses(file, &folders) {
             if rank(&used).is_some_and(|to| to < from) {
                 let message = format!(
-                    "{user} uses {used}, which stands above it in the table of {PAGE}; move what both need below, or pass it in"
+                    "{user} uses {used}, which is above it in the table of {PAGE}; move the shared code to a lower layer, or pass it in"
                 );
                 problems.push(Problem {
                     file: file.path.clone(),
@@ -153,7 +153,7 @@ mod tests {
         testing::check(super::check, &files, expected);
     }
 
-    const UPWARDS: &str = "services uses router, which stands above it in the table of docs/architecture.md; move what both need below, or pass it in";
+    const UPWARDS: &str = "services uses router, which is above it in the table of docs/architecture.md; move the shared code to a lower layer, or pass it in";
 
     #[test]
     fn a_folder_may_use_itself_and_what_stands_below_it() {
@@ -213,7 +213,7 @@ mod tests {
             "misc/a.rs",
             "",
             &[
-                "host/src/misc: the folder misc is not in the table of docs/architecture.md; add a row where it belongs",
+                "host/src/misc: the directory misc is not in the table of docs/architecture.md; add a row where it belongs",
             ],
         );
         let files = [
@@ -224,7 +224,7 @@ mod tests {
         testing::check(
             super::check,
             &files,
-            &["docs/architecture.md: the table names the folder services, which does not exist"],
+            &["docs/architecture.md: the table names the directory services, which does not exist"],
         );
     }
 }

@@ -34,10 +34,10 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
         };
         if length <= LINES_MAX {
             problems.push(at_list(format!(
-                "{path} is not longer than {LINES_MAX} lines any more; take it off this list"
+                "{path} no longer exceeds {LINES_MAX} lines; remove it from this list"
             )));
         } else if length < allowed {
-            problems.push(at_list(format!("{path} has shrunk to {length} lines; write that here, so that it does not grow again")));
+            problems.push(at_list(format!("{path} has shrunk to {length} lines; update this entry, so that it does not grow again")));
         } else if length > allowed {
             problems.push(too_long(path, length, allowed));
         }
@@ -56,7 +56,7 @@ fn too_long(path: &str, length: usize, allowed: usize) -> Problem {
         file: path.to_owned(),
         line: 0,
         rule: "lengths",
-        message: format!("has {length} lines of at most {allowed}; split it by its nouns"),
+        message: format!("has {length} lines, but the limit is {allowed}; split it by concept"),
     }
 }
 
@@ -79,7 +79,7 @@ fn exceptions(tree: &Tree) -> (BTreeMap<&str, (usize, usize)>, Vec<Problem>) {
                 file: EXCEPTIONS.to_owned(),
                 line,
                 rule: "lengths",
-                message: "is not PATH LINES".to_owned(),
+                message: "expected PATH LINES".to_owned(),
             }),
         }
     }
@@ -110,7 +110,7 @@ mod tests {
             "host/src/a.rs",
             501,
             "",
-            &["host/src/a.rs: has 501 lines of at most 500; split it by its nouns"],
+            &["host/src/a.rs: has 501 lines, but the limit is 500; split it by concept"],
         );
     }
 
@@ -128,9 +128,9 @@ mod tests {
             "a.rs",
             601,
             "a.rs 600",
-            &["a.rs: has 601 lines of at most 600; split it by its nouns"],
+            &["a.rs: has 601 lines, but the limit is 600; split it by concept"],
         );
-        let shrunk = "tests/xtask/long-files.txt:1: a.rs has shrunk to 599 lines; write that here, so that it does not grow again";
+        let shrunk = "tests/xtask/long-files.txt:1: a.rs has shrunk to 599 lines; update this entry, so that it does not grow again";
         check("a.rs", 599, "a.rs 600", &[shrunk]);
     }
 
@@ -138,7 +138,7 @@ mod tests {
     fn an_exception_nobody_needs_is_removed() {
         let unneeded = |path| {
             format!(
-                "tests/xtask/long-files.txt:1: {path} is not longer than 500 lines any more; take it off this list"
+                "tests/xtask/long-files.txt:1: {path} no longer exceeds 500 lines; remove it from this list"
             )
         };
         check("a.rs", 500, "a.rs 600", &[&unneeded("a.rs")]);
@@ -147,7 +147,7 @@ mod tests {
             "a.rs",
             1,
             "a.rs",
-            &["tests/xtask/long-files.txt:1: is not PATH LINES"],
+            &["tests/xtask/long-files.txt:1: expected PATH LINES"],
         );
     }
 }

@@ -19,7 +19,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
         for (line, text) in (1..).zip(file.text.lines()) {
             for path in PATHS.iter().filter(|path| has_path(text, path)) {
                 let message = format!(
-                    "names {path} of some machine; write it relative to the repository, or take it from the environment"
+                    "contains the machine-specific path {path}; make it relative to the repository, or take it from the environment"
                 );
                 problems.push(Problem {
                     file: file.path.clone(),
@@ -48,7 +48,7 @@ mod tests {
     #[track_caller]
     fn check(text: &str, found: Option<&str>) {
         let expected: Vec<String> = found
-            .map(|path| format!("a.md:1: names {path} of some machine; write it relative to the repository, or take it from the environment"))
+            .map(|path| format!("a.md:1: contains the machine-specific path {path}; make it relative to the repository, or take it from the environment"))
             .into_iter()
             .collect();
         testing::check(

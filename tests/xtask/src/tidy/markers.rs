@@ -28,7 +28,7 @@ fn of_file(file: &File) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut found = |line, marker: &str| {
         let message = format!(
-            "{marker} marks unfinished work; finish it, or open an issue and say so in a sentence"
+            "{marker} marks unfinished work; finish it, or open an issue and mention it in a sentence"
         );
         problems.push(Problem {
             file: file.path.clone(),
@@ -69,7 +69,7 @@ mod tests {
     #[track_caller]
     fn check(path: &str, text: &str, expected: &[&str]) {
         let sentence =
-            "marks unfinished work; finish it, or open an issue and say so in a sentence";
+            "marks unfinished work; finish it, or open an issue and mention it in a sentence";
         let expected: Vec<String> = expected
             .iter()
             .map(|place| format!("{place} {sentence}"))

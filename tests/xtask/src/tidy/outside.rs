@@ -46,7 +46,7 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
         for (line, code) in source.lines_before_tests() {
             for (path, instead) in OUTSIDE.iter().filter(|(path, _)| leads(code, path)) {
                 let message = format!(
-                    "{} leads outside; use {instead}",
+                    "{} accesses the outside world; use {instead}",
                     path.trim_end_matches("::")
                 );
                 problems.push(Problem {
@@ -90,7 +90,7 @@ mod tests {
         check(
             "host/src/pool.rs",
             "use std::fs;",
-            &["host/src/pool.rs:1: std::fs leads outside; use os::Disk"],
+            &["host/src/pool.rs:1: std::fs accesses the outside world; use os::Disk"],
         );
         check("tests/it/main.rs", "use std::fs;", &[]);
     }

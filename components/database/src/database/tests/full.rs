@@ -6,7 +6,7 @@ use keys::Bounded;
 const KEYS: u32 = 600;
 
 fn open(keys: &Bounded) -> Database<'_, Bounded> {
-    Database::open(keys).expect("nobody damaged it")
+    Database::open(keys).expect("the storage is intact")
 }
 
 fn key(number: u32) -> String {
@@ -21,7 +21,7 @@ fn filled() -> Bounded {
     };
     for number in 0..KEYS {
         let set = open(&keys).set(&key(number), Vec::new(), 100_000);
-        set.expect("it keeps to all bounds");
+        set.expect("the call is within the limits");
     }
     keys
 }
@@ -77,7 +77,7 @@ fn expendable_keys_make_room_for_others() {
     assert_eq!(
         open(&keys).status().keys,
         300,
-        "no room is left for expendable keys"
+        "no capacity is left for expendable keys"
     );
 }
 

@@ -312,7 +312,7 @@ fn compare(model: &Model, keys: &Memory) {
         loop {
             let page = database
                 .scan(&selection, after.as_deref(), 2, false)
-                .expect("it keeps to all bounds");
+                .expect("the call is within the limits");
             found.extend(page.entries);
             after = page.next;
             if after.is_none() {
@@ -339,7 +339,7 @@ fn compare(model: &Model, keys: &Memory) {
     let large = model.entries.values().filter(|it| it.value.len() > 1_024);
     let left = (count(b'k'), count(b'v'), count(b'h'));
     let expected = (model.entries.len(), large.count(), model.history.len());
-    assert_eq!(left, expected, "nothing is left behind");
+    assert_eq!(left, expected, "no orphaned keys remain");
 }
 
 /// A client that mirrors the database from its change feed.
@@ -367,7 +367,7 @@ impl Follower {
             Err(error) => {
                 assert!(matches!(error, ChangesError::Compacted(_)), "{error:?}");
                 let all = open(keys).scan(&Selection::Prefix(String::new()), None, 1_000, false);
-                let all = all.expect("it keeps to all bounds");
+                let all = all.expect("the call is within the limits");
                 self.values = all
                     .entries
                     .into_iter()

@@ -25,7 +25,7 @@ fn a_page_has_what_was_selected_in_the_order_of_the_keys() {
     let check = |selection: Selection, after: Option<&str>, limit, expected: &str| {
         let page = open(&keys)
             .scan(&selection, after, limit, false)
-            .expect("it keeps to all bounds");
+            .expect("the call is within the limits");
         let found: Vec<_> = page.entries.iter().map(|it| it.key.as_str()).collect();
         let next = page
             .next
@@ -75,7 +75,7 @@ fn a_page_ends_before_it_is_too_large_for_an_answer() {
     let check = |after, expected: &[&str]| {
         let page = open(&keys)
             .scan(&prefix(""), after, 10, false)
-            .expect("it keeps to all bounds");
+            .expect("the call is within the limits");
         let found: Vec<_> = page.entries.iter().map(|it| it.key.as_str()).collect();
         assert_eq!(found, expected);
         assert_eq!(page.next.is_none(), expected.contains(&"d"));

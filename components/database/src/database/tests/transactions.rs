@@ -2,7 +2,9 @@ use super::*;
 
 fn number(keys: &Memory, key: &str) -> Option<u64> {
     let value = get(keys, key)?.value;
-    Some(u64::from_le_bytes(value.try_into().expect("it is one")))
+    Some(u64::from_le_bytes(
+        value.try_into().expect("the value is an integer"),
+    ))
 }
 
 fn condition(key: &str, test: Test) -> Condition {
@@ -78,11 +80,11 @@ fn of_two_orders_for_the_last_copy_one_gets_it() {
             vec![Operation::Get("stock/b".into())],
         )
     };
-    let first = order().expect("there is enough");
+    let first = order().expect("the stock is sufficient");
     let reserved = [OperationResult::Added(2), OperationResult::Added(0)];
     assert_eq!((first.held, first.revision), (true, 3));
     assert_eq!(first.results, reserved);
-    let second = order().expect("it is refused by a condition");
+    let second = order().expect("a failed condition is not an error");
     assert_eq!((second.held, second.revision), (false, 3));
     let left = entry("stock/b", &[0; 8], 2, 3, 2);
     assert_eq!(second.results, [OperationResult::Got(Some(left))]);
@@ -155,7 +157,7 @@ fn each_step_sees_those_before_it_and_a_key_changes_once() {
         write("gone", b""),
         Operation::Delete("gone".into()),
     ];
-    let outcome = run(&keys, &[], steps, Vec::new()).expect("nothing is refused");
+    let outcome = run(&keys, &[], steps, Vec::new()).expect("the transaction succeeds");
     let expected = [
         OperationResult::Set,
         OperationResult::Got(Some(entry("a", b"new", 1, 2, 2))),
@@ -172,7 +174,7 @@ fn each_step_sees_those_before_it_and_a_key_changes_once() {
     assert_eq!(get(&keys, "a"), Some(entry("a", b"newer", 2, 2, 1)));
     let page = open(&keys)
         .changes(1, "", 10)
-        .expect("nothing is forgotten");
+        .expect("the history is not compacted");
     let changed: Vec<_> = page.changes.iter().map(|it| it.key.as_str()).collect();
     assert_eq!(changed, ["a", "n"]);
 }

@@ -106,7 +106,7 @@ proptest! {
         }
         prop_assert_eq!(shop.number("stock/emma"), Some(COPIES - sold));
         prop_assert_eq!(available(&shop, "dracula"), 1_000 - orders);
-        let pairs = alone(Stock(&shop).sold_together()).expect("the database works");
+        let pairs = alone(Stock(&shop).sold_together()).expect("the database call succeeds");
         prop_assert_eq!(pairs.first().map_or(0, |pair| pair.times), orders);
     }
 }

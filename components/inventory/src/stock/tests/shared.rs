@@ -47,7 +47,7 @@ impl Shared {
             .find(key)?
             .value
             .try_into()
-            .expect("it has eight bytes");
+            .expect("the value has eight bytes");
         Some(u64::from_le_bytes(bytes))
     }
 
@@ -57,7 +57,7 @@ impl Shared {
             Test::Absent => found.is_none(),
             Test::AtRevision(revision) => found.is_some_and(|it| it.revision == *revision),
             Test::AtLeast(least) => self.number(&condition.key).unwrap_or(0) >= *least,
-            Test::Exists | Test::Equals(_) => panic!("inventory has no use for {condition:?}"),
+            Test::Exists | Test::Equals(_) => panic!("inventory does not use {condition:?}"),
         }
     }
 
@@ -74,7 +74,7 @@ impl Shared {
             Operation::Add(addition) => {
                 let number = self.number(&addition.key).unwrap_or(0);
                 let sum = number.checked_add_signed(addition.amount);
-                let sum = sum.expect("a transaction only takes what it has looked at");
+                let sum = sum.expect("a transaction only subtracts amounts that it has checked");
                 self.set(&addition.key, &sum.to_le_bytes());
                 OperationResult::Added(sum)
             }

@@ -30,7 +30,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
         problems.extend(copies.filter_map(|copy| behind(&group.service, copy, newest)));
     }
     for (service, message) in unsettled(&facts.groups) {
-        let remedy = "they move by themselves once all of its hosts run the active cluster file";
+        let remedy = "the slices move automatically once all of the service's hosts run the active cluster file";
         problems.push(warning("slices-moving", service, message, remedy));
     }
     problems
@@ -74,7 +74,7 @@ fn conflicts(facts: &Facts<'_>) -> Vec<Problem> {
             hosts.join(", ")
         );
         let remedy = format!(
-            "stop the hosts whose data you do not want, and run `bookshop-host group discard {group} FILE --host HOST --accept-data-loss` for each"
+            "stop the hosts whose data should be discarded, and run `bookshop-host group discard {group} FILE --host HOST --accept-data-loss` for each"
         );
         critical(CONFLICT, group, message, remedy)
     };
@@ -97,11 +97,11 @@ fn unfounded(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
         (Some(reason), _) => format!("it has not started yet: {reason}"),
         (None, []) => "it is new and has not started yet".to_owned(),
         (None, hosts) => format!(
-            "it is new and has not started yet: it waits for {}",
+            "it is new and has not started yet: waiting for {}",
             hosts.join(", ")
         ),
     };
-    let remedy = "a new group starts once all of its hosts run a cluster file that has it; start them, or `apply` a file that places it on other hosts";
+    let remedy = "a new group starts once all of its hosts run a cluster file that includes it; start them, or `apply` a file that places it on other hosts";
     Some(warning("group-waiting", &group.service, message, remedy))
 }
 
@@ -117,13 +117,14 @@ fn leaderless(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
     if group.leader.is_some() || is_unknown {
         return None;
     }
-    let mut message =
-        format!("it has no leader and takes no writes; {here} of its {of} copies answer");
+    let mut message = format!(
+        "it has no leader and accepts no writes; {here} of its {of} replicas are reachable"
+    );
     if let Some(reason) = waiting_reason(facts, group) {
         message += &format!("; {reason}");
     }
     let remedy = format!(
-        "start the hosts of the others: more than half have to answer; `bookshop-host group members {}` lists them",
+        "start the hosts of the other replicas, since a majority must be reachable; `bookshop-host group members {}` lists them",
         group.service
     );
     Some(critical("no-leader", &group.service, message, remedy))
@@ -133,12 +134,14 @@ fn leaderless(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
 fn behind(service: &str, copy: &Replica, newest: u64) -> Option<Problem> {
     let host = &copy.host;
     if let Some(how) = &copy.diverged {
-        let message = format!("the copy on {host} differs from the others ({how})");
-        let remedy = format!("it is fetched again; look for a bad disk or memory of {host}");
+        let message = format!("the replica on {host} has diverged from the others ({how})");
+        let remedy = format!(
+            "the state is fetched again automatically; check {host} for a faulty disk or memory"
+        );
         return Some(critical("diverged", service, message, remedy));
     }
     if copy.role == "removed" {
-        let message = format!("the copy on {host} was removed");
+        let message = format!("the replica on {host} was removed");
         let remedy = format!("`bookshop-host group add {service} {host}` adds it again");
         return Some(warning("replica-missing", service, message, remedy));
     }
@@ -146,24 +149,24 @@ fn behind(service: &str, copy: &Replica, newest: u64) -> Option<Problem> {
         let from = &fetching.from;
         let (message, remedy) = match &fetching.problem {
             Some(reason) => (
-                format!("{host} cannot fetch its copy from {from}: {reason}"),
-                "correct that; it is tried again by itself",
+                format!("{host} cannot fetch the state from {from}: {reason}"),
+                "fix the cause; the transfer is retried automatically",
             ),
             None => (
-                format!("the copy on {host} is not whole yet ({fetching})"),
-                "it goes on by itself; until then no other copy should be stopped",
+                format!("the replica on {host} is still incomplete ({fetching})"),
+                "the transfer continues automatically; do not stop other replicas until it finishes",
             ),
         };
         return Some(warning("replica-behind", service, message, remedy));
     }
     let lacks = newest.saturating_sub(copy.applied.unwrap_or(0));
     let message = match copy.applied {
-        None => format!("{host} has no copy yet"),
-        Some(_) if lacks > LAG_MAX => format!("the copy on {host} lacks {lacks} changes"),
+        None => format!("{host} has no replica yet"),
+        Some(_) if lacks > LAG_MAX => format!("the replica on {host} is {lacks} entries behind"),
         Some(_) => return None,
     };
     let remedy = format!(
-        "it catches up by itself; until then no other copy should be stopped. If it does not get further: `bookshop-host logs host` on {host}"
+        "it catches up automatically; do not stop other replicas until then. If it makes no progress, run `bookshop-host logs host` on {host}"
     );
     Some(warning("replica-behind", service, message, remedy))
 }

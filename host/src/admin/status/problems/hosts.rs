@@ -32,8 +32,8 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     }
     for part in &facts.parts {
         if part.groups.iter().any(ReplicaPart::is_disk_full) {
-            let message = "its disk is full: nothing more can be kept on it";
-            let remedy = "make room; it goes on by itself";
+            let message = "its disk is full, so it cannot store more data";
+            let remedy = "free up disk space; the host resumes automatically";
             problems.push(critical("disk-full", &part.host.name, message, remedy));
         }
     }
@@ -42,7 +42,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     if faulty > 0 {
         let ending = if faulty == 1 { "" } else { "s" };
         let message = format!("faults are injected on {faulty} link{ending}");
-        let remedy = "`bookshop-host chaos heal` ends them";
+        let remedy = "`bookshop-host chaos heal` removes them";
         problems.push(warning("faults-injected", "cluster", message, remedy));
     }
     problems
@@ -52,7 +52,10 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
 fn absent(facts: &Facts<'_>, host: &HostStatus) -> Option<Problem> {
     let name = &host.name;
     let answers = facts.part(name).is_some() || facts.is_unreported(name);
-    let (kind, remedy) = ("host-down", "the output of `bookshop-host run` says why");
+    let (kind, remedy) = (
+        "host-down",
+        "check the output of `bookshop-host run` for the cause",
+    );
     Some(match (host.state.as_str(), answers) {
         (state @ ("stopped" | "stopping"), _) => {
             let remedy = format!("`bookshop-host start-host {name}` starts it");
@@ -60,8 +63,8 @@ fn absent(facts: &Facts<'_>, host: &HostStatus) -> Option<Problem> {
         }
         (_, true) => return None,
         ("starting", false) => warning("host-stopped", name, "it is starting", "wait for it"),
-        ("restarting", false) => critical(kind, name, "it ended, and is started again", remedy),
-        (_, false) => critical(kind, name, "it does not answer", remedy),
+        ("restarting", false) => critical(kind, name, "it exited and is restarting", remedy),
+        (_, false) => critical(kind, name, "it is not responding", remedy),
     })
 }
 

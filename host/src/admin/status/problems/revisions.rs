@@ -18,10 +18,10 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     if active == 0 {
         let message =
             format!("the cluster file has not become the first revision (on {host}: {reason})");
-        let remedy = "correct that, or `bookshop-host apply` a file that the hosts can run";
+        let remedy = "fix the cause, or `bookshop-host apply` a file that the hosts can run";
         return vec![warning(KIND, "cluster", message, remedy)];
     }
-    let remedy = "`bookshop-host revisions` shows how far each host is; apply a corrected file, or go back with `bookshop-host apply --revision N`";
+    let remedy = "`bookshop-host revisions` shows each host's progress; apply a corrected file, or roll back with `bookshop-host apply --revision N`";
     if parts().all(|part| part.rollout.running < active) {
         let reasons = stuck
             .iter()

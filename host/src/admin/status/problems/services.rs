@@ -33,8 +33,8 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     }
     for (queue, dead) in facts.dead.iter().filter(|(_, dead)| *dead > 0) {
         let message = match dead {
-            1 => "1 entry is dead".to_owned(),
-            _ => format!("{dead} entries are dead"),
+            1 => "1 dead letter".to_owned(),
+            _ => format!("{dead} dead letters"),
         };
         let remedy = "redrive or discard them in the console";
         problems.push(warning("dead-letters", queue, message, remedy));
@@ -49,7 +49,7 @@ fn unavailable(name: &str, parts: &[(&str, &ServicePart)]) -> Problem {
             format!("`bookshop-host start {name}` starts it"),
         ),
         false => (
-            "it runs on no host",
+            "it is not running on any host",
             format!("start its hosts, or see `bookshop-host logs {name}`"),
         ),
     };
@@ -63,8 +63,9 @@ fn failing(name: &str, parts: &[(&str, &ServicePart)]) -> Option<Problem> {
     let all_fail = errors == calls && sum(|it| it.faults) > 0;
     (all_fail || (errors >= ERRORS_MIN && percent >= ERRORS_PERCENT)).then(|| {
         let message = format!("{percent} % of its calls fail ({errors} of the last {calls})");
-        let remedy =
-            format!("`bookshop-host logs {name} --all-hosts` and `bookshop-host trace` say why");
+        let remedy = format!(
+            "see `bookshop-host logs {name} --all-hosts` and `bookshop-host trace` for the cause"
+        );
         critical("calls-fail", name, message, remedy)
     })
 }
@@ -79,9 +80,9 @@ fn on_host(service: &ServicePart, host: &str, runs: bool) -> Vec<Problem> {
     if let Some(reason) = &service.reason {
         add(
             "service-down",
-            format!("it does not run on {host}: {reason}"),
+            format!("it is not running on {host}: {reason}"),
             format!(
-                "correct that and `bookshop-host swap {name}`, or `apply`; it is tried again by itself"
+                "fix the cause and run `bookshop-host swap {name}` or `apply`; loading is retried automatically"
             ),
         );
     }
@@ -93,12 +94,12 @@ fn on_host(service: &ServicePart, host: &str, runs: bool) -> Vec<Problem> {
         );
     }
     if let Some(daemon) = service.daemon.as_ref().filter(|it| it.state == "waiting") {
-        let reason = daemon.last_error.as_deref().unwrap_or("no reason is known");
+        let reason = daemon.last_error.as_deref().unwrap_or("unknown reason");
         let times = daemon.restarts + 1;
         add(
             "daemon-fails",
             format!("it failed on {host}, {times} times so far: {reason}"),
-            format!("it runs again by itself; `bookshop-host logs {name}` has more"),
+            format!("it restarts automatically; see `bookshop-host logs {name}` for details"),
         );
     }
     if let Some(storage) = service.storage {
@@ -113,8 +114,8 @@ fn on_host(service: &ServicePart, host: &str, runs: bool) -> Vec<Problem> {
         if percent >= STORAGE_PERCENT {
             add(
                 "storage-low",
-                format!("{subject} keeps {percent} % of what limits.storage allows on {host}"),
-                "raise that with `bookshop-host apply`, or delete something; at 100 % writes are refused".into(),
+                format!("{subject} uses {percent} % of limits.storage on {host}"),
+                "raise the limit with `bookshop-host apply`, or delete data; writes are refused at 100 %".into(),
             );
         }
     }
@@ -122,11 +123,11 @@ fn on_host(service: &ServicePart, host: &str, runs: bool) -> Vec<Problem> {
         add(
             "messages-given-up",
             format!(
-                "{} of its messages were given up since {host} started",
+                "{} of its messages have been abandoned since {host} started",
                 service.given_up
             ),
             format!(
-                "`bookshop-host logs {name}` on {host} says which and why; what they were for has to be done again"
+                "`bookshop-host logs {name}` on {host} lists the messages and reasons; their work must be redone"
             ),
         );
     }

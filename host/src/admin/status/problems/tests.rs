@@ -100,9 +100,12 @@ fn copies_that_are_missing_or_behind_are_named() {
     let copies = [("alpha", "leader", Some(9)), ("beta", "learner", Some(0))];
     let mut fetching = group(Some("alpha"), &copies);
     let fetched = json!({ "from": "alpha", "bytes": 43, "total_bytes": 100, "problem": null });
-    fetching.replicas[1].fetching = serde_json::from_value(fetched).expect("it is one");
+    fetching.replicas[1].fetching = serde_json::from_value(fetched).expect("valid fetch progress");
     let mut failing = fetching.clone();
-    let shown = failing.replicas[1].fetching.as_mut().expect("it is there");
+    let shown = failing.replicas[1]
+        .fetching
+        .as_mut()
+        .expect("fetch progress was just set");
     shown.problem = Some("the disk is full".into());
     check(
         &parts,

@@ -25,7 +25,7 @@ pub fn text(dump: &Dump, style: Style) -> String {
         ));
     }
     if lines.is_empty() {
-        lines.push(format!("{} keeps nothing", dump.host));
+        lines.push(format!("{} has no data", dump.host));
     }
     lines.join("\n")
 }
@@ -67,8 +67,8 @@ fn add(service: &ServiceDump, style: Style, lines: &mut Vec<String>) {
     });
     section("sessions", &service.sessions, lines, |session| {
         let answer = match (&session.answered, session.answer_bytes) {
-            (Some(at), Some(bytes)) => format!("answered {at}, {}", output::size(bytes as u64)),
-            _ => "used; its answer is no longer kept".to_owned(),
+            (Some(at), Some(bytes)) => format!("completed {at}, {}", output::size(bytes as u64)),
+            _ => "used; its result has expired".to_owned(),
         };
         vec![format!("{} {answer}", session.key_hash)]
     });

@@ -2,7 +2,7 @@
 
 #![allow(
     clippy::disallowed_methods,
-    reason = "files are damaged as a disk damages them"
+    reason = "the tests simulate disk corruption"
 )]
 
 use super::*;
@@ -24,7 +24,7 @@ fn component(first: u32, greeting: &str) -> Vec<u8> {
     let text = format!(
         "(component (core module $m (memory 1) (data (i32.const 0) {greeting:?}) {functions}) (core instance (instantiate $m)))"
     );
-    wat::parse_str(text).expect("it is WebAssembly text")
+    wat::parse_str(text).expect("valid WebAssembly text")
 }
 
 fn folder(name: &str) -> PathBuf {
@@ -37,11 +37,14 @@ fn folder(name: &str) -> PathBuf {
 #[track_caller]
 fn compiled(wasm: &[u8], folder: &Path, bounds: Bounds) -> usize {
     let functions = Arc::new(Functions::open(folder, &Os::real()));
-    let engine = engine::compiler_knowing(functions.clone()).expect("it runs here");
-    let code = engine.precompile_component(wasm).expect("it is valid");
-    let plain = engine::compiler().expect("it runs here");
-    let plain = plain.precompile_component(wasm).expect("it is valid");
-    assert!(code == plain, "the same code, wherever it comes from");
+    let engine =
+        engine::compiler_knowing(functions.clone()).expect("wasmtime supports this platform");
+    let code = engine
+        .precompile_component(wasm)
+        .expect("a valid component");
+    let plain = engine::compiler().expect("wasmtime supports this platform");
+    let plain = plain.precompile_component(wasm).expect("a valid component");
+    assert!(code == plain, "cached and uncached code must be identical");
     // Two threads may both miss the cache and compile the same function.
     let mut added = functions.added.lock().expect("no panic").functions.clone();
     added.sort();
@@ -57,7 +60,7 @@ fn assert_new(compiled: usize, expected: usize) {
     let most = expected + FUNCTIONS as usize / 20;
     assert!(
         (expected..=most).contains(&compiled),
-        "{compiled} and not {expected}"
+        "compiled {compiled}, expected {expected}"
     );
 }
 
@@ -82,7 +85,7 @@ fn damaged_functions_are_compiled_again() {
     let wasm = component(0, "Hello");
     let all = compiled(&wasm, &folder, ROOMY);
     let path = paths(&folder, &Os::real()).remove(0);
-    let whole = std::fs::read(&path).expect("it was written");
+    let whole = std::fs::read(&path).expect("the file was written");
     // A corrupt last byte loses one function. A corrupt first byte or index loses them all.
     let none = all - FUNCTIONS as usize / 50;
     for (at, missing) in [(whole.len() - 1, 1), (HEADER_BYTES, none), (0, none)] {
@@ -107,7 +110,7 @@ fn what_was_not_used_for_longest_goes_first() {
     let os = Os::real();
     let age = |path: &Path, seconds| {
         let moment = UNIX_EPOCH + os.clock.wall() - Duration::from_secs(seconds);
-        os.disk.set_modified(path, moment).expect("it is there");
+        os.disk.set_modified(path, moment).expect("the file exists");
     };
     compiled(&component(0, "a"), &folder, ROOMY);
     let used = paths(&folder, &os).remove(0);

@@ -14,13 +14,17 @@ where
         None => 0,
     };
     let sum = N::try_from(before + by.into());
-    sum.map_err(|_| other(&format!("{before} and {by} do not fit into 64 bits")))
+    sum.map_err(|_| {
+        other(&format!(
+            "the sum of {before} and {by} does not fit in 64 bits"
+        ))
+    })
 }
 
 fn read<N: FromStr>(value: &[u8]) -> Result<N, Fault> {
     let digits = std::str::from_utf8(value).ok();
     let number = digits.and_then(|digits| digits.parse().ok());
-    number.ok_or_else(|| other("the value is no number in decimal digits that fits into 64 bits"))
+    number.ok_or_else(|| other("the value is not a decimal integer that fits in 64 bits"))
 }
 
 #[cfg(test)]

@@ -52,7 +52,7 @@ impl Prefix {
     fn text(&self, mut key: Vec<u8>) -> Result<String, Fault> {
         let text = String::from_utf8(key.split_off(self.0.len()));
         text.map_err(|_| {
-            other("it has a key that is no text, which was set by bookshop:platform/storage")
+            other("the bucket has a non-UTF-8 key, which was set through bookshop:platform/storage")
         })
     }
 }

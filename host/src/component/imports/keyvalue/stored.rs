@@ -55,7 +55,7 @@ impl CallState {
             return Ok(*id);
         }
         self.service.log.warn(&format!(
-            "it opens the bucket {name:?}, which is not among its stores; add to stores of [service.{}]: {name:?} = \"STORE\"",
+            "the service opens the bucket {name:?}, which is not among its stores; add to stores of [service.{}]: {name:?} = \"STORE\"",
             self.service.name
         ));
         Err(Fault::NoSuchStore)

@@ -269,7 +269,7 @@ impl Connection {
 
     fn wire(&mut self) -> &mut Wire {
         let session = self.session.as_mut();
-        &mut session.expect("it is there until it is dropped").wire
+        &mut session.expect("the session is present until drop").wire
     }
 }
 

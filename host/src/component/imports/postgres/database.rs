@@ -110,7 +110,7 @@ impl Database {
                 }
                 Ok(Ok((_, false))) => misfit(target).to_owned(),
                 Ok(Err(failure)) => failure,
-                Err(Elapsed) => format!("did not answer within {} s", self.server_max().as_secs()),
+                Err(Elapsed) => format!("did not respond within {} s", self.server_max().as_secs()),
             };
             failures.push(format!("{server} {failure}"));
         }
@@ -190,7 +190,7 @@ impl Database {
                 started = second;
             }
         }
-        let failed = |fault: Fault| format!("does not let a session begin: {fault}");
+        let failed = |fault: Fault| format!("did not accept the session: {fault}");
         let mut session = started.map_err(failed)?;
         let fits = fits(&mut session.wire, options.target).await;
         Ok((session, fits.map_err(failed)?))

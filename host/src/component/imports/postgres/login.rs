@@ -39,7 +39,7 @@ pub async fn log_in(
     certificate_digest: Option<Vec<u8>>,
 ) -> Result<CancelKey, Fault> {
     let user = options.user.clone().or_else(process::user_name);
-    let user = user.ok_or_else(|| lost("the address names no user"))?;
+    let user = user.ok_or_else(|| lost("the address has no user name"))?;
     let mut parameters = vec![("user", user.as_str())];
     parameters.extend(settings(options));
     parameters.extend(options.database.as_deref().map(|name| ("database", name)));
@@ -107,12 +107,12 @@ async fn scram(
 }
 
 const NO_BINDING: &str = "the server offers no channel binding, which the address requires";
-const OTHER_METHOD: &str = "the server asks for an unsupported authentication method; use scram-sha-256, md5, password or cert";
+const OTHER_METHOD: &str = "the server requests an unsupported authentication method; use scram-sha-256, md5, password or cert";
 const INCOMPLETE: &str = "the server did not complete SCRAM authentication";
 
 fn password(options: &Options) -> Result<&[u8], Fault> {
     let password = options.password.as_deref();
-    password.ok_or_else(|| lost("the server asks for a password, and the address has none"))
+    password.ok_or_else(|| lost("the server requires a password, and the address has none"))
 }
 
 fn lost(message: &str) -> Fault {

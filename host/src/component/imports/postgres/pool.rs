@@ -58,13 +58,17 @@ impl Deref for Lent {
     type Target = Connection;
 
     fn deref(&self) -> &Connection {
-        self.0.as_ref().expect("it is there until it is dropped")
+        self.0
+            .as_ref()
+            .expect("the connection is present until drop")
     }
 }
 
 impl DerefMut for Lent {
     fn deref_mut(&mut self) -> &mut Connection {
-        self.0.as_mut().expect("it is there until it is dropped")
+        self.0
+            .as_mut()
+            .expect("the connection is present until drop")
     }
 }
 
@@ -166,7 +170,7 @@ fn known(service: &Service, name: &str) -> Result<Known, Error> {
     let known = Known {
         address: address.clone(),
         database,
-        pool: pool.build().expect("it has no timeouts of its own"),
+        pool: pool.build().expect("the pool has no timeouts configured"),
     };
     pools.insert(name.to_owned(), known.clone());
     Ok(known)

@@ -22,7 +22,7 @@ pub enum Place {
 pub fn check(text: &str, place: Place) -> Result<(), Error> {
     if text.contains('\0') {
         return Err(Error::Invalid(
-            "the statement has a zero byte; give values as parameters".into(),
+            "the statement contains a NUL byte; pass values as parameters".into(),
         ));
     }
     let mut words = Words(text);
@@ -36,7 +36,7 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
         first,
         &["begin", "start", "commit", "end", "rollback", "abort"],
     ) {
-        "use the functions of a transaction: begin, commit and rollback"
+        "use the transaction functions begin, commit and rollback"
     } else if is(first, &["set", "reset"])
         && !(place == Place::Transaction && is(second, &["local", "transaction", "constraints"]))
     {

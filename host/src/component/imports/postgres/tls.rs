@@ -24,7 +24,7 @@ use x509_parser::oid_registry::{
 use x509_parser::parse_x509_certificate;
 
 /// Hint appended to a handshake error.
-pub const REMEDY: &str = "to trust a private authority or a self-signed certificate, name its file with ?sslrootcert= in the address or with SSL_CERT_FILE in the environment of this host; ?sslmode=disable connects without TLS";
+pub const REMEDY: &str = "to trust a private CA or a self-signed certificate, set its file with ?sslrootcert= in the address or with SSL_CERT_FILE in the environment of this host; ?sslmode=disable connects without TLS";
 
 /// TLS settings for connections to one server.
 #[derive(Clone)]
@@ -55,7 +55,7 @@ impl Tls {
             (Some(chain), Some(key)) => Some((
                 certificates("sslcert", chain, disk)?,
                 PrivateKeyDer::from_pem_slice(&read("sslkey", key, disk)?)
-                    .map_err(|_| unusable("sslkey", key, "it has no unencrypted key in PEM"))?,
+                    .map_err(|_| unusable("sslkey", key, "it contains no unencrypted PEM key"))?,
             )),
             _ => None,
         };
@@ -133,7 +133,7 @@ fn certificates(
 ) -> Result<Vec<CertificateDer<'static>>, String> {
     let found = trust::parse(&read(option, file, disk)?);
     match found.is_empty() {
-        true => Err(unusable(option, file, "it has no certificate in PEM")),
+        true => Err(unusable(option, file, "it contains no PEM certificate")),
         false => Ok(found),
     }
 }

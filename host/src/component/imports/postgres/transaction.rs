@@ -44,5 +44,5 @@ impl Transaction {
 }
 
 fn over() -> Error {
-    Error::Invalid("the transaction is over; begin another one".into())
+    Error::Invalid("the transaction has ended; begin a new one".into())
 }

@@ -62,10 +62,7 @@ impl fmt::Display for Fault {
             Self::Refused(refusal) | Self::Ended(refusal) => f.write_str(&refusal.message),
             Self::TooLarge => {
                 let most = ROWS_BYTES_MAX >> 20;
-                write!(
-                    f,
-                    "the rows take more than {most} MiB; ask for fewer, with LIMIT"
-                )
+                write!(f, "the rows exceed {most} MiB; use LIMIT to request fewer")
             }
         }
     }

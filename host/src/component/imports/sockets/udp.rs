@@ -128,7 +128,7 @@ mod tests {
     fn whoever_has_been_silent_for_longest_is_forgotten() {
         let strangers = Strangers::default();
         let stranger = |port: usize| {
-            let port = u16::try_from(port).expect("there are as many ports");
+            let port = u16::try_from(port).expect("a valid port number");
             SocketAddr::from(([127, 0, 0, 1], port))
         };
         for port in 0..STRANGERS_MAX {

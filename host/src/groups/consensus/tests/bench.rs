@@ -109,7 +109,7 @@ impl Cluster {
 }
 
 #[test]
-#[ignore = "prints figures"]
+#[ignore = "prints measurements"]
 #[allow(clippy::disallowed_methods, reason = "it measures real time")]
 fn bench() {
     for count in [1, 3] {

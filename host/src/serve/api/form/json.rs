@@ -48,7 +48,7 @@ pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
             ty(place)
         )),
         ArgumentsError::TooLarge(bytes) => found.incompatible(format!(
-            "the arguments take {bytes} bytes, its limit is {limit}; raise limits.arguments"
+            "the arguments take {bytes} bytes, but its limit is {limit}; raise limits.arguments"
         )),
     })
 }

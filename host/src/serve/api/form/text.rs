@@ -142,7 +142,7 @@ mod tests {
             r#"(component
                 (import "f" (func (param "a" {ty}))))"#
         );
-        let bytes = wat::parse_str(text).expect("a component's text");
+        let bytes = wat::parse_str(text).expect("valid component WAT");
         let engine = engine::compiler().expect("an engine");
         let component = Component::new(&engine, bytes).expect("a component");
         let ty = component.component_type();

@@ -22,12 +22,12 @@ pub fn arguments(
         .and_then(|value| value.to_str().ok()?.parse::<TypeHash>().ok())
         .ok_or_else(|| {
             ApiError::Malformed(format!(
-                "values need the header {TYPE_HEADER} with the hash of their types, 32 hexadecimal characters; GET /types has it"
+                "binary values need the header {TYPE_HEADER} with the hash of their types (32 hexadecimal characters); GET /types returns it"
             ))
         })?;
     if hash != types.hash() {
         return Err(found.incompatible(format!(
-            "the arguments of {} were written with types of hash {hash}, and it takes {}; ask GET /types again",
+            "the arguments of {} were encoded with type hash {hash}, but it expects {}; request GET /types again",
             found.function.name,
             types.hash()
         )));
@@ -35,9 +35,9 @@ pub fn arguments(
     let limit = found.slot.service.config.limits.arguments_bytes;
     let bytes_max = usize::try_from(limit).unwrap_or(usize::MAX);
     types.decode(body, bytes_max).map_err(|error| match error {
-        DecodeError::Malformed { .. } => {
-            ApiError::Malformed(format!("the body is not the values it should be: {error}"))
-        }
+        DecodeError::Malformed { .. } => ApiError::Malformed(format!(
+            "the body does not contain the expected values: {error}"
+        )),
         DecodeError::TooLarge { .. } => {
             found.incompatible(format!("{error}; raise limits.arguments"))
         }
@@ -49,7 +49,9 @@ pub fn arguments(
 pub fn response(found: &Found<'_>, results: &[Val]) -> Result<Response<Full<Bytes>>, ApiError> {
     let types = &found.function.types.results;
     let bytes = types.encode(results).map_err(|error| {
-        found.incompatible(format!("the result cannot be written as values: {error}"))
+        found.incompatible(format!(
+            "the result cannot be encoded as binary values: {error}"
+        ))
     })?;
     let mut response = Response::new(Full::new(Bytes::from(bytes)));
     let headers = response.headers_mut();

@@ -32,7 +32,7 @@ fn api(os: &Os) -> Arc<Api> {
         api = "127.0.0.1:0"
         admin = "127.0.0.1:0"
     "#;
-    let config = Config::parse(Path::new("test.toml"), file).expect("the configuration is right");
+    let config = Config::parse(Path::new("test.toml"), file).expect("the configuration is valid");
     let host = config.hosts[0].name.clone();
     let services = Arc::new(Services::new(Vec::new()));
     Arc::new(Api::new(

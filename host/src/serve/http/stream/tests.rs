@@ -38,7 +38,7 @@ async fn seconds<F: Future>(clock: &ManualClock, future: F) -> (u64, F::Output) 
         }
         clock.advance(Duration::from_secs(1));
     }
-    panic!("it never ends");
+    panic!("the future never completed");
 }
 
 async fn read(scene: &mut Scene) -> (u64, Result<usize, io::ErrorKind>) {
@@ -83,7 +83,7 @@ async fn a_client_that_closed_its_sending_side_gets_its_answer_and_one_that_left
     let mut buffer = [0; 8];
     let (passed, ()) = tokio::select! {
         biased;
-        read = waits.stream.read(&mut buffer) => panic!("its end was noticed: {read:?}"),
+        read = waits.stream.read(&mut buffer) => panic!("the EOF was reported too early: {read:?}"),
         answered = seconds(&waits.clock, answers) => answered,
     };
     assert_eq!(passed, 3);
@@ -101,7 +101,7 @@ async fn a_client_that_closed_its_sending_side_gets_its_answer_and_one_that_left
     assert_eq!(
         read(&mut broken).await,
         (5, Ok(0)),
-        "its request has no end"
+        "the request is incomplete"
     );
 }
 

@@ -33,7 +33,7 @@ fn measure(what: &str, rounds: u32, mut work: impl FnMut()) {
 }
 
 #[test]
-#[ignore = "a measurement, not a check"]
+#[ignore = "a benchmark, not a test"]
 fn state_costs() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/state-costs");
     let disk = RealBlockDisk;
@@ -55,11 +55,11 @@ fn state_costs() {
                 store.fold(&[fold(group, 1, layer)]).unwrap();
             },
         );
-        measure("fold of 10,000 changed pairs anywhere", 5, || {
+        measure("fold of 10,000 randomly changed pairs", 5, || {
             let layer: Layer = (0..10_000).map(|_| pair(random.below(KEYS), 2)).collect();
             store.fold(&[fold(group, 2, layer)]).unwrap();
         });
-        measure("fold of 100 changed pairs anywhere", 20, || {
+        measure("fold of 100 randomly changed pairs", 20, || {
             let layer: Layer = (0..100).map(|_| pair(random.below(KEYS), 3)).collect();
             store.fold(&[fold(group, 3, layer)]).unwrap();
         });
@@ -130,7 +130,7 @@ fn reads(mut view: View, random: &mut Random) {
     measure("get from the store, any key", 200_000, || {
         black_box(view.get(&key(random.below(KEYS))).unwrap());
     });
-    measure("get of a key that is not there", 200_000, || {
+    measure("get of a missing key", 200_000, || {
         black_box(view.get(b"order/x").unwrap());
     });
     measure("scan of 10 keys in the store", 50_000, || {

@@ -65,7 +65,7 @@ fn check(disk: &SimDisk, acknowledged: u64, states: &[String]) {
     let applied = groups.first().map_or(0, |group| group.applied);
     assert!(
         (applied..=applied + 1).contains(&acknowledged),
-        "{acknowledged} steps were acknowledged, and the store has checkpoint {applied}"
+        "{acknowledged} steps were acknowledged, but the store has checkpoint {applied}"
     );
     for group in groups {
         assert_eq!(group.applied, applied, "of {}", group.name);
@@ -203,7 +203,7 @@ fn what_a_failed_sync_left_in_memory_is_nothing_to_build_on() {
         let applied = groups.first().map_or(0, |group| group.applied);
         assert!(
             acknowledged <= 1 + applied && (acknowledged == 0 || groups.len() == GROUPS.len()),
-            "seed {seed}: {acknowledged} steps were acknowledged, and the store has {groups:?}"
+            "seed {seed}: {acknowledged} steps were acknowledged, but the store has {groups:?}"
         );
         for group in groups {
             assert_eq!(group.applied, applied, "seed {seed}: of {}", group.name);

@@ -70,7 +70,7 @@ fn a_bit_that_flips_anywhere_is_noticed_or_harmless() {
     let tried = bits.len();
     assert!(
         noticed > tried as u64 / 20,
-        "only {noticed} of {tried} flips were noticed"
+        "only {noticed} of {tried} flips were detected"
     );
 }
 
@@ -118,7 +118,7 @@ fn a_bit_that_flips_under_an_open_store_is_noticed_when_it_is_read() {
     }
     assert!(
         noticed > flips / 100,
-        "only {noticed} of {flips} flips were noticed"
+        "only {noticed} of {flips} flips were detected"
     );
 }
 
@@ -146,7 +146,7 @@ fn random_faults_never_become_data() {
     }
     assert!(
         noticed > seeds / 5 && survived > seeds / 5,
-        "{noticed} histories were ended by damage, {survived} were not"
+        "{noticed} histories ended in detected corruption, {survived} did not"
     );
 }
 
@@ -214,7 +214,7 @@ fn check_refused(change: impl Fn(&mut Vec<u8>), expected: Expect) {
     let before = disk.content(&path());
     let same = check_store(&disk, Path::new(FOLDER)).unwrap_err();
     assert_eq!(same.to_string(), error.to_string());
-    assert_eq!(disk.content(&path()), before, "a look at it changed it");
+    assert_eq!(disk.content(&path()), before, "the check modified the file");
     // The error persists across repeated opens.
     let again = open(&disk).map(drop).unwrap_err();
     assert_eq!(again.to_string(), error.to_string());

@@ -119,7 +119,7 @@ fn check_without_room(copies_on_write: bool) {
             check_all(&replica.view, &replica.model).unwrap();
         }
     }
-    assert!(refused > seeds / 2, "only {refused} folds met a full disk");
+    assert!(refused > seeds / 2, "only {refused} folds hit a full disk");
 }
 
 /// Larger than redb's write buffer, so the disk fills up long before the commit.

@@ -95,7 +95,7 @@ fn crash_in_fold(machine: &mut Machine) -> bool {
     let found = machine.reopen().unwrap();
     assert!(
         found == after || (!is_done && found == before),
-        "from {before:?} to {after:?} was done: {is_done}, but found {found:?}"
+        "fold from {before:?} to {after:?} (completed: {is_done}), but found {found:?}"
     );
     !is_done
 }

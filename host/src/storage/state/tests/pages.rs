@@ -91,7 +91,10 @@ fn nothing_arrives_before_what_was_synced_before_it() {
         }
         halfway += u64::from(second.contains(&2) && !first.contains(&3));
     }
-    assert!(halfway > 20, "only {halfway} crashes came in between");
+    assert!(
+        halfway > 20,
+        "only {halfway} crashes occurred between the two syncs"
+    );
 }
 
 #[test]

@@ -14,7 +14,7 @@ fn writes(text: &str) -> Vec<(Bytes, Option<Bytes>)> {
             |word| match (word.strip_prefix('-'), word.split_once('=')) {
                 (Some(key), _) => (Bytes::copy_from_slice(key.as_bytes()), None),
                 (None, Some((key, value))) => write(key, value),
-                (None, None) => panic!("{word} is no write"),
+                (None, None) => panic!("{word} is not a write"),
             },
         )
         .collect()

@@ -240,7 +240,10 @@ fn what_was_given_up_or_replaced_is_freed() {
         sweep(&store).unwrap();
         lengths.push(disk.content(&path).unwrap().len());
     }
-    assert!(lengths[29] <= 2 * lengths[4], "it grows: {lengths:?}");
+    assert!(
+        lengths[29] <= 2 * lengths[4],
+        "the file keeps growing: {lengths:?}"
+    );
     // More than one sweep step can free.
     let mut staging = store.stage(group);
     let small: Pairs = (0..12_000_u32)
@@ -277,7 +280,7 @@ fn check_received(disk: &SimDisk, is_installed: bool, before: &str, seed: u64) {
     match first.applied {
         5 => assert!(found == before && !is_installed, "seed {seed}"),
         APPLIED => assert_eq!(found, text(&as_view(&sent(60))), "seed {seed}"),
-        other => panic!("seed {seed}: a state as of {other}"),
+        other => panic!("seed {seed}: unexpected state at index {other}"),
     }
     assert_eq!(second.applied, 5);
     assert_eq!(text(&view(&store, second.id)), before, "seed {seed}");
@@ -286,7 +289,7 @@ fn check_received(disk: &SimDisk, is_installed: bool, before: &str, seed: u64) {
     drop(store);
     disk.crash();
     let store = open(disk).unwrap();
-    assert!(!store.sweep().unwrap(), "seed {seed}: something is left");
+    assert!(!store.sweep().unwrap(), "seed {seed}: unused tables remain");
     assert_eq!(text(&view(&store, first.id)), found, "seed {seed}");
 }
 
@@ -411,7 +414,7 @@ fn without_room_nothing_is_lost_and_the_same_calls_work_later() {
     }
     assert!(
         refused_appends > seeds / 8 && refused_installs > seeds / 40,
-        "{refused_appends} appends and {refused_installs} installs met a full disk"
+        "{refused_appends} appends and {refused_installs} installs hit a full disk"
     );
 }
 
@@ -451,7 +454,7 @@ fn damage_on_the_way_is_noticed_or_harmless() {
             None => noticed += 1,
         }
     }
-    assert!(noticed > 20, "only {noticed} were noticed");
+    assert!(noticed > 20, "only {noticed} were detected");
 }
 
 #[test]

@@ -39,7 +39,10 @@ fn a_full_disk_refuses_entries_until_there_is_room() {
     assert_eq!(refused(&mut world), AppendError::Full);
     world.disk.set_capacity(u64::MAX);
     let accepted = (0..=64).any(|_| world.append_next(0, 1000).is_ok());
-    assert!(accepted, "the disk is looked at again before long");
+    assert!(
+        accepted,
+        "the log should soon probe the disk for space again"
+    );
     world.sync().unwrap();
     restart(&mut world);
 }
@@ -130,7 +133,11 @@ fn entries_are_read_within_bounds() {
     assert_eq!((log.first(0), log.last(0)), (Some(4), Some(11)));
     assert_eq!(indexes(4, 7, 1 << 20).unwrap(), [4, 5, 6]);
     assert_eq!(indexes(4, 7, 250).unwrap(), [4, 5]);
-    assert_eq!(indexes(4, 7, 0).unwrap(), [4], "one at least");
+    assert_eq!(
+        indexes(4, 7, 0).unwrap(),
+        [4],
+        "at least one entry is returned"
+    );
     assert_eq!(indexes(10, 99, 1 << 20).unwrap(), [10, 11]);
     assert_eq!(indexes(12, 99, 1 << 20).unwrap(), [0; 0]);
     assert!(matches!(

@@ -82,7 +82,7 @@ fn a_flipped_bit_is_reported_or_does_not_matter() {
     assert_eq!(
         reported,
         used.div_ceil(3),
-        "every byte that was written is checked"
+        "every written byte is checksummed"
     );
 }
 

@@ -177,7 +177,9 @@ fn step(world: &mut World, weather: Weather, outcome: &mut Outcome) -> Result<bo
         // Some failed syncs report a full disk. For a new segment this is not fatal, because
         // nothing depends on it yet.
         Err(AppendError::Full) if weather == Weather::FailedSyncs => Ok(true),
-        Err(AppendError::Full) => Err(Stop::Wrong("no room on an endless disk".to_owned())),
+        Err(AppendError::Full) => Err(Stop::Wrong(
+            "disk full despite unlimited capacity".to_owned(),
+        )),
         Err(AppendError::Failed) => Ok(false),
     }
 }
@@ -289,10 +291,10 @@ const MUTANT_SEEDS: u64 = 20_000;
 fn check_found(mutant: Mutant, weather: Weather) {
     let found = (0..MUTANT_SEEDS).find_map(|seed| {
         let run = std::panic::catch_unwind(|| run(seed, weather, Some(mutant)));
-        run.unwrap_or_else(|_| Err(format!("seed {seed}: a panic")))
+        run.unwrap_or_else(|_| Err(format!("seed {seed}: panicked")))
             .err()
     });
-    let found = found.unwrap_or_else(|| panic!("{mutant:?} is not found"));
+    let found = found.unwrap_or_else(|| panic!("{mutant:?} was not detected"));
     println!("{mutant:?}: {found}");
 }
 

@@ -25,7 +25,10 @@ async fn a_new_certificate_takes_effect_without_a_restart() {
         .expect("issued");
     assert_ne!(scene.read("alpha.pem"), before);
     assert!(alpha.reload().expect("usable"));
-    assert!(!alpha.reload().expect("usable"), "taken once");
+    assert!(
+        !alpha.reload().expect("usable"),
+        "a change applies only once"
+    );
     assert_eq!(*changes.borrow(), 1);
     know_each_other(&alpha, &beta, ["alpha", "beta"]).await;
 }
@@ -48,7 +51,10 @@ async fn an_authority_is_replaced_while_hosts_of_both_talk() {
     renew("alpha");
     assert!(alpha.reload().expect("usable"));
     talk().await;
-    let refusal = scene.registrar().retire().expect_err("beta is in the way");
+    let refusal = scene
+        .registrar()
+        .retire()
+        .expect_err("beta still uses the old CA");
     expect!["still signed by an older authority: host beta; run `bookshop-host certs rotate FILE` first, with --client for clients"]
         .assert_eq(&refusal.to_string());
     renew("beta");
@@ -60,7 +66,7 @@ async fn an_authority_is_replaced_while_hosts_of_both_talk() {
     assert!(beta.reload().expect("usable"));
     talk().await;
     expect!["there is only one authority; nothing can be retired before `bookshop-host certs rotate FILE --authority`"]
-        .assert_eq(&scene.registrar().retire().expect_err("one left").to_string());
+        .assert_eq(&scene.registrar().retire().expect_err("only one CA is left").to_string());
 }
 
 #[tokio::test]
@@ -106,7 +112,7 @@ async fn check(scene: &Scene, file: &str, content: &str, expected: Expect) {
         Some(before) => scene.write(file, &before),
         None => scene.os.disk.remove(&scene.path(file)).expect("removed"),
     }
-    assert!(!alpha.reload().expect("usable"), "nothing is new");
+    assert!(!alpha.reload().expect("usable"), "nothing changed");
 }
 
 #[tokio::test]

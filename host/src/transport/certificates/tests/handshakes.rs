@@ -317,12 +317,14 @@ async fn what_is_not_tls_is_called_so() {
         (b"", "it closed the connection during the handshake"),
     ] {
         let (mut near, far) = tokio::io::duplex(1 << 10);
-        near.write_all(bytes).await.expect("there is room");
+        near.write_all(bytes)
+            .await
+            .expect("the buffer has capacity");
         near.shutdown().await.expect("closed");
         let error = TlsAcceptor::from(beta.server()).accept(far).await;
         assert_eq!(explain(&error.expect_err("refused")), said, "{bytes:?}");
         let (mut far, near) = tokio::io::duplex(1 << 10);
-        far.write_all(bytes).await.expect("there is room");
+        far.write_all(bytes).await.expect("the buffer has capacity");
         far.shutdown().await.expect("closed");
         let name = beta.server_name(&host("beta"));
         let error = TlsConnector::from(beta.client()).connect(name, near).await;

@@ -86,7 +86,7 @@ fn an_ordinary_client_finds_the_address_of_a_host_in_its_certificate() {
         api = "0.0.0.0:7201"
         admin = "127.0.0.1:7301"
     "#;
-    let config = Config::parse(Path::new("test.toml"), file).expect("the file is right");
+    let config = Config::parse(Path::new("test.toml"), file).expect("the cluster file is valid");
     let registrar = scene.create().with_addresses(&config);
     registrar.init(&[host("alpha")], 9).expect("made");
     let certificate = |file: &str| {
@@ -96,7 +96,7 @@ fn an_ordinary_client_finds_the_address_of_a_host_in_its_certificate() {
     let mut roots = RootCertStore::empty();
     roots
         .add(certificate("authority.pem"))
-        .expect("an authority");
+        .expect("a CA certificate");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
     let verifier = verifier.expect("a verifier");
@@ -132,7 +132,7 @@ fn keys_are_for_their_owner_alone() {
         use std::os::unix::fs::PermissionsExt;
         #[allow(
             clippy::disallowed_methods,
-            reason = "the host never asks for permissions"
+            reason = "the host has no API for reading file permissions"
         )]
         let found = std::fs::metadata(scene.path(file))
             .expect("there")
@@ -217,7 +217,7 @@ fn a_folder_without_an_authority_is_left_as_it_is() {
     );
     assert!(
         scene.os.disk.list(&scene.folder).is_err(),
-        "no folder was made"
+        "the directory should not be created"
     );
     check(
         &scene,
@@ -235,7 +235,7 @@ fn what_was_revoked_stays_so_and_each_authority_has_its_list() {
     assert!(registrar.revoke(&scene.host("alpha")).expect("written"));
     assert!(
         !registrar.revoke(&scene.host("alpha")).expect("read"),
-        "once is enough"
+        "a second revocation changes nothing"
     );
     registrar
         .issue(&scene.client("reports"), 90)

@@ -78,7 +78,7 @@ fn hosts_that_others_can_reach_are_not_given_an_authority_unasked() {
     );
     assert!(
         scene.os.disk.list(&scene.folder).is_err(),
-        "no folder was made"
+        "the directory should not be created"
     );
 }
 
@@ -103,7 +103,7 @@ fn where_the_key_is_elsewhere_nothing_is_made() {
     check(&scene, &config, expect!["made no certificates in DIR"]);
     assert!(
         scene.os.disk.read(&scene.path("lock")).is_err(),
-        "the folder may be read-only"
+        "no lock file should be written: the directory may be read-only"
     );
 }
 

@@ -37,14 +37,11 @@ pub fn config(name: &str) -> Config {
         "[cluster]\nname = \"test\"\ndata = \"{}\"\n{hosts}[chaos]\nenabled = true\n[service.orders]\nwasm = \"orders.wasm\"\nhosts = [\"alpha\"]\nreplicated = {{ replicas = 1 }}\n",
         folder(name).display()
     );
-    Config::parse(Path::new("config/cluster.toml"), &text).expect("a good file")
+    Config::parse(Path::new("config/cluster.toml"), &text).expect("a valid cluster file")
 }
 
 fn folder(name: &str) -> PathBuf {
-    #[allow(
-        clippy::disallowed_methods,
-        reason = "a test has no data folder to put this into"
-    )]
+    #[allow(clippy::disallowed_methods, reason = "tests have no data directory")]
     let folder = std::env::temp_dir();
     folder.join(format!(
         "bookshop-replicas-{name}-{}",
@@ -62,7 +59,7 @@ impl Scene {
     /// Creates the cluster. `name` is the test's name.
     pub fn new(name: &str) -> Self {
         let (config, os) = (config(name), Os::real());
-        prepare(&config, &os).expect("the folder can be written");
+        prepare(&config, &os).expect("the directory is writable");
         Self {
             config: Arc::new(config),
             os,
@@ -90,15 +87,15 @@ impl Scene {
             os.clone(),
         ));
         let listener = os.network.listen(address).expect("the address is free");
-        let address = listener.local_addr().expect("it listens");
+        let address = listener.local_addr().expect("the listener is bound");
         let (sender, accepted) = mpsc::channel(ACCEPTED_MAX);
         let connections = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&connections);
         let accepting = task::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 counted.fetch_add(1, Ordering::Relaxed);
-                let stream = stream.into_std().expect("it is not used yet");
-                sender.send(stream).await.expect("somebody takes it");
+                let stream = stream.into_std().expect("the stream is unused");
+                sender.send(stream).await.expect("the receiver is alive");
             }
         });
         let (incoming, arrived) = mpsc::unbounded_channel();
@@ -155,8 +152,8 @@ impl Scene {
         let log = Log::new(name, Arc::clone(&os.clock));
         let name = host(name);
         let listener = os.network.listen(SocketAddr::from(([127, 0, 0, 1], 0)));
-        let listener = listener.expect("some port is free");
-        let address = listener.local_addr().expect("it listens");
+        let listener = listener.expect("a port is free");
+        let address = listener.local_addr().expect("the listener is bound");
         let services = Arc::new(Services::new(Vec::new()));
         let (stop, stopped) = watch::channel(false);
         let incoming = Arc::new(incoming::Incoming {
@@ -201,19 +198,19 @@ impl Scene {
             name,
             &self.os,
         )
-        .expect("its certificate was made")
+        .expect("the host has a certificate")
     }
 
     /// Renews a host's certificate.
     pub fn renew(&self, name: &str) {
         let renewed = self.registrar().renew(&self.identity(name), 1);
-        renewed.expect("the authority is here");
+        renewed.expect("the CA key is present");
     }
 
     /// Revokes a host's certificate.
     pub fn revoke(&self, name: &str) {
         let revoked = self.registrar().revoke(&self.identity(name));
-        assert!(revoked.expect("the authority is here"));
+        assert!(revoked.expect("the CA key is present"));
     }
 
     fn identity(&self, name: &str) -> Identity {
@@ -223,13 +220,16 @@ impl Scene {
     fn registrar(&self) -> Registrar {
         let cluster = &self.config.cluster;
         Registrar::open(&cluster.certificates_folder(), &cluster.name, &self.os)
-            .expect("the folder is there")
+            .expect("the directory exists")
     }
 }
 
 impl Drop for Scene {
     fn drop(&mut self) {
-        #[allow(clippy::disallowed_methods, reason = "only this test made it")]
+        #[allow(
+            clippy::disallowed_methods,
+            reason = "removes only this test's directory"
+        )]
         let _ = std::fs::remove_dir_all(&self.config.cluster.data);
     }
 }
@@ -239,7 +239,7 @@ struct Nowhere;
 
 impl Dispatch for Nowhere {
     fn dispatch(self: Arc<Self>, _: Invocation) -> Answer {
-        unreachable!("nobody calls in these tests")
+        unreachable!("these tests make no calls")
     }
 }
 
@@ -260,7 +260,10 @@ pub struct Node {
 impl Node {
     /// Sets a peer's address.
     pub fn knows(&self, name: &str, address: SocketAddr) {
-        let index = self.peers.find(name).expect("it is in the file");
+        let index = self
+            .peers
+            .find(name)
+            .expect("the host is in the cluster file");
         self.peers.moved(index, address);
     }
 
@@ -296,8 +299,8 @@ impl Node {
     /// Returns the next event.
     pub async fn next(&mut self) -> Incoming {
         let next = crate::os::clock::timeout(self.clock.as_ref(), PATIENCE, self.arrived.recv());
-        let next = next.await.expect("something comes in time");
-        next.expect("the replicas are there")
+        let next = next.await.expect("an event arrives in time");
+        next.expect("the transport is running")
     }
 
     /// Returns the next event if it arrives soon.

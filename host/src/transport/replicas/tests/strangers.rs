@@ -13,8 +13,10 @@ async fn connect(scene: &Scene, alpha: &Node, config: Arc<ClientConfig>) -> TlsS
     let stream = scene.os.network.connect(alpha.address).await;
     let name = alpha.credentials.server_name(&scene::host("alpha"));
     let connector = TlsConnector::from(config);
-    let connected = connector.connect(name, stream.expect("it listens")).await;
-    connected.expect("alpha shows its certificate")
+    let connected = connector
+        .connect(name, stream.expect("alpha is listening"))
+        .await;
+    connected.expect("alpha presents its certificate")
 }
 
 /// Sends bytes and returns everything received until the other end closes the connection.
@@ -86,7 +88,7 @@ async fn a_frame_that_makes_no_sense_ends_its_connection_and_nothing_else() {
         ReplicaLane::Control
     ));
     let mut damaged = message.clone();
-    *damaged.last_mut().expect("it has bytes") ^= 1;
+    *damaged.last_mut().expect("the frame is not empty") ^= 1;
     let too_long = "at most 65536 are allowed";
     for (bytes, is_welcome, logged) in [
         (vec![0xff; 100], false, "at most 257 are allowed"),
@@ -145,12 +147,18 @@ async fn a_peer_that_comes_again_takes_the_place_of_its_own_connection() {
     let mut streams = Vec::new();
     for _ in 0..3 {
         let mut stream = connect(&attacked.scene, &attacked.alpha, attacked.gamma()).await;
-        stream.write_all(&greeting).await.expect("it is read");
+        stream
+            .write_all(&greeting)
+            .await
+            .expect("alpha reads the greeting");
         let mut said = vec![0; frame::welcome().len()];
-        stream.read_exact(&mut said).await.expect("it is welcome");
+        stream
+            .read_exact(&mut said)
+            .await
+            .expect("alpha sends a welcome");
         streams.push(stream);
     }
-    let mut last = streams.pop().expect("there are three");
+    let mut last = streams.pop().expect("three streams are open");
     for mut stream in streams {
         assert_eq!(throw(&mut stream, b"").await, b"");
     }
@@ -161,7 +169,9 @@ async fn a_peer_that_comes_again_takes_the_place_of_its_own_connection() {
         b"message",
         ReplicaLane::Append
     ));
-    last.write_all(&message).await.expect("it is read");
+    last.write_all(&message)
+        .await
+        .expect("alpha reads the message");
     assert_eq!(
         attacked.alpha.message().await,
         ("gamma".into(), b"message".to_vec())

@@ -134,7 +134,10 @@ fn small_values_in_large_numbers_are_bounded_by_memory() {
 fn a_higher_limit_brings_the_memory_that_a_local_call_has() {
     let full = counted(4 << 20, 7);
     let values = unnamed(list(Shape::U8)).decode(&full, 8 << 20);
-    assert_eq!(values_bytes(&values.expect("within both")), 8 + (4 << 20));
+    assert_eq!(
+        values_bytes(&values.expect("within both limits")),
+        8 + (4 << 20)
+    );
 }
 
 #[test]

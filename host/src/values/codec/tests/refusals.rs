@@ -9,14 +9,18 @@ const BYTES_MAX: usize = 1000;
 fn check(ty: &str, hex: &str, expected: Expect) {
     let (message, _) = message(ty);
     let bytes = hex::decode(hex.replace(' ', "")).expect("hexadecimal");
-    let error = message.decode(&bytes, BYTES_MAX).expect_err("no message");
+    let error = message
+        .decode(&bytes, BYTES_MAX)
+        .expect_err("the message is invalid");
     expected.assert_eq(&error.to_string());
 }
 
 #[track_caller]
 fn check_value(ty: &str, value: Val, expected: Expect) {
     let (message, _) = message(ty);
-    let error = message.encode(&[value]).expect_err("another type");
+    let error = message
+        .encode(&[value])
+        .expect_err("the value has the wrong type");
     expected.assert_eq(&error.to_string());
 }
 
@@ -372,14 +376,14 @@ fn a_value_of_another_type_is_not_written() {
 #[test]
 fn as_many_values_as_the_type_has() {
     let (message, _) = message("u8");
-    let error = message.encode(&[]).expect_err("one is missing");
+    let error = message.encode(&[]).expect_err("a value is missing");
     expect!["the message: values: 0 where the type has 1"].assert_eq(&error.to_string());
 }
 
 #[test]
 fn what_is_bound_to_an_instance_is_refused_by_name() {
     let check = |signature: &str, expected: Expect| {
-        let error = FunctionTypes::of(&function(signature)).expect_err("no plain value");
+        let error = FunctionTypes::of(&function(signature)).expect_err("not a plain value");
         expected.assert_eq(&error.to_string());
     };
     check(
@@ -407,6 +411,6 @@ fn what_is_bound_to_an_instance_is_refused_by_name() {
         ],
     );
     let ty = function("(result (list (own $file)))").results().next();
-    let error = Shape::of(&ty.expect("a result")).expect_err("no plain value");
+    let error = Shape::of(&ty.expect("a result")).expect_err("not a plain value");
     expect!["the value, element: a resource means nothing outside its instance; only plain values can be sent"].assert_eq(&error.to_string());
 }

@@ -18,7 +18,7 @@ pub struct Journal(Sender<Record>);
 impl Journal {
     /// Starts the journal with an empty file at the path in the `JOURNAL` environment variable.
     pub fn start() -> Result<Self> {
-        let path = std::env::var("JOURNAL").context("JOURNAL names no file for the decisions")?;
+        let path = std::env::var("JOURNAL").context("JOURNAL must name the file for the decisions")?;
         let file = File::create(&path).with_context(|| format!("cannot write {path}"))?;
         let (sender, records) = channel();
         std::thread::spawn(move || keep(file, &records));
@@ -28,8 +28,8 @@ impl Journal {
     /// Appends a record and returns once it is durable.
     pub async fn append(&self, record: Vec<u8>) -> Result<()> {
         let (done, durable) = oneshot::channel();
-        self.0.send((record, done)).context("the journal ended")?;
-        durable.await.context("the journal ended")
+        self.0.send((record, done)).context("the journal has stopped")?;
+        durable.await.context("the journal has stopped")
     }
 }
 
@@ -43,8 +43,8 @@ fn keep(mut file: File, records: &Receiver<Record>) {
             waiting.push(done);
         }
         file.write_all(&batch)
-            .expect("the disk takes the decisions");
-        file.sync_data().expect("the disk keeps the decisions");
+            .expect("the journal write succeeds");
+        file.sync_data().expect("the journal sync succeeds");
         for done in waiting {
             // The caller may be gone.
             let _ = done.send(());

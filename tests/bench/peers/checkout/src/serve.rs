@@ -53,7 +53,7 @@ pub async fn http(router: Router) -> Result<()> {
     let listener = listener.tap_io(|stream| {
         stream
             .set_nodelay(true)
-            .expect("a TCP stream takes this option")
+            .expect("TCP streams support TCP_NODELAY")
     });
     Ok(axum::serve(listener, router).await?)
 }

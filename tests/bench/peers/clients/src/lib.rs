@@ -32,7 +32,7 @@ impl Tally {
     pub fn report(mut self, time: Duration) -> Result<Value> {
         self.latencies.sort_unstable();
         let last = self.latencies.len().checked_sub(1);
-        let last = last.context("no operation was done")?;
+        let last = last.context("no operation completed")?;
         let us = |percent: usize| self.latencies[last * percent / 100].as_secs_f64() * 1e6;
         Ok(json!({
             "rate": self.latencies.len() as f64 / time.as_secs_f64(),
@@ -109,8 +109,8 @@ impl Arguments {
         Ok(Self {
             what,
             urls: urls.split(',').map(str::to_owned).collect(),
-            clients: clients.parse().context("CLIENTS is a number")?,
-            time: Duration::from_secs(seconds.parse().context("SECONDS is a number")?),
+            clients: clients.parse().context("CLIENTS must be a number")?,
+            time: Duration::from_secs(seconds.parse().context("SECONDS must be a number")?),
         })
     }
 }

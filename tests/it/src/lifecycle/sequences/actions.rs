@@ -65,7 +65,10 @@ impl Sequence {
         };
         let ((code, said), writes) = tokio::join!(command, client);
         for (name, is_acknowledged, key) in writes {
-            let contents = self.contents.get_mut(name).expect("it exists");
+            let contents = self
+                .contents
+                .get_mut(name)
+                .expect("name should be in the model");
             match is_acknowledged {
                 true => contents.acknowledged.insert(key),
                 false => contents.unanswered.insert(key),
@@ -91,7 +94,7 @@ impl Sequence {
         let is_suspended = self.is_down_among(&layout[name].hosts);
         self.apply(layout, &[])
             .await
-            .expect("anything can be added");
+            .expect("adding should succeed");
         let contents = Contents {
             is_suspended,
             ..Contents::default()
@@ -109,7 +112,7 @@ impl Sequence {
         }
         self.apply(layout, &["--accept-data-loss"])
             .await
-            .expect("anything can be removed");
+            .expect("removing should succeed");
         self.contents.remove(name);
     }
 
@@ -132,9 +135,17 @@ impl Sequence {
         let is_suspended =
             was_suspended || self.is_down_among(&before) || self.is_down_among(&after);
         let mut layout = self.layout.clone();
-        layout.get_mut(name).expect("it exists").hosts = after;
+        layout
+            .get_mut(name)
+            .expect("name should be in the layout")
+            .hosts = after;
         match self.apply(layout, &[]).await {
-            Ok(()) => self.contents.get_mut(name).expect("it exists").is_suspended = is_suspended,
+            Ok(()) => {
+                self.contents
+                    .get_mut(name)
+                    .expect("name should be in the model")
+                    .is_suspended = is_suspended
+            }
             // The previous move still waits for the host that is down.
             Err(said) => assert!(
                 was_suspended && said.contains("that have its state"),
@@ -155,7 +166,7 @@ impl Sequence {
         self.say("add a partition");
         self.apply(layout, &[])
             .await
-            .expect("partitions can be added");
+            .expect("adding a partition should succeed");
         true
     }
 
@@ -166,12 +177,15 @@ impl Sequence {
         self.version += 1;
         self.say(&format!("swap to version {}", self.version));
         let mut layout = self.layout.clone();
-        layout.get_mut(LEDGER).expect("it is available").version = self.version;
+        layout
+            .get_mut(LEDGER)
+            .expect("ledger should be in the layout")
+            .version = self.version;
         let component = self.operator.component(self.version);
         let words = ["swap", LEDGER, component.to_str().expect("text")];
         self.roll_out(layout, &words)
             .await
-            .expect("the same code fits");
+            .expect("the same code should be compatible");
         true
     }
 
@@ -196,7 +210,7 @@ impl Sequence {
     }
 
     async fn restore(&mut self) {
-        let backup = self.backup.take().expect("there is one");
+        let backup = self.backup.take().expect("a backup should exist");
         (self.layout, self.contents) = (backup.layout, backup.contents);
         self.say("restore");
         for host in HOSTS {

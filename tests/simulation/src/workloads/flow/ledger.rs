@@ -109,24 +109,21 @@ impl Ledger {
             let is_evicted = account.is_paid && committed.result["err"] == "not-paid";
             return must(
                 !is_evicted || account.is_settled(),
-                "is paid and not shipped, and payment has evicted it",
+                "is paid but not shipped, and payment has evicted it",
             );
         };
         match (committed.service, function.as_str()) {
             ("payment", "commit") => {
                 must(
                     account.is_decided,
-                    "is charged, and it is not decided that it is carried out",
+                    "is charged before the decision to execute it",
                 )?;
                 account.is_paid = true;
             }
             ("payment", "refund") => account.is_refunded = true,
             ("fulfilment", "ship-pinned") if !ok.is_null() => {
                 must(account.is_paid, "is shipped before it is paid for")?;
-                must(
-                    !account.is_refunded,
-                    "is shipped after its customer has the money back",
-                )?;
+                must(!account.is_refunded, "is shipped after it was refunded")?;
                 let parcel = &ok["tracking-number"];
                 must(
                     account.parcel.get_or_insert_with(|| parcel.clone()) == parcel,
@@ -137,7 +134,7 @@ impl Ledger {
                 let (status, attempt) = (&arguments[1], arguments[2].as_u64().unwrap_or_default());
                 must(
                     status != "completed" || account.parcel.is_some(),
-                    "is completed, and was not shipped",
+                    "is completed, but was not shipped",
                 )?;
                 let is_newer = |(latest, end): &(u64, Value)| {
                     attempt >= *latest && end["status"] != "completed"
@@ -162,7 +159,7 @@ impl Ledger {
         match totals["committed"] == paid {
             true => Ok(()),
             false => Err(format!(
-                "{paid} orders were charged, and payment has {totals}"
+                "{paid} orders were charged, but payment has {totals}"
             )),
         }
     }
@@ -194,30 +191,28 @@ impl Ledger {
             let queued = about("order-queue", "find")?;
             let says = |what: &str| {
                 Err(format!(
-                    "in the end order {id} {what}: {last}, payment {charge}, parcel {parcel}, queue {queued}"
+                    "in the final state, order {id} {what}: {last}, payment {charge}, parcel {parcel}, queue {queued}"
                 ))
             };
             let is_paid = account.is_paid && !account.is_refunded;
             let is_dead = queued["state"].get("dead").is_some();
             if charge["state"] == "prepared" {
-                return says("still has money held");
+                return says("still has a prepared payment");
             }
             if is_paid != account.parcel.is_some() {
-                return says("is paid and not shipped, or shipped and not paid");
+                return says("is paid but not shipped, or shipped but not paid");
             }
             match last["status"].as_str() {
                 Some("completed") => {
                     let amount_cents = account.order.amount_cents().unwrap_or_default();
                     if !is_paid || (!charge.is_null() && charge["amount-cents"] != amount_cents) {
-                        return says("is completed, and is not paid for as it should be");
+                        return says("is completed, but not paid correctly");
                     }
                     if account.is_cancelled {
-                        return says(
-                            "is completed, and its customer was told that it is cancelled",
-                        );
+                        return says("is completed, but its cancellation was confirmed");
                     }
                     if !queued.is_null() {
-                        return says("is completed, and in the queue");
+                        return says("is completed, but still in the queue");
                     }
                     sums.completed += 1;
                     sums.completed_cents += amount_cents;
@@ -227,16 +222,16 @@ impl Ledger {
                             u64::from(item.quantity.unsigned_abs());
                     }
                 }
-                Some("failed") if is_paid => return says("has failed, and is paid for"),
+                Some("failed") if is_paid => return says("has failed, but is paid"),
                 // An order that used all its attempts remains as a dead letter for inspection.
                 Some("failed") if !queued.is_null() && !is_dead => {
-                    return says("has failed, and is in the queue");
+                    return says("has failed, but is still in the queue");
                 }
                 Some("failed") if last["reason"].is_null() => {
-                    return says("has failed, and nobody says why");
+                    return says("has failed without a reason");
                 }
                 Some("failed") => {}
-                _ if is_paid || !is_dead => return says("is neither done nor dead"),
+                _ if is_paid || !is_dead => return says("is neither finished nor a dead letter"),
                 _ => {}
             }
         }
@@ -268,7 +263,7 @@ fn payments(look: &mut dyn Look, sums: Sums) -> Result<(), String> {
     );
     if kept != (sums.completed, sums.completed_cents) || number("prepared") != 0 {
         return Err(format!(
-            "in the end the shop was paid {totals}, and has completed {sums:?}"
+            "in the final state, the shop was paid {totals}, but completed {sums:?}"
         ));
     }
     Ok(())
@@ -290,7 +285,7 @@ fn books(
         let key = entry["key"].as_str().unwrap_or_default();
         let Some(book) = key.strip_prefix("stock/") else {
             if key.starts_with("reservation/") || key.starts_with(KEY_PREFIX) {
-                return Err(format!("in the end {key} is still there"));
+                return Err(format!("in the final state, {key} still exists"));
             }
             continue;
         };
@@ -298,7 +293,7 @@ fn books(
         let number = bytes.try_into().map(u64::from_le_bytes);
         left.insert(
             book.to_owned(),
-            number.map_err(|_| format!("{key} is no number"))?,
+            number.map_err(|_| format!("{key} is not a number"))?,
         );
     }
     for (book, copies) in left {
@@ -309,7 +304,7 @@ fn books(
         let sold = sold.get(&book).copied().unwrap_or_default();
         if copies + sold != before {
             return Err(format!(
-                "in the end there are {copies} copies of {book}, {sold} are sold, and there were {before}"
+                "in the final state, {book} has {copies} copies left and {sold} sold, but started with {before}"
             ));
         }
     }

@@ -147,7 +147,7 @@ impl Checkout {
             .map_err(Stop::Failed)?
             .into_inner();
         clock::merge(
-            &mut self.clock.lock().expect("no holder panics"),
+            &mut self.clock.lock().expect("lock is not poisoned"),
             &outcome.clock,
         );
         if outcome.reason.is_empty() {
@@ -158,7 +158,7 @@ impl Checkout {
     }
 
     fn tick(&self) -> Vec<u32> {
-        let mut clock = self.clock.lock().expect("no holder panics");
+        let mut clock = self.clock.lock().expect("lock is not poisoned");
         clock[clock::ORCHESTRATOR] += 1;
         clock.clone()
     }

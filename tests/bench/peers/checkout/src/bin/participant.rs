@@ -35,7 +35,7 @@ fn main() -> Result<()> {
 impl Participant for Service {
     async fn on(&self, request: Request<Event>) -> Result<Response<Outcome>, Status> {
         let event = request.into_inner();
-        let mut orders = self.orders.lock().expect("no event panics");
+        let mut orders = self.orders.lock().expect("lock is not poisoned");
         if let Some(order) = event.order {
             orders.insert(event.order_id.clone(), (order, Vec::new()));
         }

@@ -34,7 +34,7 @@ async fn main() -> Result<()> {
         "put" => load(&arguments, put).await?,
         "get" => load(&arguments, get).await?,
         "gap" => gap(&arguments).await?,
-        other => bail!("{other} is none of put, get and gap"),
+        other => bail!("expected put, get or gap, found {other}"),
     };
     println!("{report}");
     Ok(())

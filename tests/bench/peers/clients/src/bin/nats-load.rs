@@ -22,7 +22,7 @@ const PULL_EXPIRES: Duration = Duration::from_secs(3);
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let arguments = Arguments::parse()?;
-    ensure!(arguments.what == "cycle", "{} is not cycle", arguments.what);
+    ensure!(arguments.what == "cycle", "expected cycle, found {}", arguments.what);
     let context = at_leader(&arguments.urls).await?;
     let consumer = consumer(&context).await?;
     let operation = move |_, _| cycle(context.clone(), consumer.clone());
@@ -58,7 +58,7 @@ async fn at_leader(urls: &[String]) -> Result<Context> {
     let leader = leader.context("the stream has no leader")?;
     let place = leader.strip_prefix('n').and_then(|it| it.parse().ok());
     let url = place.and_then(|place: usize| urls.get(place));
-    let url = url.with_context(|| format!("the leader {leader} is none of n0, n1 and n2"))?;
+    let url = url.with_context(|| format!("the leader {leader} is not n0, n1 or n2"))?;
     Ok(jetstream::new(async_nats::connect(url).await?))
 }
 

@@ -85,7 +85,7 @@ async fn start(answer_bytes: usize) -> Result<(Child, UnaryClient<Channel>)> {
         .stdout(Stdio::piped())
         .spawn()?;
     let mut address = String::new();
-    BufReader::new(server.stdout.take().context("it is piped")?).read_line(&mut address)?;
+    BufReader::new(server.stdout.take().context("stdout is piped")?).read_line(&mut address)?;
     let tls = ClientTlsConfig::new()
         .domain_name(NAME)
         .ca_certificate(Certificate::from_pem(&certificate))
