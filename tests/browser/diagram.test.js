@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { happenedBefore, layout } from "../../components/frontend/page/diagram.js";
+import { happenedBefore, layout } from "../../components/shop/frontend/page/diagram.js";
 
 const clock = (...counts) => ({
   orchestrator: counts[0],

@@ -34,14 +34,14 @@ pub struct Code {
     file: OnceLock<String>,
 }
 
-/// The component that stores the cluster's state: `components/control`.
+/// The component that stores the cluster's state: `components/platform/control`.
 pub static REGISTRY: Code = Code {
     name: CONTROL,
     bytes: include_bytes!(concat!(env!("OUT_DIR"), "/control.wasm")),
     file: OnceLock::new(),
 };
 
-/// The component that implements a store: `components/store`.
+/// The component that implements a store: `components/platform/store`.
 pub static STORE: Code = Code {
     name: "store",
     bytes: include_bytes!(concat!(env!("OUT_DIR"), "/store.wasm")),

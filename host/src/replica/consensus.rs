@@ -1,5 +1,5 @@
 //! The interface between a replica and its consensus engine. In both production and simulation, the
-//! implementation is the `components/raft` component.
+//! implementation is the `components/platform/raft` component.
 
 use super::window::Window;
 use super::wit;

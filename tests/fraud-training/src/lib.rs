@@ -1,7 +1,7 @@
 //! Trains the two fraud detection models on generated orders.
 //!
 //! All outputs derive from three seeds by machine-independent arithmetic: the tables that
-//! `components/fraud-detection` ships, `REPORT.md` with their metrics, and `differences.md`.
+//! `components/shop/fraud-detection` ships, `REPORT.md` with their metrics, and `differences.md`.
 //! `cargo run --release -p fraud-training` writes them, and the tests regenerate and compare them.
 
 pub mod dataset;
@@ -48,11 +48,11 @@ pub fn artefacts() -> [Artefact; 4] {
     let two = |features: &Features| forest.log_odds(features);
     [
         Artefact {
-            path: "components/fraud-detection/src/model/logistic/table.rs",
+            path: "components/shop/fraud-detection/src/model/logistic/table.rs",
             text: table::of_weights(&weights),
         },
         Artefact {
-            path: "components/fraud-detection/src/model/trees/table.rs",
+            path: "components/shop/fraud-detection/src/model/trees/table.rs",
             text: table::of_forest(&forest),
         },
         Artefact {

@@ -11,7 +11,7 @@ const ALLOW: &str = "#[allow(
 )]
 ";
 
-/// Renders `components/fraud-detection/src/model/logistic/table.rs`.
+/// Renders `components/shop/fraud-detection/src/model/logistic/table.rs`.
 pub fn of_weights(weights: &Weights) -> String {
     let mut source = format!(
         "//! The weights of version 1. Written by `cargo run --release -p fraud-training`: change that, not this.
@@ -35,7 +35,7 @@ pub const WEIGHTS: Weights = Weights {{
     source + "    ],\n};\n"
 }
 
-/// Renders `components/fraud-detection/src/model/trees/table.rs`.
+/// Renders `components/shop/fraud-detection/src/model/trees/table.rs`.
 pub fn of_forest(forest: &Forest) -> String {
     let mut source = format!(
         "//! The trees of version 2. Written by `cargo run --release -p fraud-training`: change that, not this.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 /// The demo's output with three nodes and seed 7. Its unit tests and the manual use the same
 /// output.
-const SEED_7: &str = include_str!("../../../components/day1-demo/src/play/seed-7.txt");
+const SEED_7: &str = include_str!("../../../components/courses/day1-demo/src/play/seed-7.txt");
 
 /// Starts a host with the services of the shipped cluster file.
 async fn start() -> TestHost {

@@ -72,7 +72,7 @@ fn assert_tested(service: &Path, language: &str) {
 /// section, with one replica.
 fn copy_wish_list(to: &Path) -> String {
     let repository = paths::repository();
-    let from = repository.join("components/languages/wish-list");
+    let from = repository.join("components/examples/languages/wish-list");
     std::fs::create_dir_all(to.join("wit")).expect("failed to create the directory");
     for file in [
         "app.py",
@@ -91,7 +91,7 @@ fn copy_wish_list(to: &Path) -> String {
     let (section, _) = section
         .split_once("\n\n#")
         .expect("another section should follow");
-    let section = section.replace("../components/languages/", "../");
+    let section = section.replace("../components/examples/languages/", "../");
     let section = section.replace("replicas = 3", "replicas = 1");
     format!("\n[service.wish-list]{section}\n")
 }

@@ -1,7 +1,7 @@
 //! Runs the manual's commands exactly as written, page by page, against one running bookshop.
 //!
 //! Each line of a `sh` block is executed, and its output must contain the text after `  # → `. A
-//! block marked with a language and a path, such as `rust components/greeter/src/lib.rs`, must
+//! block marked with a language and a path, such as `rust components/examples/greeter/src/lib.rs`, must
 //! match that file. Other blocks are ignored.
 //!
 //! Uses the ports of config/cluster.toml and config/greeter.toml, so it cannot run while another
@@ -116,7 +116,7 @@ fn files_in_the_manual_are_those_of_the_repository() {
             }
         }
     }
-    assert!(shown.contains(&"components/greeter/src/lib.rs".to_owned()));
+    assert!(shown.contains(&"components/examples/greeter/src/lib.rs".to_owned()));
 }
 
 #[test]

@@ -8,14 +8,14 @@ use std::path::Path;
 
 /// Checked separately, because their module names collide.
 const PYTHON_SOURCES: [&str; 5] = [
-    "components/languages/fraud-detection",
-    "components/languages/wish-list",
+    "components/examples/languages/fraud-detection",
+    "components/examples/languages/wish-list",
     "host/templates/python/export/service.py",
     "host/templates/python/http",
     "host/templates/python/live.py",
 ];
 
-/// Directories in `components/languages`, with their test commands.
+/// Directories in `components/examples/languages`, with their test commands.
 const UNIT_TESTS: [(&str, &str, &[&str]); 4] = [
     ("fraud-detection", "python3", &["-m", "unittest"]),
     ("wish-list", "python3", &["-m", "unittest"]),
@@ -47,7 +47,7 @@ pub fn run(root: &Path) -> Result<bool> {
         is_clean &= succeeds(program(&tools, "npm", &["run", "--silent", script]))?;
     }
     for (service, tool, arguments) in UNIT_TESTS {
-        let folder = root.join("components/languages").join(service);
+        let folder = root.join("components/examples/languages").join(service);
         is_clean &= succeeds(program(&folder, tool, arguments))?;
     }
     Ok(is_clean)

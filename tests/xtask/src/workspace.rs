@@ -146,9 +146,19 @@ mod tests {
         let packages = [
             package("bookshop-host", "host", "bin", &["wasmtime", "shop-load"]),
             package("shop-load", "host/load", "lib", &["hyper"]),
-            package("orders", "components/orders", "cdylib", &["wit-bindgen"]),
-            package("raft-engine", "components/raft", "cdylib", &[]),
-            package("control", "components/control", "cdylib", &["wit-bindgen"]),
+            package(
+                "orders",
+                "components/shop/orders",
+                "cdylib",
+                &["wit-bindgen"],
+            ),
+            package("raft-engine", "components/platform/raft", "cdylib", &[]),
+            package(
+                "control",
+                "components/platform/control",
+                "cdylib",
+                &["wit-bindgen"],
+            ),
             package("rules", "components/rules", "lib", &[]),
             package("it", "tests/it", "test", &["bookshop-host"]),
             package("fixture-trap", "tests/fixtures/trap", "cdylib", &[]),

@@ -2,9 +2,9 @@
 
 wit_bindgen::generate!({
     path: [
-        "../../wit/deps/clocks-0.3.wit",
-        "../../wit/platform",
-        "../../wit/day1",
+        "../../../wit/deps/clocks-0.3.wit",
+        "../../../wit/platform",
+        "../../../wit/day1",
     ],
     world: "bookshop:day1/node-service",
     generate_all,

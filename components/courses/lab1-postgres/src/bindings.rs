@@ -2,10 +2,10 @@
 
 wit_bindgen::generate!({
     path: [
-        "../../wit/deps/config.wit",
-        "../../wit/deps/clocks-0.3.wit",
-        "../../wit/platform",
-        "../../wit/courses",
+        "../../../wit/deps/config.wit",
+        "../../../wit/deps/clocks-0.3.wit",
+        "../../../wit/platform",
+        "../../../wit/courses",
     ],
     world: "bookshop:courses/lab1-postgres",
     generate_all,

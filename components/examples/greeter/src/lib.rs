@@ -2,7 +2,7 @@
 
 wit_bindgen::generate!({
     world: "example:greeter/greeter-service",
-    path: ["../../wit/deps/config.wit", "../../wit/platform", "wit"],
+    path: ["../../../wit/deps/config.wit", "../../../wit/platform", "wit"],
     generate_all,
 });
 

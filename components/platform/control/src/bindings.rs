@@ -1,7 +1,7 @@
 //! The component's imports and exports, generated from its world.
 
 wit_bindgen::generate!({
-    path: ["../../wit/platform", "../../wit/control"],
+    path: ["../../../wit/platform", "../../../wit/control"],
     world: "bookshop:control/control",
     additional_derives: [PartialEq, Clone],
     generate_all,

@@ -1,7 +1,7 @@
 //! The host's storage and timers, generated from a dedicated world.
 
 wit_bindgen::generate!({
-    path: ["../../wit/platform"],
+    path: ["../../../wit/platform"],
     inline: "
         package bookshop:keys;
         world library {

@@ -2,7 +2,7 @@
 //! these records internally.
 
 wit_bindgen::generate!({
-    path: "../../wit/replica",
+    path: "../../../wit/replica",
     world: "engine",
     additional_derives: [PartialEq, Eq],
 });

@@ -1,7 +1,7 @@
 //! The component's imports and exports, generated from its world.
 
 wit_bindgen::generate!({
-    path: ["../../wit/deps/config.wit", "../../wit/platform", "../../wit/store"],
+    path: ["../../../wit/deps/config.wit", "../../../wit/platform", "../../../wit/store"],
     world: "bookshop:store/store",
     additional_derives: [PartialEq, Clone],
     generate_all,

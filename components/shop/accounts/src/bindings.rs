@@ -2,17 +2,17 @@
 
 wit_bindgen::generate!({
     path: [
-        "../../wit/deps/io.wit",
-        "../../wit/deps/clocks.wit",
-        "../../wit/deps/random.wit",
-        "../../wit/deps/filesystem.wit",
-        "../../wit/deps/sockets.wit",
-        "../../wit/deps/cli.wit",
-        "../../wit/deps/http.wit",
-        "../../wit/deps/config.wit",
-        "../../wit/deps/logging.wit",
-        "../../wit/platform",
-        "../../wit/shop",
+        "../../../wit/deps/io.wit",
+        "../../../wit/deps/clocks.wit",
+        "../../../wit/deps/random.wit",
+        "../../../wit/deps/filesystem.wit",
+        "../../../wit/deps/sockets.wit",
+        "../../../wit/deps/cli.wit",
+        "../../../wit/deps/http.wit",
+        "../../../wit/deps/config.wit",
+        "../../../wit/deps/logging.wit",
+        "../../../wit/platform",
+        "../../../wit/shop",
     ],
     world: "bookshop:shop/accounts-service",
     with: {

@@ -1,4 +1,4 @@
-//! The built-in Raft implementation: `components/raft`, compiled once, with one long-lived instance
+//! The built-in Raft implementation: `components/platform/raft`, compiled once, with one long-lived instance
 //! for each group on a host.
 //!
 //! Replicas use it through [`Consensus`](crate::replica::consensus::Consensus), both in production

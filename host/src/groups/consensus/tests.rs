@@ -1,7 +1,7 @@
 //! Tests of the Raft component as the host runs it.
 
 mod bench;
-#[path = "../../../../components/raft/tests/cluster/mod.rs"]
+#[path = "../../../../components/platform/raft/tests/cluster/mod.rs"]
 mod cluster;
 mod engine;
 

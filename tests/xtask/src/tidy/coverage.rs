@@ -42,7 +42,8 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
         });
     let components = components(tree)
         .into_iter()
-        .filter(|name| !is_named(name) && !has_own_tests(tree, name))
+        .filter(|path| !path.rsplit('/').next().is_some_and(is_named))
+        .filter(|path| !has_own_tests(tree, path))
         .map(|name| {
             let message = "has no unit tests, and no host test names it".to_owned();
             Problem {
@@ -71,10 +72,11 @@ fn fixtures(tree: &Tree) -> BTreeSet<(String, String)> {
 }
 
 fn components(tree: &Tree) -> BTreeSet<String> {
-    let below = tree
-        .below("components/")
-        .filter_map(|file| file.path["components/".len()..].split_once('/'));
-    below.map(|(name, _)| name.to_owned()).collect()
+    let below = tree.below("components/").filter_map(|file| {
+        let (group, rest) = file.path["components/".len()..].split_once('/')?;
+        Some(format!("{group}/{}", rest.split_once('/')?.0))
+    });
+    below.collect()
 }
 
 fn has_own_tests(tree: &Tree, component: &str) -> bool {
@@ -138,15 +140,15 @@ mod tests {
 
     #[test]
     fn a_component_has_tests_of_its_own_or_is_named_by_one() {
-        let untested = "components/orders: has no unit tests, and no host test names it";
-        check(&[("components/orders/src/lib.rs", "")], &[untested]);
+        let untested = "components/shop/orders: has no unit tests, and no host test names it";
+        check(&[("components/shop/orders/src/lib.rs", "")], &[untested]);
         check(
-            &[("components/orders/src/lib.rs", "#[test] fn f() {}")],
+            &[("components/shop/orders/src/lib.rs", "#[test] fn f() {}")],
             &[],
         );
         check(
             &[
-                ("components/orders/src/lib.rs", ""),
+                ("components/shop/orders/src/lib.rs", ""),
                 ("tests/it/shop.rs", "\"orders.place\""),
             ],
             &[],

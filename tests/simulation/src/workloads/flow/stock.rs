@@ -1,4 +1,4 @@
-//! The database transactions of `components/inventory`, as calls of a simulated client.
+//! The database transactions of `components/shop/inventory`, as calls of a simulated client.
 //!
 //! Inventory is not a simulated service, because it is stateless and services do not call each
 //! other in a simulation. Its own code needs bindings that would compile wasmtime a second time, so
