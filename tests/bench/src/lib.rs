@@ -26,7 +26,7 @@ pub mod pair;
 pub mod partitions;
 pub mod partitions_load;
 pub mod paths;
-#[path = "../../it/src/ports.rs"]
+#[path = "../../it/src/support/ports.rs"]
 pub mod ports;
 pub mod process;
 pub mod remote;

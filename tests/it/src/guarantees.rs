@@ -6,8 +6,8 @@ mod bounds;
 mod clocks;
 mod overload;
 
-use crate::paths::guest;
-use crate::test_host::service;
+use crate::support::paths::guest;
+use crate::support::test_host::service;
 
 /// Returns the section of the replicated service `bounds`. `more` holds extra keys.
 fn replicated_bounds(replicas: usize, more: &str) -> String {

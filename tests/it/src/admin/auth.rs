@@ -1,9 +1,9 @@
 //! Access control on the admin interface, and isolation from clients that tie up connections.
 
-use crate::hostile_host::{assert_parts, neighbour};
-use crate::outside::with_users;
-use crate::paths::{data, guest, unique};
-use crate::test_host::{TestHost, cluster_file};
+use crate::sandbox::hostile_host::{assert_parts, neighbour};
+use crate::support::outside::with_users;
+use crate::support::paths::{data, guest, unique};
+use crate::support::test_host::{TestHost, cluster_file};
 use bookshop_host::admin::client::{TOKEN_FILE, hand_over, read_token, request_with};
 use bookshop_host::os::Os;
 use bookshop_host::os::network::TcpStream;

@@ -1,11 +1,11 @@
 //! The web console: access to its page and its data, and the limit on concurrent consoles.
 
-use crate::cluster::until;
-use crate::hostile_host::neighbour;
-use crate::observing::page;
-use crate::outside::with_users;
-use crate::paths::{data, unique};
-use crate::test_host::{TestHost, cluster_file};
+use crate::admin::observability::page;
+use crate::sandbox::hostile_host::neighbour;
+use crate::support::cluster::until;
+use crate::support::outside::with_users;
+use crate::support::paths::{data, unique};
+use crate::support::test_host::{TestHost, cluster_file};
 use bookshop_host::admin::client::{TOKEN_FILE, read_token};
 use bookshop_host::os::network::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

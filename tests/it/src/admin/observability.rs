@@ -1,12 +1,12 @@
 //! Observability: metrics, health checks, logs and the live view. `cargo xtask test-metrics` checks
 //! the metrics with a real Prometheus.
 
-use crate::cluster::{Cluster, PATIENCE, shop, until, write_config};
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{HOSTS, QUEUE, queue, run};
-use crate::paths;
-use crate::processes::good_order;
-use crate::test_host::{Reply, TestHost, service};
+use crate::control::processes::good_order;
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::{HOSTS, QUEUE, queue, run};
+use crate::support::cluster::{Cluster, PATIENCE, shop, until, write_config};
+use crate::support::paths;
+use crate::support::test_host::{Reply, TestHost, service};
 use bookshop_host::client::CallOptions;
 use bookshop_host::os::network::TcpStream;
 use bookshop_host::telemetry::metrics::SERIES_MAX;

@@ -1,11 +1,11 @@
 //! An admin address that other machines can reach: it uses TLS and requires a known certificate or
 //! token. The tests emulate remote addresses on the local machine.
 
-use crate::cluster::free_ports;
-use crate::hostile_host::neighbour;
-use crate::outside::with_address;
-use crate::paths::{data, unique};
-use crate::test_host::{TestHost, cluster_file};
+use crate::sandbox::hostile_host::neighbour;
+use crate::support::cluster::free_ports;
+use crate::support::outside::with_address;
+use crate::support::paths::{data, unique};
+use crate::support::test_host::{TestHost, cluster_file};
 use bookshop_host::admin::client::{Place, read_token, request, request_with};
 use bookshop_host::config::{ClusterName, Config, HostName};
 use bookshop_host::transport::certificates::{Identity, Registrar, admin_config, prepare};

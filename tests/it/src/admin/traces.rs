@@ -1,11 +1,11 @@
 //! Tracing: following an order, sampling, and keeping customer data out of traces.
 
-use crate::api::call_as;
-use crate::between_cluster::shop_with;
-use crate::cluster::{Cluster, shop, until};
-use crate::hostile_host::{assert_failure, hostile, neighbour};
-use crate::processes::good_order;
-use crate::test_host::{TestHost, cluster_file};
+use crate::api::requests::call_as;
+use crate::control::processes::good_order;
+use crate::peers::cluster::shop_with;
+use crate::sandbox::hostile_host::{assert_failure, hostile, neighbour};
+use crate::support::cluster::{Cluster, shop, until};
+use crate::support::test_host::{TestHost, cluster_file};
 use serde_json::{Value, json};
 
 mod export;
@@ -194,7 +194,7 @@ async fn a_trace_of_a_client_is_recorded_if_the_client_records_it() {
 #[tokio::test]
 async fn more_traces_than_may_are_not_recorded_and_none_if_none_may() {
     for (per_second, most) in [(0, 0), (2, 12)] {
-        let name = crate::paths::unique("host");
+        let name = crate::support::paths::unique("host");
         let file = cluster_file(&name, &neighbour());
         let file = format!("{file}\n[telemetry]\ntraces-per-second = {per_second}\n");
         let host = TestHost::try_start_file(&name, &file).await;

@@ -1,12 +1,12 @@
 //! Caller restrictions: only hosts may call the control service, and other services accept the
 //! callers that their section names.
 
-use crate::api::{get, value};
-use crate::hostile_host::{
+use crate::api::requests::{get, value};
+use crate::sandbox::hostile_host::{
     assert_failure, assert_neighbour_serves, assert_parts, assert_refused, neighbour,
 };
-use crate::paths::{guest, unique};
-use crate::test_host::{TestHost, cluster_file, service, written};
+use crate::support::paths::{guest, unique};
+use crate::support::test_host::{TestHost, cluster_file, service, written};
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 

@@ -1,9 +1,9 @@
 //! The Rust client against real hosts: multiplexed calls, values and failure modes.
 
-use crate::cluster::{Cluster, PATIENCE, kill, until};
-use crate::hostile_host::{hostile, neighbour};
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::sandbox::hostile_host::{hostile, neighbour};
+use crate::support::cluster::{Cluster, PATIENCE, kill, until};
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError, Val};
 use bookshop_host::os::Os;

@@ -1,8 +1,8 @@
 //! Checks what the API endpoint passes to the router and how it reports the router's errors, using
 //! a mock [`Dispatch`].
 
-use crate::hostile_host::neighbour;
-use crate::test_host::TestHost;
+use crate::sandbox::hostile_host::neighbour;
+use crate::support::test_host::TestHost;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::call::dispatch::{Answer, Dispatch, Invocation};
 use bookshop_host::call::envelope::Envelope;
@@ -57,7 +57,7 @@ async fn failing(host: &TestHost, caller: Caller) -> FailingApi {
         error: Mutex::new(CallError::Cancelled),
         asked: Mutex::new(Vec::new()),
     });
-    let file = crate::test_host::cluster_file("alpha", &neighbour());
+    let file = crate::support::test_host::cluster_file("alpha", &neighbour());
     let config = Config::parse(Path::new("test.toml"), &file).expect("config should be valid");
     let name = config.hosts[0].name.clone();
     let api = Api::new(

@@ -1,8 +1,8 @@
 //! The API endpoint as external clients see it: raw requests and responses.
 
-use crate::hostile_host::{assert_neighbour_serves, assert_parts, hostile, neighbour};
-use crate::paths::guest;
-use crate::test_host::{Reply, TestHost, service};
+use crate::sandbox::hostile_host::{assert_neighbour_serves, assert_parts, hostile, neighbour};
+use crate::support::paths::guest;
+use crate::support::test_host::{Reply, TestHost, service};
 use bookshop_host::client::{CallOptions, Client};
 use bookshop_host::config::HostName;
 use bookshop_host::os::Os;
@@ -362,13 +362,13 @@ async fn arguments_that_never_come_end_with_the_deadline() {
 #[tokio::test]
 async fn the_endpoint_says_what_can_be_called_wherever_it_runs() {
     let away = service("away", &guest("fixture-neighbour"), "hosts = [\"other\"]");
-    let name = crate::paths::unique("host");
+    let name = crate::support::paths::unique("host");
     let other = "[[host]]\nname = \"other\"\nhttp = \"127.0.0.1:0\"\npeer = \"127.0.0.1:0\"\napi = \"127.0.0.1:0\"\nadmin = \"127.0.0.1:0\"\n\n";
     let sections = format!(
         "{other}{}{away}",
         service("hostile", &guest("fixture-hostile"), "")
     );
-    let file = crate::test_host::cluster_file(&name, &sections);
+    let file = crate::support::test_host::cluster_file(&name, &sections);
     let host = TestHost::try_start_file(&name, &file).await;
     let host = host.expect("host should start");
 
@@ -414,7 +414,8 @@ async fn the_endpoint_says_what_can_be_called_wherever_it_runs() {
 
 #[tokio::test]
 async fn a_service_that_could_not_be_loaded_is_unavailable_with_the_reason() {
-    let broken = crate::test_host::written("broken.wasm", b"\0asm\x0d\0\x01\0 and no more");
+    let broken =
+        crate::support::test_host::written("broken.wasm", b"\0asm\x0d\0\x01\0 and no more");
     let host = TestHost::start(&(service("broken", &broken, "") + &neighbour())).await;
     let reply = call(&host, "broken/ping", "[1]").await;
     assert_error(&reply, 503, "unavailable", &["it could not be loaded"]);
@@ -430,9 +431,11 @@ async fn a_service_that_could_not_be_loaded_is_unavailable_with_the_reason() {
 
 #[tokio::test]
 async fn where_other_machines_can_call_a_certificate_is_needed() {
-    let name: HostName = crate::paths::unique("host").parse().expect("a name");
-    let folder = crate::paths::data().join(format!("certs-{name}"));
-    let file = crate::test_host::cluster_file(name.as_str(), &neighbour())
+    let name: HostName = crate::support::paths::unique("host")
+        .parse()
+        .expect("a name");
+    let folder = crate::support::paths::data().join(format!("certs-{name}"));
+    let file = crate::support::test_host::cluster_file(name.as_str(), &neighbour())
         .replace("api = \"127.0.0.1:0\"", "api = \"0.0.0.0:0\"")
         .replace(
             "workers",
@@ -451,7 +454,7 @@ async fn where_other_machines_can_call_a_certificate_is_needed() {
     registrar
         .issue(&who, 1)
         .expect("failed to issue the certificate");
-    let (host, os) = crate::test_host::start(name.as_str(), &file)
+    let (host, os) = crate::support::test_host::start(name.as_str(), &file)
         .await
         .expect("host should start");
 
@@ -499,7 +502,7 @@ async fn what_is_no_http_is_a_bad_request_and_harms_nobody() {
     let mut answer = Vec::new();
     // A reset also counts as closing.
     let closed = tokio::io::AsyncReadExt::read_to_end(&mut stream, &mut answer);
-    let _ = tokio::time::timeout(crate::cluster::PATIENCE, closed)
+    let _ = tokio::time::timeout(crate::support::cluster::PATIENCE, closed)
         .await
         .expect("host should close the connection");
     assert_neighbour_serves(&host).await;

@@ -1,10 +1,10 @@
 //! API clients that stall, trickle, or send garbage or too much. Each test checks that a
 //! well-behaved client is still served.
 
-use crate::api::{assert_error, call, request, value};
-use crate::between_stranger::{PREFACE, noise, throw};
-use crate::hostile_host::{assert_parts, hostile, while_neighbour_serves};
-use crate::test_host::{Reply, TestHost};
+use crate::api::requests::{assert_error, call, request, value};
+use crate::peers::impostor::{PREFACE, noise, throw};
+use crate::sandbox::hostile_host::{assert_parts, hostile, while_neighbour_serves};
+use crate::support::test_host::{Reply, TestHost};
 use bytes::Bytes;
 use http::Request;
 use serde_json::{Value, json};

@@ -1,10 +1,10 @@
 //! Daemons: components that run as long as their host, restart after a failure, and finish on
 //! request.
 
-use crate::between_cluster::{AT_ONCE, assert_says, timed};
-use crate::cluster::until;
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::peers::cluster::{AT_ONCE, assert_says, timed};
+use crate::support::cluster::until;
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::client::CallOptions;
 use bookshop_host::telemetry::Log;
 use serde_json::{Value, json};

@@ -1,10 +1,10 @@
 //! A service's environment: it gets the variables, arguments, stdin and files that its section
 //! configures, and nothing else from the machine.
 
-use crate::cluster::{free_ports, until};
-use crate::hostile_host::{assert_parts, assert_refused, hostile};
-use crate::paths::{self, guest};
-use crate::test_host::{TestHost, service, written};
+use crate::sandbox::hostile_host::{assert_parts, assert_refused, hostile};
+use crate::support::cluster::{free_ports, until};
+use crate::support::paths::{self, guest};
+use crate::support::test_host::{TestHost, service, written};
 use std::net::UdpSocket;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;

@@ -1,10 +1,10 @@
 //! `wasi:keyvalue` on volatile and replicated state, and `bookshop:platform/changes` on replicated
 //! state.
 
-use crate::between_cluster::{AT_ONCE, call_with, placed, start, timed, until_under_way};
-use crate::cluster::Cluster;
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::peers::cluster::{AT_ONCE, call_with, placed, start, timed, until_under_way};
+use crate::support::cluster::Cluster;
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};

@@ -4,11 +4,11 @@
 mod addresses;
 mod isolation;
 
-use crate::cluster::{Cluster, PATIENCE, until};
-use crate::handlers::join_all;
-use crate::paths::guest;
-use crate::postgres_server::{PASSWORD, Postgres, Route};
-use crate::test_host::{TestHost, service};
+use crate::http_port::handlers::join_all;
+use crate::support::cluster::{Cluster, PATIENCE, until};
+use crate::support::paths::guest;
+use crate::support::postgres_server::{PASSWORD, Postgres, Route};
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::admin::client;
 use serde_json::json;
 use std::time::Duration;

@@ -3,11 +3,11 @@
 
 mod failures;
 
-use crate::cluster::{PATIENCE, until};
-use crate::durable_hosts::Hosts;
-use crate::groups_scene::{HOSTS, operate, run};
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::durability::hosts::Hosts;
+use crate::replication::group_fixture::{HOSTS, operate, run};
+use crate::support::cluster::{PATIENCE, until};
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -1,9 +1,9 @@
 //! Checks that following the advice in an error message fixes the problem. Advice without a row in
 //! [`ADVICE`] is untested and may not work.
 
-use crate::cluster::{free_ports, until};
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{leader, operate, queue, run};
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::{leader, operate, queue, run};
+use crate::support::cluster::{free_ports, until};
 use std::net::TcpListener;
 use std::path::PathBuf;
 

@@ -1,8 +1,8 @@
 //! CLI commands against a running cluster and on files.
 
-use crate::cluster::{Cluster, KEEPER, shop, until};
-use crate::paths;
-use crate::test_host::written;
+use crate::support::cluster::{Cluster, KEEPER, shop, until};
+use crate::support::paths;
+use crate::support::test_host::written;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Output;
@@ -171,7 +171,7 @@ async fn a_service_is_stopped_and_started_on_every_host() {
     );
     for host in ["alpha", "beta"] {
         let (status, answer) = cluster
-            .checkout(host, &crate::processes::good_order())
+            .checkout(host, &crate::control::processes::good_order())
             .await
             .expect("host should respond");
         assert_eq!(
@@ -191,7 +191,7 @@ async fn a_service_is_stopped_and_started_on_every_host() {
     );
     for host in ["alpha", "beta"] {
         let (status, _) = cluster
-            .checkout(host, &crate::processes::good_order())
+            .checkout(host, &crate::control::processes::good_order())
             .await
             .expect("host should respond");
         assert_eq!(status, 200);
@@ -247,7 +247,7 @@ async fn inspect_says_what_a_component_is_and_what_a_file_is_not() {
 async fn check_finds_what_would_not_run_without_running_it() {
     let fine = run(&["check", "config/cluster.toml"]).await;
     assert_eq!(fine.status.code(), Some(0), "{fine:?}");
-    let (file, _) = crate::cluster::write_config(
+    let (file, _) = crate::support::cluster::write_config(
         &["alpha"],
         &format!(
             "\n[service.visits]\nwasm = \"{}\"\nhttp = {{ path = \"/\" }}\n",

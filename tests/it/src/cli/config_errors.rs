@@ -1,9 +1,9 @@
 //! Hosts that cannot start: the error gives the location and the fix, and a running host is not
 //! affected.
 
-use crate::hostile_host::{assert_neighbour_serves, assert_parts, neighbour};
-use crate::paths::{data, program, unique};
-use crate::test_host::{TestHost, cluster_file};
+use crate::sandbox::hostile_host::{assert_neighbour_serves, assert_parts, neighbour};
+use crate::support::paths::{data, program, unique};
+use crate::support::test_host::{TestHost, cluster_file};
 use bookshop_host::values::error_chain::chain;
 use std::path::Path;
 use std::process::{Command, Output};

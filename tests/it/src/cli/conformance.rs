@@ -4,9 +4,9 @@
 //! The services are in `tests/fixtures/trials`. `config/marshalling.toml` builds and runs them on
 //! dedicated ports.
 
-use crate::between_cluster::{call_with, command};
-use crate::cluster::{Addresses, Cluster, share_compiled};
-use crate::paths;
+use crate::peers::cluster::{call_with, command};
+use crate::support::cluster::{Addresses, Cluster, share_compiled};
+use crate::support::paths;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::json;

@@ -1,12 +1,12 @@
 //! `bookshop-host dev` builds saved changes and hot swaps them while the hosts serve. A failed
 //! build changes nothing.
 
-use crate::between_cluster::call_with;
-use crate::cluster::{Cluster, until, until_within, write_config_with};
-use crate::durable_hosts::KEYS;
-use crate::hostile_host::neighbour;
-use crate::paths;
-use crate::test_host::service;
+use crate::durability::hosts::KEYS;
+use crate::peers::cluster::call_with;
+use crate::sandbox::hostile_host::neighbour;
+use crate::support::cluster::{Cluster, until, until_within, write_config_with};
+use crate::support::paths;
+use crate::support::test_host::service;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! `bookshop-host exec` runs a third-party program once, with standard streams and an exit code
 //! like any other process.
 
-use crate::hostile_host::assert_parts;
-use crate::paths;
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::paths;
 use std::process::{Output, Stdio};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;

@@ -3,9 +3,11 @@
 //!
 //! Tools come from the usual registries and are installed under the target directory.
 
-use crate::between_cluster::call_with;
-use crate::cluster::{Addresses, Cluster, free_ports, is_everything_tried, share_compiled, until};
-use crate::paths;
+use crate::peers::cluster::call_with;
+use crate::support::cluster::{
+    Addresses, Cluster, free_ports, is_everything_tried, share_compiled, until,
+};
+use crate::support::paths;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::net::SocketAddr;
@@ -54,7 +56,7 @@ fn clear(folder: &Path) {
 
 /// Runs a new service's unit test with the command from the manual's table.
 fn assert_tested(service: &Path, language: &str) {
-    let page = include_str!("../../../docs/languages.md");
+    let page = include_str!("../../../../docs/languages.md");
     let row = page
         .lines()
         .find(|line| line.starts_with(&format!("| `{language}` |")));

@@ -7,8 +7,8 @@
 //! Uses the ports of config/cluster.toml and config/greeter.toml, so it cannot run while another
 //! bookshop is up.
 
-use crate::cluster::until;
-use crate::paths;
+use crate::support::cluster::until;
+use crate::support::paths;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -193,6 +193,6 @@ async fn every_command_of_the_manual_does_what_it_says() {
             assert!(said.contains(expected), "no {expected:?} in {}", shown());
         }
     }
-    crate::cluster::kill(host.id().expect("it runs"), "TERM").await;
+    crate::support::cluster::kill(host.id().expect("it runs"), "TERM").await;
     assert!(host.wait().await.expect("it ends").success());
 }

@@ -1,9 +1,9 @@
 //! Three hosts that replicate the cluster's control state. Cluster files can be applied through any
 //! host and survive a restart of all hosts.
 
-use crate::cluster::{PATIENCE, until};
-use crate::groups_scene::{operate, run};
-use crate::replicas_cluster::{HOSTS, Trio};
+use crate::replication::cluster::{HOSTS, Trio};
+use crate::replication::group_fixture::{operate, run};
+use crate::support::cluster::{PATIENCE, until};
 use bookshop_host::admin::client;
 use bookshop_host::component;
 use bookshop_host::config::Config;

@@ -4,8 +4,8 @@ mod foundings;
 mod operator;
 mod sequences;
 
-use crate::groups_scene::{HOSTS, run};
-use crate::paths;
+use crate::replication::group_fixture::{HOSTS, run};
+use crate::support::paths;
 use operator::{LEDGER, Layout, Operator, Section, on, until};
 
 const LOSE: &[&str] = &["--accept-data-loss"];

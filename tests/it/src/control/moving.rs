@@ -1,10 +1,10 @@
 //! Services that move to other hosts while serving, and in-place restarts of a service's only host.
 
-use crate::between_cluster;
-use crate::between_cluster::{AT_ONCE, call, hostile_on};
-use crate::canaries::Customers;
-use crate::replicas_cluster::HOSTS;
-use crate::swaps::{command, start};
+use crate::peers::cluster as between_cluster;
+use crate::peers::cluster::{AT_ONCE, call, hostile_on};
+use crate::replication::cluster::HOSTS;
+use crate::swaps::canaries::Customers;
+use crate::swaps::stateless::{command, start};
 use serde_json::json;
 use std::cell::Cell;
 

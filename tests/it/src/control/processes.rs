@@ -1,7 +1,7 @@
 //! The cluster as processes, from an operator's view: kills, restarts, drains, ports and
 //! directories.
 
-use crate::cluster::{Cluster, KEEPER, is_alive, kill, shop, until, write_config};
+use crate::support::cluster::{Cluster, KEEPER, is_alive, kill, shop, until, write_config};
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::time::Instant;
@@ -136,7 +136,7 @@ async fn a_drain_lets_calls_under_way_finish() {
     let sections = shop()
         + &format!(
             "\n[service.hostile]\nwasm = \"{}\"\n",
-            crate::paths::guest("fixture-hostile").display()
+            crate::support::paths::guest("fixture-hostile").display()
         );
     let cluster = Cluster::start(&["alpha"], &sections, &[]).await;
     let client = cluster.client("alpha").await;

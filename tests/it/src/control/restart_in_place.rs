@@ -1,13 +1,13 @@
 //! Hosts that restart in place while clients keep running.
 
-use crate::between_cluster::command;
-use crate::cluster::{Cluster, PATIENCE, is_alive, shop, until};
-use crate::hostile_host::report;
-use crate::paths;
-use crate::processes::good_order;
-use crate::replicas_cluster::{HOSTS, Trio};
-use crate::replicas_load::Load;
-use crate::test_host::TestHost;
+use crate::control::processes::good_order;
+use crate::peers::cluster::command;
+use crate::replication::cluster::{HOSTS, Trio};
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{Cluster, PATIENCE, is_alive, shop, until};
+use crate::support::paths;
+use crate::support::test_host::TestHost;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,14 +1,16 @@
 //! Hosts switch to the active revision one at a time while clients keep running. A revision that
 //! cannot run causes no outage.
 
-use crate::cluster::{Cluster, PATIENCE, until, write_config_with};
-use crate::control::{apply, edited, shown, start, until_all_run};
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{depth, enqueue, members, operate, queue, run, until_voters};
-use crate::hostile_host::report;
-use crate::paths;
-use crate::replicas_cluster::{HOSTS, Trio};
-use crate::replicas_load::Load;
+use crate::control::apply::{apply, edited, shown, start, until_all_run};
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::cluster::{HOSTS, Trio};
+use crate::replication::group_fixture::{
+    depth, enqueue, members, operate, queue, run, until_voters,
+};
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{Cluster, PATIENCE, until, write_config_with};
+use crate::support::paths;
 use bookshop_host::admin::client::request;
 use bookshop_host::component;
 use serde_json::{Value, json};
@@ -314,7 +316,7 @@ async fn run_puts_a_file_that_was_edited_in_force() {
     };
     let end = async |cluster: Cluster| {
         let pid = cluster.process.id().expect("it runs");
-        crate::cluster::kill(pid, "TERM").await;
+        crate::support::cluster::kill(pid, "TERM").await;
         let ended = cluster.ended().await;
         let said = ended.lines.join("\n");
         assert!(ended.status.success(), "{said}");

@@ -1,10 +1,10 @@
 //! Starting under changed conditions: a moved or damaged directory, a replaced binary, and a
 //! cluster in which no host can start.
 
-use crate::cluster::{Cluster, PATIENCE, until, write_config};
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{QUEUE, depth, enqueue, leader, operate, queue};
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::{QUEUE, depth, enqueue, leader, operate, queue};
+use crate::support::cluster::{Cluster, PATIENCE, until, write_config};
+use crate::support::paths;
 use bookshop_host::admin::client;
 use bookshop_host::host::COMPILED_FOLDER;
 use bookshop_host::os::Os;

@@ -1,14 +1,14 @@
 //! The first-day course exercise in `config/day1.toml`: nodes that fail and recover, and a network
 //! that drops messages.
 
-use crate::paths;
-use crate::test_host::TestHost;
+use crate::support::paths;
+use crate::support::test_host::TestHost;
 use bookshop_host::client::CallOptions;
 use std::time::{Duration, Instant};
 
 /// The demo's output with three nodes and seed 7. Its unit tests and the manual use the same
 /// output.
-const SEED_7: &str = include_str!("../../../components/courses/day1-demo/src/play/seed-7.txt");
+const SEED_7: &str = include_str!("../../../../components/courses/day1-demo/src/play/seed-7.txt");
 
 /// Starts a host with the services of the shipped cluster file.
 async fn start() -> TestHost {

@@ -1,10 +1,10 @@
 //! The applications in docs/courses.md: a request that needs three services, some of which are
 //! down, and TCP servers with ordinary clients.
 
-use crate::cluster::{Cluster, PATIENCE, free_ports, until};
-use crate::groups_scene::run;
-use crate::paths::guest;
-use crate::test_host::service;
+use crate::replication::group_fixture::run;
+use crate::support::cluster::{Cluster, PATIENCE, free_ports, until};
+use crate::support::paths::guest;
+use crate::support::test_host::service;
 use bookshop_host::admin::client;
 use bookshop_host::client::CallOptions;
 use bookshop_host::os::process::raise_open_files;

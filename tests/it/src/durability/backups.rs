@@ -1,9 +1,11 @@
 //! Backups through pipes, and restores into a different cluster.
 
-use crate::cluster::{PATIENCE, until};
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{HOSTS, QUEUE, depth, enqueue, leader, operate, queue, run};
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::{
+    HOSTS, QUEUE, depth, enqueue, leader, operate, queue, run,
+};
+use crate::support::cluster::{PATIENCE, until};
+use crate::support::paths;
 use serde_json::Value;
 use std::process::Stdio;
 use tokio::io::AsyncWriteExt;

@@ -3,13 +3,13 @@
 //!
 //! The full size takes six minutes and only runs with `--all`. Other runs use a hundredth of it.
 
-use crate::between_cluster::resident_bytes;
-use crate::cluster::{is_everything_tried, until, until_within};
-use crate::durable_hosts::Hosts;
-use crate::groups_scene::{HOSTS, QUEUE, depth, operate, queue, run};
-use crate::hostile_host::report;
-use crate::paths;
-use crate::test_host::service;
+use crate::durability::hosts::Hosts;
+use crate::peers::cluster::resident_bytes;
+use crate::replication::group_fixture::{HOSTS, QUEUE, depth, operate, queue, run};
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{is_everything_tried, until, until_within};
+use crate::support::paths;
+use crate::support::test_host::service;
 use bookshop_host::client::{CallOptions, Client};
 use serde_json::{Value, json};
 use std::path::Path;

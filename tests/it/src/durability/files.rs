@@ -1,8 +1,8 @@
 //! A host's on-disk data as the operator sees it: intact, in use, corrupt or missing.
 
-use crate::cluster::{replicated, until};
-use crate::durable_hosts::Hosts;
-use crate::paths;
+use crate::durability::hosts::Hosts;
+use crate::support::cluster::{replicated, until};
+use crate::support::paths;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Output;

@@ -1,11 +1,11 @@
 //! Full-disk behaviour of a whole host on real files, with a disk that can simulate running out of
 //! space.
 
-use crate::cluster::{KEEPER, replicated, until};
-use crate::faulty_disk::FaultyDisk;
-use crate::hostile_host::neighbour;
-use crate::paths;
-use crate::test_host::cluster_file;
+use crate::sandbox::hostile_host::neighbour;
+use crate::support::cluster::{KEEPER, replicated, until};
+use crate::support::faulty_disk::FaultyDisk;
+use crate::support::paths;
+use crate::support::test_host::cluster_file;
 use bookshop_host::admin::parent::Parent;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError};

@@ -1,8 +1,10 @@
 //! Hosts that run as child processes of the test, without a supervisor. The test decides when to
 //! kill and restart them.
 
-use crate::cluster::{Addresses, LINES_SHOWN, PATIENCE, kill, until_within, write_config_with};
-use crate::paths;
+use crate::support::cluster::{
+    Addresses, LINES_SHOWN, PATIENCE, kill, until_within, write_config_with,
+};
+use crate::support::paths;
 use bookshop_host::admin;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError};

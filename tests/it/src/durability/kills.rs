@@ -1,13 +1,13 @@
 //! Repeatedly kills hosts with SIGKILL under load. Every acknowledged write must exist exactly
 //! once.
 
-use crate::cluster::{database, order_queue, orders, participants, replicated, until};
-use crate::durable_hosts::Hosts;
-use crate::durable_load::{
+use crate::durability::hosts::Hosts;
+use crate::durability::load::{
     Caller, Told, check_out, count_with_key, enqueue_once, enqueue_with_key,
 };
-use crate::hostile_host::report;
-use crate::paths;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{database, order_queue, orders, participants, replicated, until};
+use crate::support::paths;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -81,7 +81,7 @@ impl Random {
 
 #[tokio::test]
 async fn whatever_was_acknowledged_survives_every_kill_and_is_there_once() {
-    let usual = match crate::cluster::is_everything_tried() {
+    let usual = match crate::support::cluster::is_everything_tried() {
         true => ROUNDS_ALL,
         false => ROUNDS,
     };

@@ -1,8 +1,8 @@
 //! Clients that write continuously while hosts are killed, and record their acknowledgements.
 
-use crate::cluster::{PATIENCE, until};
-use crate::durable_hosts::with_key;
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::durability::hosts::with_key;
+use crate::support::cluster::{PATIENCE, until};
 use bookshop_host::client::{CallOptions, Client, ClientError};
 use bookshop_host::os::Os;
 use serde_json::{Value, json};

@@ -1,10 +1,12 @@
 //! Mistakes and limit violations of replicated services. Each fails only its own call, explains the
 //! fix, and loses no data.
 
-use crate::cluster::{KEEPER, replicated};
-use crate::hostile_host::{assert_failure, assert_neighbour_serves, assert_refused, neighbour};
-use crate::paths::guest;
-use crate::test_host::{TestHost, service, text_guest};
+use crate::sandbox::hostile_host::{
+    assert_failure, assert_neighbour_serves, assert_refused, neighbour,
+};
+use crate::support::cluster::{KEEPER, replicated};
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service, text_guest};
 
 /// Starts a host with the keeper fixture. The functions in `queries` are declared as queries.
 async fn keeper(queries: &[&str], more: &str) -> TestHost {
@@ -12,7 +14,7 @@ async fn keeper(queries: &[&str], more: &str) -> TestHost {
         .iter()
         .map(|name| format!("fixture:hostile/keeper.{name}"))
         .collect();
-    let name = crate::paths::unique(KEEPER);
+    let name = crate::support::paths::unique(KEEPER);
     let section = replicated("keeper", "fixture-keeper", &name, &queries, more);
     let started = TestHost::try_start(&name, &(section + &neighbour())).await;
     started.expect("host should start")

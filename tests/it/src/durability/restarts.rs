@@ -1,10 +1,10 @@
 //! Durability and exactly-once effects across restarts: timers, messages, results of idempotent
 //! calls, and the state of a temporarily removed service.
 
-use crate::cluster::{order_queue, orders, replicated, until};
-use crate::durable_hosts::{Hosts, with_key};
-use crate::durable_load::{exchange, post};
-use crate::paths;
+use crate::durability::hosts::{Hosts, with_key};
+use crate::durability::load::{exchange, post};
+use crate::support::cluster::{order_queue, orders, replicated, until};
+use crate::support::paths;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::os::clock::{Clock, RealClock};
 use serde_json::{Value, json};
@@ -102,7 +102,7 @@ async fn a_timer_goes_off_once_however_often_the_host_is_killed() {
 }
 
 fn shop() -> String {
-    let mut sections = crate::cluster::shop();
+    let mut sections = crate::support::cluster::shop();
     // Both services are replicated. Put the queue on the other host.
     let all = sections
         .find("\n[service.orders]")

@@ -1,10 +1,10 @@
 //! Limits of a call and of a host, and what a failed call leaves behind.
 
 use super::replicated_bounds;
-use crate::cluster::{KEYS, until, write_config_with};
-use crate::hostile_host::{assert_failure, hostile, neighbour};
-use crate::paths::{self, guest};
-use crate::test_host::{TestHost, cluster_file, service};
+use crate::sandbox::hostile_host::{assert_failure, hostile, neighbour};
+use crate::support::cluster::{KEYS, until, write_config_with};
+use crate::support::paths::{self, guest};
+use crate::support::test_host::{TestHost, cluster_file, service};
 use bookshop_host::os::clock::Sleep;
 use bookshop_host::os::{Clock, Os};
 use std::process::Stdio;
@@ -140,7 +140,7 @@ async fn a_wait_for_a_change_returns_the_old_position_after_a_minute() {
         ..real
     };
     let file = cluster_file(&name, &sections);
-    let (host, _) = crate::test_host::start_on(os, &name, &file)
+    let (host, _) = crate::support::test_host::start_on(os, &name, &file)
         .await
         .expect("host should start");
     let client = bookshop_host::client::Client::connect(host.api, &Os::real()).await;
@@ -179,7 +179,8 @@ async fn a_host_without_address_space_for_its_pool_says_so_and_serves() {
     assert!(log.contains("cannot reserve memory"), "{log}");
     let api = addresses[0].api.to_string();
     let (code, answer, said) =
-        crate::groups_scene::run(&["call", "neighbour.ping", "7", "--api", &api]).await;
+        crate::replication::group_fixture::run(&["call", "neighbour.ping", "7", "--api", &api])
+            .await;
     assert_eq!((code, answer.trim()), (0, "7"), "{said}");
 }
 

@@ -1,9 +1,9 @@
 //! Three hosts whose leader has a wrong clock.
 
 use super::replicated_bounds;
-use crate::cluster::until;
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{HOSTS, operate, run};
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::{HOSTS, operate, run};
+use crate::support::cluster::until;
 use serde_json::json;
 use std::time::{SystemTime, UNIX_EPOCH};
 

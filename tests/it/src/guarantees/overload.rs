@@ -2,11 +2,11 @@
 //! may have been executed.
 
 use super::replicated_bounds;
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::HOSTS;
-use crate::hostile_host::assert_failure;
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::HOSTS;
+use crate::sandbox::hostile_host::assert_failure;
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError};
 use serde_json::json;

@@ -1,10 +1,10 @@
 //! An HTTP handler's writes before, during and after its response either take effect, or the
 //! response or the log reports that they did not.
 
-use crate::cluster::until;
-use crate::hostile_host::assert_parts;
-use crate::paths::guest;
-use crate::test_host::{Reply, TestHost, service};
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::cluster::until;
+use crate::support::paths::guest;
+use crate::support::test_host::{Reply, TestHost, service};
 use std::future::poll_fn;
 use std::task::Poll;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

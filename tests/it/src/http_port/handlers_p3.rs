@@ -1,10 +1,10 @@
 //! WASI 0.3 handlers, which return their response and then keep writing it. They have the same
 //! limits, streaming and effects as 0.2 handlers.
 
-use crate::cluster::until;
-use crate::hostile_host::assert_parts;
-use crate::paths::guest;
-use crate::test_host::{Reply, TestHost, service};
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::cluster::until;
+use crate::support::paths::guest;
+use crate::support::test_host::{Reply, TestHost, service};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Starts a host with the handler and these extra keys.

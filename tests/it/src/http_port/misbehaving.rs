@@ -1,11 +1,11 @@
 //! The HTTP front end with misbehaving clients and handlers.
 
-use crate::cluster::until;
-use crate::hostile_host::{
+use crate::sandbox::hostile_host::{
     assert_neighbour_serves, assert_parts, neighbour, while_neighbour_serves,
 };
-use crate::paths::guest;
-use crate::test_host::{Reply, TestHost, service};
+use crate::support::cluster::until;
+use crate::support::paths::guest;
+use crate::support::test_host::{Reply, TestHost, service};
 use bookshop_host::os::network::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -1,11 +1,11 @@
 //! Misbehaving clients on the `http` listener. Each test checks that a well-behaved client is still
 //! served.
 
-use crate::between_cluster::{placed, until_connected};
-use crate::cluster::{Cluster, until, write_config};
-use crate::hostile_host::assert_parts;
-use crate::paths::guest;
-use crate::test_host::{Reply, TestHost, service};
+use crate::peers::cluster::{placed, until_connected};
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::cluster::{Cluster, until, write_config};
+use crate::support::paths::guest;
+use crate::support::test_host::{Reply, TestHost, service};
 use bookshop_host::os::network::TcpStream;
 use bookshop_host::os::process::raise_open_files;
 use std::time::{Duration, Instant};

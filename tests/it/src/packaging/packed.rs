@@ -1,11 +1,13 @@
 //! Single-file applications: packed on a development machine, then run without any of the original
 //! files.
 
-use crate::cluster::{Addresses, Cluster, free_ports, kill, share_compiled, write_config_with};
-use crate::durable_hosts::KEYS;
-use crate::groups_scene::{HOSTS, run};
-use crate::paths;
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::durability::hosts::KEYS;
+use crate::replication::group_fixture::{HOSTS, run};
+use crate::support::cluster::{
+    Addresses, Cluster, free_ports, kill, share_compiled, write_config_with,
+};
+use crate::support::paths;
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -64,7 +66,7 @@ async fn an_application_in_one_file_runs_where_nothing_else_of_it_is() {
     let [api, admin] = [api, admin].map(|address| address.to_string());
     let (code, _, errors) = run(&["call", "greeter.greet", "\"Ann\"", "--api", &api]).await;
     assert_eq!(code, 0, "{errors}");
-    crate::cluster::until("the guest has read its input", async || {
+    crate::support::cluster::until("the guest has read its input", async || {
         let (_, said, _) = run(&["logs", "program", "--admin", &admin]).await;
         said.contains("FIRST").then_some(())
     })

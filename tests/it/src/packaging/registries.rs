@@ -1,10 +1,10 @@
 //! Pushes components and applications to a registry, pulls them, and runs them from it. The tests
 //! use a mock registry.
 
-use crate::cluster::{Cluster, write_config_with};
-use crate::durable_hosts::KEYS;
-use crate::outside::server::{Answer, Asked, Server, status};
-use crate::paths;
+use crate::durability::hosts::KEYS;
+use crate::support::cluster::{Cluster, write_config_with};
+use crate::support::outside::server::{Answer, Asked, Server, status};
+use crate::support::paths;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,11 +1,11 @@
 //! Invalid traffic on the API port: noise, false lengths and malformed values. After each, the host
 //! must still serve and must not retain the data.
 
-use crate::between_cluster::{
+use crate::peers::cluster::{
     AT_ONCE, GROWTH_BYTES_MAX, assert_says, call, pid, placed, resident_bytes, start, timed,
 };
-use crate::between_stranger::{PREFACE, noise, throw, until_closed};
-use crate::cluster::{Cluster, until};
+use crate::peers::impostor::{PREFACE, noise, throw, until_closed};
+use crate::support::cluster::{Cluster, until};
 use serde_json::json;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
@@ -144,7 +144,7 @@ async fn requests_that_make_no_sense_are_refused_with_a_reason_before_memory_is_
         assert_serves(&cluster).await;
     }
     assert_eq!(
-        crate::between_cluster::pid(&cluster, "alpha").await,
+        crate::peers::cluster::pid(&cluster, "alpha").await,
         pid,
         "the host restarted"
     );

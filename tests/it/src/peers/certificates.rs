@@ -1,14 +1,14 @@
 //! Peer authentication: certificates that are missing, foreign, of the wrong kind, revoked or
 //! rotated.
 
-use crate::between_cluster::{
+use crate::control::processes::good_order;
+use crate::peers::cluster::{
     assert_says, assert_unavailable, call, certs, placed, shop_with, start, until_link, until_log,
 };
-use crate::between_stranger::{
+use crate::peers::impostor::{
     Papers, certificates, other_authority, shake_hands, shown, sign, until_closed,
 };
-use crate::cluster::{Cluster, until, write_config};
-use crate::processes::good_order;
+use crate::support::cluster::{Cluster, until, write_config};
 use bookshop_host::transport::certificates::Role;
 use serde_json::json;
 use std::cell::Cell;

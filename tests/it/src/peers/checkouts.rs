@@ -1,9 +1,9 @@
 //! The bookshop spread over several hosts, as operators and customers see it while hosts stop and
 //! start.
 
-use crate::between_cluster::{AT_ONCE, assert_says, command, shop_with, start, timed, until_link};
-use crate::cluster::{Cluster, until};
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::peers::cluster::{AT_ONCE, assert_says, command, shop_with, start, timed, until_link};
+use crate::support::cluster::{Cluster, until};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

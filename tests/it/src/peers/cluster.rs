@@ -1,8 +1,8 @@
 //! Helpers for tests of cross-host calls: a cluster with services placed on some of its hosts, and
 //! ways to inspect and disrupt it.
 
-use crate::cluster::{Cluster, kill, shop, until, write_config_with};
-use crate::paths;
+use crate::support::cluster::{Cluster, kill, shop, until, write_config_with};
+use crate::support::paths;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, ClientError};
 use serde_json::Value;

@@ -1,9 +1,9 @@
 //! Floods of unauthenticated connections to the peer port must not keep hosts from reaching each
 //! other.
 
-use crate::between_cluster::{AT_ONCE, call, calls_on, pid, placed, start, timed, until_link};
-use crate::between_stranger::{PREFACE, throw};
-use crate::cluster::{Cluster, kill};
+use crate::peers::cluster::{AT_ONCE, call, calls_on, pid, placed, start, timed, until_link};
+use crate::peers::impostor::{PREFACE, throw};
+use crate::support::cluster::{Cluster, kill};
 use serde_json::json;
 use std::time::Duration;
 use tokio::net::TcpStream;

@@ -1,9 +1,9 @@
 //! Deadlines and hop limits of calls across hosts, including clock skew, cancellation and cycles.
 
-use crate::between_cluster::{
+use crate::peers::cluster::{
     AT_ONCE, assert_says, call, command, placed, start, timed, until_connected, until_under_way,
 };
-use crate::cluster::{Cluster, until, write_config};
+use crate::support::cluster::{Cluster, until, write_config};
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};

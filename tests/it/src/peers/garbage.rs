@@ -1,16 +1,16 @@
 //! Invalid traffic on the peer port: noise, malformed frames, false lengths and incomplete
 //! envelopes. After each, the host must still serve and must not retain the data.
 
-use crate::between_cluster::{
+use crate::control::processes::good_order;
+use crate::peers::cluster::{
     AT_ONCE, GROWTH_BYTES_MAX, assert_says, pid, placed, resident_bytes, shop_with, start, timed,
     until_log,
 };
-use crate::between_stranger::{
+use crate::peers::impostor::{
     PREFACE, Papers, Visitor, call_request, certificates, noise, shake_hands, throw, types_hash,
     until_closed,
 };
-use crate::cluster::Cluster;
-use crate::processes::good_order;
+use crate::support::cluster::Cluster;
 use bytes::Bytes;
 use http::{HeaderName, HeaderValue, Request, StatusCode};
 use tokio::io::AsyncWriteExt;

@@ -1,9 +1,9 @@
 //! HTTP requests whose handler runs on another host: bodies in both directions, truncated responses
 //! and client disconnects.
 
-use crate::between_cluster::{AT_ONCE, assert_says, pid, placed, start, timed, until_under_way};
-use crate::between_stranger::noise;
-use crate::cluster::{Cluster, kill, until};
+use crate::peers::cluster::{AT_ONCE, assert_says, pid, placed, start, timed, until_under_way};
+use crate::peers::impostor::noise;
+use crate::support::cluster::{Cluster, kill, until};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

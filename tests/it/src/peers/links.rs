@@ -1,11 +1,11 @@
 //! Lossy, slow and flapping links between hosts, using the faults that an operator can inject.
 
-use crate::between_cluster::{
+use crate::control::processes::good_order;
+use crate::peers::cluster::{
     AT_ONCE, LEFT_OUT_WITHIN, assert_says, assert_unavailable, call, chaos, placed, shop_with,
     start, start_with, timed, until_connected, until_link,
 };
-use crate::cluster::Cluster;
-use crate::processes::good_order;
+use crate::support::cluster::Cluster;
 use bookshop_host::call::call_error::CallError;
 use serde_json::{Value, json};
 use std::cell::Cell;

@@ -1,10 +1,10 @@
 //! Overloading a remote host: floods of calls, and clients that do not read responses.
 
-use crate::between_cluster::{
+use crate::peers::cluster::{
     AT_ONCE, call, chaos, pid, placed, resident_bytes, start, start_with, timed, until_under_way,
 };
-use crate::between_stranger::{Papers, Visitor, call_request, certificates, types_hash};
-use crate::cluster::{Cluster, PATIENCE};
+use crate::peers::impostor::{Papers, Visitor, call_request, certificates, types_hash};
+use crate::support::cluster::{Cluster, PATIENCE};
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, ClientError};
 use bytes::Bytes;

@@ -1,12 +1,12 @@
 //! Processes that die, pause and change address: the errors that remote callers get, and how the
 //! cluster recovers.
 
-use crate::between_cluster::{
+use crate::control::processes::good_order;
+use crate::peers::cluster::{
     AT_ONCE, LEFT_OUT_WITHIN, Paused, assert_says, assert_unavailable, call, call_with, calls_on,
     command, hostile_on, link, pid, shop_with, start, timed, until_link, until_log, until_taken,
 };
-use crate::cluster::{Cluster, free_ports, kill, until};
-use crate::processes::good_order;
+use crate::support::cluster::{Cluster, free_ports, kill, until};
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Clients of a remote handler that stall, trickle or send too much, and handlers that do the same.
 //! Each test checks that well-behaved clients are still served.
 
-use crate::between_cluster::{AT_ONCE, assert_says, placed, start, timed, until_under_way};
-use crate::cluster::Cluster;
+use crate::peers::cluster::{AT_ONCE, assert_says, placed, start, timed, until_under_way};
+use crate::support::cluster::Cluster;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

@@ -1,10 +1,10 @@
 //! Three host processes with replicas of the same services, and helpers to check leadership,
 //! applied entries and agreement.
 
-use crate::between_cluster::command;
-use crate::cluster::{kill, until};
-use crate::durable_hosts::{Hosts, with_key};
-use crate::paths;
+use crate::durability::hosts::{Hosts, with_key};
+use crate::peers::cluster::command;
+use crate::support::cluster::{kill, until};
+use crate::support::paths;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError};
 use serde_json::{Value, json};

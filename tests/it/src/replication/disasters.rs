@@ -1,11 +1,11 @@
 //! Disaster recovery: a lost majority, a diverged replica, and a restore from backup.
 
-use crate::cluster::until;
-use crate::groups_scene::{
+use crate::replication::group_fixture::{
     HOSTS, QUEUE, depth, enqueue, leader, members, operate, replica, run, three, until_equal,
     until_voters,
 };
-use crate::paths;
+use crate::support::cluster::until;
+use crate::support::paths;
 use bookshop_host::groups::recovery::STATE_FOLDER;
 use bookshop_host::os::Os;
 use bookshop_host::storage::state::{Base, Fold, Store, View};

@@ -1,11 +1,11 @@
 //! Three hosts, one of which has a slow, full, corrupt or empty disk.
 
-use crate::cluster::until;
-use crate::faulty_disk::FaultyDisk;
-use crate::hostile_host::report;
-use crate::paths;
-use crate::replicas_cluster::{HOSTS, Trio, set_large};
-use crate::replicas_load::Load;
+use crate::replication::cluster::{HOSTS, Trio, set_large};
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::until;
+use crate::support::faulty_disk::FaultyDisk;
+use crate::support::paths;
 use bookshop_host::admin::parent::Parent;
 use bookshop_host::config::Config;
 use bookshop_host::host::{self, Host};

@@ -1,8 +1,8 @@
 //! Hosts with a replicated queue, and the operator commands that manage it.
 
-use crate::cluster::until;
-use crate::durable_hosts::{Hosts, with_key};
-use crate::paths;
+use crate::durability::hosts::{Hosts, with_key};
+use crate::support::cluster::until;
+use crate::support::paths;
 use serde_json::{Value, json};
 use std::process::Output;
 use tokio::process::Command;

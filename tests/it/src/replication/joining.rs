@@ -1,11 +1,11 @@
 //! How three hosts bootstrap together, and how a host that joins later catches up.
 
-use crate::cluster::until;
-use crate::durable_hosts::with_key;
-use crate::groups_scene::run;
-use crate::hostile_host::report;
-use crate::replicas_cluster::{HOSTS, Trio, set_large, within};
-use crate::replicas_load::Load;
+use crate::durability::hosts::with_key;
+use crate::replication::cluster::{HOSTS, Trio, set_large, within};
+use crate::replication::group_fixture::run;
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::until;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::json;

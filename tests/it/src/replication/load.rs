@@ -8,9 +8,9 @@
 //! Readers check the chains: a read must not return anything older than what was acknowledged
 //! before it started. Other clients contend for a few keys (`replicas_registers`).
 
-use crate::cluster::{PATIENCE, until};
-use crate::replicas_cluster::{HOSTS, Trio, scan, within};
-use crate::replicas_registers::Shared;
+use crate::replication::cluster::{HOSTS, Trio, scan, within};
+use crate::replication::registers::Shared;
+use crate::support::cluster::{PATIENCE, until};
 use bookshop_host::client::{CallOptions, Client, ClientError};
 use bookshop_host::os::Os;
 use serde_json::{Value, json};

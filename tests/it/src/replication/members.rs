@@ -1,11 +1,11 @@
 //! Group membership changes, made by an operator or through the cluster file.
 
-use crate::cluster::until;
-use crate::durable_hosts::Hosts;
-use crate::groups_scene::{
+use crate::durability::hosts::Hosts;
+use crate::replication::group_fixture::{
     HOSTS, QUEUE, depth, enqueue, leader, members, operate, place, queue, replica, run, three,
     until_equal, until_voters,
 };
+use crate::support::cluster::until;
 use serde_json::json;
 
 #[tokio::test]

@@ -1,11 +1,11 @@
 //! Three hosts under network partitions, process pauses and clock skew.
 
-use crate::between_cluster::Paused;
-use crate::cluster::until;
-use crate::durable_hosts::with_key;
-use crate::hostile_host::report;
-use crate::replicas_cluster::{AT_ONCE, HOSTS, Trio, within};
-use crate::replicas_load::Load;
+use crate::durability::hosts::with_key;
+use crate::peers::cluster::Paused;
+use crate::replication::cluster::{AT_ONCE, HOSTS, Trio, within};
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::until;
 use bookshop_host::call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use std::time::{Duration, Instant};

@@ -1,10 +1,10 @@
 //! A partitioned service on three host processes. Calls reach the right partition, and no data is
 //! lost when a host dies.
 
-use crate::cluster::until;
-use crate::durable_hosts::{Hosts, KEYS, with_key};
-use crate::groups_scene::{HOSTS, run};
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS, with_key};
+use crate::replication::group_fixture::{HOSTS, run};
+use crate::support::cluster::until;
+use crate::support::paths;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -139,7 +139,7 @@ async fn nothing_of_a_divided_service_is_lost_or_doubled_when_a_host_dies() {
                     (some.as_array()?.len() > ACCOUNTS / 4).then_some(())
                 })
                 .await;
-                crate::cluster::kill(hosts.pid(dies), "KILL").await;
+                crate::support::cluster::kill(hosts.pid(dies), "KILL").await;
             }
         };
         tokio::join!(

@@ -1,7 +1,7 @@
 //! Clients that contend for a few keys through all hosts during failures. The history that they
 //! observe must be linearizable, regardless of the hosts' internal state.
 
-use crate::replicas_load::{Caller, PAUSE};
+use crate::replication::load::{Caller, PAUSE};
 use linearizability::register::Registers;
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,11 +1,11 @@
 //! Adds partitions to a running service. No call fails, and keys, timers and stored results move
 //! with their slices.
 
-use crate::cluster::until;
-use crate::divided::{account, balances, booking, ledger};
-use crate::durable_hosts::{Hosts, KEYS, with_key};
-use crate::groups_scene::run;
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS, with_key};
+use crate::replication::group_fixture::run;
+use crate::replication::partitions::{account, balances, booking, ledger};
+use crate::support::cluster::until;
+use crate::support::paths;
 use bookshop_host::client::ClientError;
 use serde_json::{Value, json};
 use std::cell::{Cell, RefCell};

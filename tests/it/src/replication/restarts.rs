@@ -1,8 +1,8 @@
 //! A rolling restart of three hosts, as for an upgrade, while clients keep running.
 
-use crate::hostile_host::report;
-use crate::replicas_cluster::{HOSTS, Trio};
-use crate::replicas_load::Load;
+use crate::replication::cluster::{HOSTS, Trio};
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
 
 #[tokio::test]
 async fn a_rolling_restart_under_load_fails_no_call() {

@@ -1,9 +1,9 @@
 //! Guests in infinite loops. A CPU budget or a deadline ends them, and until then they yield to the
 //! other calls on their thread.
 
-use crate::hostile_host::{assert_failure, attack, hostile, neighbour, report};
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::sandbox::hostile_host::{assert_failure, attack, hostile, neighbour, report};
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use std::time::{Duration, Instant};
 
 /// The p99 latency that each loop may add for a neighbour. A loop yields every millisecond, and a

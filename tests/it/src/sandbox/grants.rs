@@ -1,13 +1,13 @@
 //! Guest access to the outside world: only granted capabilities are available.
 
-use crate::cluster::free_ports;
-use crate::hostile_host::{
+use crate::sandbox::hostile_host::{
     assert_neighbour_serves, assert_parts, assert_refused, hostile, neighbour,
     while_neighbour_serves,
 };
-use crate::outside::{found, with_names};
-use crate::paths::{data, guest, unique};
-use crate::test_host::{TestHost, cluster_file, service};
+use crate::support::cluster::free_ports;
+use crate::support::outside::{found, with_names};
+use crate::support::paths::{data, guest, unique};
+use crate::support::test_host::{TestHost, cluster_file, service};
 use std::net::{IpAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -53,7 +53,7 @@ async fn a_guest_sees_only_granted_variables_of_the_environment() {
 #[tokio::test]
 async fn a_guest_has_no_files() {
     let host = hostile("").await;
-    for path in ["/etc/passwd", "Cargo.toml", "../Cargo.toml", "/"] {
+    for path in ["/etc/passwd", "Cargo.toml", "../../Cargo.toml", "/"] {
         assert_parts(&ask(&host, "hostile.read-file", path).await, &["err("]);
     }
     assert_neighbour_serves(&host).await;

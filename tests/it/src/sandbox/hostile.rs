@@ -1,9 +1,9 @@
 //! Misbehaving guests. Each call fails with a clear error, the host stays up, and other services
 //! are not affected.
 
-use crate::hostile_host::{assert_failure, assert_parts, attack, hostile, neighbour};
-use crate::paths::{guest, unique};
-use crate::test_host::{TestHost, cluster_file, service, written};
+use crate::sandbox::hostile_host::{assert_failure, assert_parts, attack, hostile, neighbour};
+use crate::support::paths::{guest, unique};
+use crate::support::test_host::{TestHost, cluster_file, service, written};
 
 #[tokio::test]
 async fn a_guest_that_traps_ends_its_own_call_and_no_other() {
@@ -107,7 +107,7 @@ async fn a_cycle_of_calls_ends_with_the_hop_limit_as_a_value() {
         + &neighbour();
     let host = TestHost::start(&sections).await;
     let call = host.call("cycle-a.step", &["1000"]);
-    let answer = crate::hostile_host::while_neighbour_serves(&host, call)
+    let answer = crate::sandbox::hostile_host::while_neighbour_serves(&host, call)
         .await
         .expect("call should succeed");
     // At a depth of sixteen, the last call runs in cycle-b, which may not call cycle-a.

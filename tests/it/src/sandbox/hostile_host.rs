@@ -1,8 +1,8 @@
 //! A host with a hostile guest and a well-behaved neighbour, and assertions that must hold whatever
 //! the guest does.
 
-use crate::paths::guest;
-use crate::test_host::{Failure, TestHost, service};
+use crate::support::paths::guest;
+use crate::support::test_host::{Failure, TestHost, service};
 use std::io::Write;
 
 /// Returns the neighbour's section.

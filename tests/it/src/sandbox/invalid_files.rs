@@ -1,9 +1,9 @@
 //! Invalid component files. The service reports what is wrong, other services run, and a corrected
 //! file is picked up.
 
-use crate::hostile_host::{assert_refused, neighbour};
-use crate::paths::{data, guest, unique};
-use crate::test_host::{TestHost, service, written};
+use crate::sandbox::hostile_host::{assert_refused, neighbour};
+use crate::support::paths::{data, guest, unique};
+use crate::support::test_host::{TestHost, service, written};
 use std::path::Path;
 
 /// Starts a host with the neighbour and a service that uses this file.

@@ -1,10 +1,10 @@
 //! Time limits, concurrency limits and instance lifetimes.
 
-use crate::hostile_host::{
+use crate::sandbox::hostile_host::{
     assert_failure, assert_neighbour_serves, assert_parts, attack, endure, hostile, neighbour,
 };
-use crate::paths::guest;
-use crate::test_host::{TestHost, service};
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service};
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::time::Duration;
@@ -35,7 +35,7 @@ async fn a_deadline_holds_for_the_calls_below_it() {
     let host = TestHost::start(&(caller + &neighbour())).await;
     // The caller has 10 ms to return the callee's timeout, and a busy machine may not schedule it
     // in time.
-    let answer = crate::cluster::until("the caller returns a result", async || {
+    let answer = crate::support::cluster::until("the caller returns a result", async || {
         let called = host.call("caller.fan-out", &["3", "60000"]).await;
         called
             .inspect_err(|late| assert_failure(late, "deadline-exceeded", &["caller"]))

@@ -1,12 +1,12 @@
 //! Linking imports to exports. Every mistake is detected at load time and reported with the config
 //! line that fixes it.
 
-use crate::cluster::until;
-use crate::hostile_host::{
+use crate::sandbox::hostile_host::{
     assert_failure, assert_neighbour_serves, assert_parts, assert_refused, neighbour,
 };
-use crate::paths::guest;
-use crate::test_host::{TestHost, service, text_guest, written};
+use crate::support::cluster::until;
+use crate::support::paths::guest;
+use crate::support::test_host::{TestHost, service, text_guest, written};
 
 /// Extracts the line that an error suggests adding to a service's section.
 fn advice<'a>(reason: &'a str, service: &str) -> &'a str {
@@ -215,9 +215,9 @@ async fn a_link_to_a_service_that_does_not_export_the_interface_is_refused() {
 /// the exporter does.
 #[tokio::test]
 async fn an_importer_waits_for_its_exporter() {
-    let wasm = crate::paths::data()
+    let wasm = crate::support::paths::data()
         .join("guests")
-        .join(crate::paths::unique("exporter") + ".wasm");
+        .join(crate::support::paths::unique("exporter") + ".wasm");
     let sections = service("caller", &guest("fixture-caller"), "")
         + &service("late", &wasm, "")
         + &service("hostile", &guest("fixture-hostile"), "");

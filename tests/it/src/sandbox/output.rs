@@ -1,8 +1,8 @@
 //! Guests that log too much. The log keeps lines up to the limit and reports how many it dropped.
 
-use crate::cluster::until;
-use crate::hostile_host::{endure, hostile};
-use crate::test_host::TestHost;
+use crate::sandbox::hostile_host::{endure, hostile};
+use crate::support::cluster::until;
+use crate::support::test_host::TestHost;
 use std::time::Instant;
 
 const LINES: u64 = 1_000_000;

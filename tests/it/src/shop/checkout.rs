@@ -5,8 +5,8 @@ mod full;
 mod kills;
 mod shipped;
 
-use crate::cluster::{Cluster, shop};
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::support::cluster::{Cluster, shop};
 use bookshop_host::admin::client;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
@@ -217,7 +217,7 @@ async fn services_refuse_events_of_orders_they_do_not_know() {
 /// Returns the orders in tests/fraud-training/differences.md, and whether each version approves
 /// them.
 fn documented_orders() -> Vec<(Value, [bool; 2])> {
-    let file = crate::paths::repository().join("tests/fraud-training/differences.md");
+    let file = crate::support::paths::repository().join("tests/fraud-training/differences.md");
     let text = std::fs::read_to_string(file).expect("failed to read differences.md");
     let sections = text.split("\n### ").skip(1).filter_map(|section| {
         let order = section.split("```json\n").nth(1)?.split("```").next()?;

@@ -4,10 +4,10 @@
 //! `costs.toml` holds the baseline. This test fails if a count exceeds it, and prints the line to
 //! change.
 
-use crate::cluster::{Cluster, KEEPER, shop, until};
-use crate::handlers::join_all;
-use crate::paths;
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::http_port::handlers::join_all;
+use crate::support::cluster::{Cluster, KEEPER, shop, until};
+use crate::support::paths;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops::Sub;

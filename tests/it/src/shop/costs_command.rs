@@ -1,9 +1,9 @@
 //! The cost of one command on three replicas, summed over their hosts. Any increase needs a comment
 //! that justifies it.
 
-use crate::cluster::{KEYS, until};
-use crate::durable_hosts::Hosts;
-use crate::groups_scene::{HOSTS, enqueue, leader, queue, until_voters};
+use crate::durability::hosts::Hosts;
+use crate::replication::group_fixture::{HOSTS, enqueue, leader, queue, until_voters};
+use crate::support::cluster::{KEYS, until};
 
 /// The path of each counter in `status`, and how much one command adds to it.
 const KEPT: [(&str, u64); 5] = [

@@ -1,9 +1,9 @@
 //! Approved orders are executed exactly once while the executors' hosts are killed. Payments, stock
 //! levels and shipments must agree.
 
-use crate::cluster::{KEEPER, order_queue, orders, replicated, until};
-use crate::durable_hosts::{Hosts, with_key};
-use crate::paths::guest;
+use crate::durability::hosts::{Hosts, with_key};
+use crate::support::cluster::{KEEPER, order_queue, orders, replicated, until};
+use crate::support::paths::guest;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

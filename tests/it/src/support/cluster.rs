@@ -1,6 +1,6 @@
 //! Runs the binary as a user would: a cluster of child processes on free ports.
 
-use crate::{paths, ports};
+use crate::support::{paths, ports};
 use bookshop_host::admin::client;
 use bookshop_host::client::Client;
 use bookshop_host::host::COMPILED_FOLDER;

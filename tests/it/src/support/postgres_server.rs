@@ -1,7 +1,7 @@
 //! A dedicated PostgreSQL server for one test, behind PgBouncer. Both come from Debian packages.
 
-use crate::cluster::{free_ports, kill, until};
-use crate::paths;
+use crate::support::cluster::{free_ports, kill, until};
+use crate::support::paths;
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

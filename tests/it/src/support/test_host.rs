@@ -1,7 +1,7 @@
 //! An in-process host with the services that a test needs, and helpers to query it.
 
-use crate::cluster::until;
-use crate::paths;
+use crate::support::cluster::until;
+use crate::support::paths;
 use bookshop_host::admin;
 use bookshop_host::admin::parent::Parent;
 use bookshop_host::client::{CallOptions, Client, ClientError};

@@ -1,14 +1,14 @@
 //! Canary rollouts: shares that grow automatically even if a host dies, and canaries that are
 //! withdrawn because they perform worse.
 
-use crate::between_cluster::placed;
-use crate::cluster::{Cluster, kill, until};
-use crate::hostile_host::report;
-use crate::in_place::{Visitors, visit};
-use crate::paths;
-use crate::processes::good_order;
-use crate::replicas_cluster::HOSTS;
-use crate::swaps::{command, digest, running, start, start_with};
+use crate::control::processes::good_order;
+use crate::control::restart_in_place::{Visitors, visit};
+use crate::peers::cluster::placed;
+use crate::replication::cluster::HOSTS;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{Cluster, kill, until};
+use crate::support::paths;
+use crate::swaps::stateless::{command, digest, running, start, start_with};
 use serde_json::Value;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,11 +1,11 @@
 //! Swaps services to a different version of their interface while callers of the first version keep
 //! running. Covers in-process calls, cross-host calls, and stored results of retried calls.
 
-use crate::between_cluster::{call_with, placed};
-use crate::cluster::Cluster;
-use crate::paths;
-use crate::replicas_cluster::HOSTS;
-use crate::swaps::{command, start_with};
+use crate::peers::cluster::{call_with, placed};
+use crate::replication::cluster::HOSTS;
+use crate::support::cluster::Cluster;
+use crate::support::paths;
+use crate::swaps::stateless::{command, start_with};
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::sync::Arc;

@@ -1,15 +1,15 @@
 //! Swaps a replicated service's component under writes. Nothing is lost or duplicated, whichever
 //! host leads and whichever is killed in any phase.
 
-use crate::between_cluster::{call_with, placed};
-use crate::cluster::{Cluster, kill, until};
-use crate::control::start;
-use crate::groups_scene::{operate, run};
-use crate::hostile_host::report;
-use crate::paths;
-use crate::replicas_cluster::{HOSTS, Trio};
-use crate::replicas_load::Load;
-use crate::swaps::{command, start_with};
+use crate::control::apply::start;
+use crate::peers::cluster::{call_with, placed};
+use crate::replication::cluster::{HOSTS, Trio};
+use crate::replication::group_fixture::{operate, run};
+use crate::replication::load::Load;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{Cluster, kill, until};
+use crate::support::paths;
+use crate::swaps::stateless::{command, start_with};
 use bookshop_host::client::CallOptions;
 use bookshop_host::component;
 use serde_json::{Value, json};

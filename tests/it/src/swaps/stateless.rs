@@ -1,15 +1,15 @@
 //! Hot swaps of components. No call fails, no host restarts, and an incompatible component changes
 //! nothing.
 
-use crate::between_cluster::placed;
-use crate::cluster::{Cluster, shop, until, write_config_with};
-use crate::durable_hosts::KEYS;
-use crate::groups_scene::run;
-use crate::hostile_host::report;
-use crate::in_place::{Visitors, visit};
-use crate::paths;
-use crate::processes::good_order;
-use crate::replicas_cluster::HOSTS;
+use crate::control::processes::good_order;
+use crate::control::restart_in_place::{Visitors, visit};
+use crate::durability::hosts::KEYS;
+use crate::peers::cluster::placed;
+use crate::replication::cluster::HOSTS;
+use crate::replication::group_fixture::run;
+use crate::sandbox::hostile_host::report;
+use crate::support::cluster::{Cluster, shop, until, write_config_with};
+use crate::support::paths;
 use bookshop_host::component;
 use serde_json::Value;
 use std::path::Path;

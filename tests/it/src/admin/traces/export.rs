@@ -1,10 +1,10 @@
 //! A host whose collector is configured only through environment variables.
 
 use super::TRACE;
-use crate::cluster::{Cluster, write_config};
-use crate::outside::server::{Server, status};
-use crate::paths::{guest, program};
-use crate::test_host::{Reply, service};
+use crate::support::cluster::{Cluster, write_config};
+use crate::support::outside::server::{Server, status};
+use crate::support::paths::{guest, program};
+use crate::support::test_host::{Reply, service};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::process::Command;

@@ -2,10 +2,10 @@
 //! validates them.
 
 use super::{assert_says, on_both_routes, query, start, uses, value};
-use crate::cluster::{Cluster, free_ports, write_config};
-use crate::paths::{self, guest};
-use crate::postgres_server::{Certificate, PASSWORD, Postgres, Route};
-use crate::test_host::{TestHost, service};
+use crate::support::cluster::{Cluster, free_ports, write_config};
+use crate::support::paths::{self, guest};
+use crate::support::postgres_server::{Certificate, PASSWORD, Postgres, Route};
+use crate::support::test_host::{TestHost, service};
 use serde_json::json;
 use std::path::Path;
 use tokio::process::Command;

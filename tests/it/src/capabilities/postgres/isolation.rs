@@ -1,8 +1,8 @@
 //! No call sees another call's session state, and each error reports accurately what took effect.
 
 use super::{assert_says, on_both_routes, query, start, value};
-use crate::handlers::join_all;
-use crate::test_host::TestHost;
+use crate::http_port::handlers::join_all;
+use crate::support::test_host::TestHost;
 use serde_json::json;
 
 const ONE_CONNECTION: &str = "limits = { postgres-connections = 1 }\n";

@@ -1,11 +1,11 @@
 //! Stores under retried requests, failing handlers, outages and operator commands.
 
 use super::{ask, counting, done, leader};
-use crate::cluster::{is_everything_tried, until};
-use crate::durable_hosts::{Hosts, with_key};
-use crate::groups_scene::{HOSTS, operate, run};
-use crate::paths::guest;
-use crate::test_host::{Reply, TestHost, service};
+use crate::durability::hosts::{Hosts, with_key};
+use crate::replication::group_fixture::{HOSTS, operate, run};
+use crate::support::cluster::{is_everything_tried, until};
+use crate::support::paths::guest;
+use crate::support::test_host::{Reply, TestHost, service};
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::net::SocketAddr;

@@ -1,12 +1,12 @@
 //! Clusters that lack a store, a host, a component or a first revision. Serving hosts stay ready,
 //! and `status` reports what is pending.
 
-use crate::between_cluster::placed;
-use crate::cluster::until;
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{HOSTS, operate, queue, run};
-use crate::observing::page;
-use crate::paths;
+use crate::admin::observability::page;
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::peers::cluster::placed;
+use crate::replication::group_fixture::{HOSTS, operate, queue, run};
+use crate::support::cluster::until;
+use crate::support::paths;
 use serde_json::Value;
 
 fn store(name: &str, hosts: &[&str]) -> String {

@@ -1,7 +1,7 @@
 //! Empty disks, stale cluster files and data from earlier versions, in clusters without `control`.
 
 use super::operator::{Layout, Operator, on, until};
-use crate::groups_scene::{HOSTS, run};
+use crate::replication::group_fixture::{HOSTS, run};
 use bookshop_host::config::HostName;
 use bookshop_host::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
 use bookshop_host::replica::founding::Founding;

@@ -1,10 +1,10 @@
 //! An operator's view of three hosts: cluster files, commands, and the hosts' responses.
 
-use crate::cluster::{self, PATIENCE};
-use crate::divided::booking;
-use crate::durable_hosts::{Hosts, KEYS, with_key};
-use crate::groups_scene::{HOSTS, run};
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS, with_key};
+use crate::replication::group_fixture::{HOSTS, run};
+use crate::replication::partitions::booking;
+use crate::support::cluster::{self, PATIENCE};
+use crate::support::paths;
 use bookshop_host::admin::client;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -5,8 +5,8 @@
 //! fixes the actions; the timing varies.
 
 use super::operator::{LEDGER, Layout, Operator, groups, on, until};
-use crate::cluster::is_everything_tried;
-use crate::groups_scene::HOSTS;
+use crate::replication::group_fixture::HOSTS;
+use crate::support::cluster::is_everything_tried;
 use bookshop_host::simulation::Random;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,11 +1,11 @@
 //! A host as systemd and Kubernetes start it: with socket activation, and with a separate port for
 //! probes and metrics.
 
-use crate::admin_door::get;
-use crate::cluster::{free_ports, until, write_config_with};
-use crate::durable_hosts::KEYS;
-use crate::hostile_host::{assert_parts, neighbour};
-use crate::paths;
+use crate::admin::auth::get;
+use crate::durability::hosts::KEYS;
+use crate::sandbox::hostile_host::{assert_parts, neighbour};
+use crate::support::cluster::{free_ports, until, write_config_with};
+use crate::support::paths;
 use std::net::{SocketAddr, TcpListener};
 use std::os::fd::OwnedFd;
 use std::path::Path;

@@ -1,11 +1,11 @@
 //! Which of a service's `files` are included in a packed application, and which never are.
 
 use super::{folder, pack};
-use crate::cluster::{Cluster, until, write_config_with};
-use crate::durable_hosts::KEYS;
-use crate::groups_scene::run;
-use crate::hostile_host::assert_parts;
-use crate::paths;
+use crate::durability::hosts::KEYS;
+use crate::replication::group_fixture::run;
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::cluster::{Cluster, until, write_config_with};
+use crate::support::paths;
 use std::fs;
 use std::os::unix::fs::{FileTypeExt, symlink};
 use std::path::{Path, PathBuf};
@@ -119,7 +119,7 @@ async fn a_packed_folder_has_what_the_directory_has() {
 
     let data = archive.with_file_name("test-data");
     fs::create_dir(&data).expect("made");
-    crate::cluster::share_compiled(&data);
+    crate::support::cluster::share_compiled(&data);
     let cluster = Cluster::spawn(&archive, addresses, &[]);
     cluster.until_said("/pages 0").await;
     let ended = cluster.terminate().await;

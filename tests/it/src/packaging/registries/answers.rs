@@ -1,11 +1,11 @@
 //! Less common responses of real registries, and formats of real login files.
 
 use super::{LOGIN, Registry, bytes};
-use crate::cluster::{Cluster, write_config};
-use crate::hostile_host::assert_parts;
-use crate::outside::server::{ENDLESS, HANG_UP, Server, status};
-use crate::paths;
-use crate::test_host::service;
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::cluster::{Cluster, write_config};
+use crate::support::outside::server::{ENDLESS, HANG_UP, Server, status};
+use crate::support::paths;
+use crate::support::test_host::service;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

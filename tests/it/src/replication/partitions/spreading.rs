@@ -1,9 +1,9 @@
 //! The leaders of unpartitioned services spread across the hosts, like those of partitions.
 
 use super::{account, booking, ledger};
-use crate::cluster::until;
-use crate::durable_hosts::Hosts;
-use crate::groups_scene::{HOSTS, operate, run};
+use crate::durability::hosts::Hosts;
+use crate::replication::group_fixture::{HOSTS, operate, run};
+use crate::support::cluster::until;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 

@@ -1,10 +1,10 @@
 //! Swaps a service under load while its partitions have leaders on several hosts.
 
 use super::{PARTITIONS, account, booking, ledger};
-use crate::cluster::until;
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::groups_scene::{HOSTS, operate};
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::replication::group_fixture::{HOSTS, operate};
+use crate::support::cluster::until;
+use crate::support::paths;
 use serde_json::json;
 use std::cell::Cell;
 

@@ -1,10 +1,10 @@
 //! Grants still apply to guests' outgoing requests when connections are reused or a proxy is set.
 
-use crate::cluster::{Cluster, write_config};
-use crate::hostile_host::assert_parts;
-use crate::outside::server::{HANG_UP, Server, status};
-use crate::paths::{guest, program};
-use crate::test_host::service;
+use crate::sandbox::hostile_host::assert_parts;
+use crate::support::cluster::{Cluster, write_config};
+use crate::support::outside::server::{HANG_UP, Server, status};
+use crate::support::paths::{guest, program};
+use crate::support::test_host::service;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -2,8 +2,8 @@
 
 use super::shipped::{form, place, register, rejected_order, send};
 use super::started;
-use crate::cluster::until;
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::support::cluster::until;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 

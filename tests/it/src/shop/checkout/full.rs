@@ -2,11 +2,11 @@
 //! charged is shipped.
 
 use super::shipped::{place, ready, register, rejected_order, sections, send, start};
-use crate::between_cluster::command;
-use crate::cluster::until;
-use crate::durable_hosts::Hosts;
-use crate::groups_scene::run;
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::durability::hosts::Hosts;
+use crate::peers::cluster::command;
+use crate::replication::group_fixture::run;
+use crate::support::cluster::until;
 use serde_json::{Value, json};
 
 /// More orders than `payment` and `fulfilment` can store.

@@ -1,8 +1,8 @@
 //! Customers of a surviving host see no failed checkout while the other hosts are killed.
 
 use super::shipped::{ready, sections, send, start};
-use crate::cluster::{is_everything_tried, until};
-use crate::processes::good_order;
+use crate::control::processes::good_order;
+use crate::support::cluster::{is_everything_tried, until};
 use std::cell::{Cell, RefCell};
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! The shop of `config/cluster.toml` on hosts that a test kills, and a customer's requests to it.
 
-use crate::cluster::{PATIENCE, until};
-use crate::durable_hosts::{Hosts, KEYS};
-use crate::paths;
+use crate::durability::hosts::{Hosts, KEYS};
+use crate::support::cluster::{PATIENCE, until};
+use crate::support::paths;
 use serde_json::Value;
 use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -138,7 +138,7 @@ pub async fn place(shop: SocketAddr, headers: &str, order: &Value) -> String {
 
 /// Returns an order that the shop rejects.
 pub fn rejected_order() -> Value {
-    let mut order = crate::processes::good_order();
+    let mut order = crate::control::processes::good_order();
     order["termsAccepted"] = false.into();
     order
 }

@@ -1,8 +1,8 @@
 //! The actions that a sequence draws, and their effect on the model.
 
 use super::{Backup, Contents, NAMES, PARTITIONS_MAX, Sequence};
-use crate::groups_scene::{HOSTS, run};
-use crate::lifecycle::operator::{LEDGER, Layout};
+use crate::control::lifecycle::operator::{LEDGER, Layout};
+use crate::replication::group_fixture::{HOSTS, run};
 use std::cell::Cell;
 use std::time::Duration;
 

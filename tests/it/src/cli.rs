@@ -1,0 +1,10 @@
+//! The commands, their messages and the manual.
+
+mod advice;
+mod commands;
+mod config_errors;
+mod conformance;
+mod dev;
+mod exec;
+mod languages;
+mod tour;

@@ -1,0 +1,4 @@
+//! The applications for courses.
+
+mod day1;
+mod labs;

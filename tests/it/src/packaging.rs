@@ -1,0 +1,4 @@
+//! Packed applications and OCI registries.
+
+mod packed;
+mod registries;
