@@ -1,39 +1,27 @@
 //! `bookshop-host` runs distributed applications made of WebAssembly components.
 //!
-//! See docs/architecture.md for an overview. The modules are layers, listed here in the order in
-//! which a request passes through them. Each uses only those below it.
+//! This package owns the command line. The host itself is in the crates of `host/crates`, which
+//! docs/architecture.md describes.
 //!
-//! [`client`] is for applications outside the cluster. It stays compatible in later versions, as do
-//! the types in its signatures ([`os::Os`], [`call_error`], [`codec`]). Everything else is internal
-//! and may change in any version.
+//! The public API is [`client`] and the types in its signatures: [`os::Os`], [`call_error`] and
+//! [`codec`]. It stays compatible across versions. Everything else is internal.
 
-pub mod simulation;
-
+#[doc(hidden)]
 pub mod cli;
-pub mod host;
 
-pub mod admin;
-pub mod serve;
+pub use bookshop_call::call_error;
+pub use bookshop_client as client;
+pub use bookshop_os as os;
+pub use bookshop_values::codec;
 
-pub mod router;
-pub mod transport;
+/// An earlier release's path to [`call_error`].
+#[doc(hidden)]
+pub mod call {
+    pub use crate::call_error;
+}
 
-pub mod control;
-pub mod groups;
-pub mod services;
-
-pub mod component;
-pub mod replica;
-pub mod storage;
-
-pub mod client;
-
-pub mod call;
-pub mod config;
-pub mod telemetry;
-pub mod values;
-
-pub mod os;
-
-pub use call::call_error;
-pub use values::codec;
+/// An earlier release's path to [`codec`].
+#[doc(hidden)]
+pub mod values {
+    pub use crate::codec;
+}

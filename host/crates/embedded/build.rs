@@ -111,9 +111,7 @@ fn main() {
         PathBuf::from(value.unwrap_or_else(|| panic!("cargo sets {name}")))
     };
     let package = variable("CARGO_MANIFEST_DIR");
-    let root = package
-        .parent()
-        .expect("the package directory has a parent");
+    let root = package.ancestors().nth(3).unwrap_or(&package);
     let output = variable("OUT_DIR");
     if !root.join(SHOP).exists() {
         copy(&package.join(BUILT), &output);
@@ -125,7 +123,7 @@ fn main() {
     // tracks its own changes.
     let sources = EMBEDDED.iter().flat_map(|it| it.sources);
     for source in sources.chain(&SHARED).chain(demo_sources) {
-        println!("cargo:rerun-if-changed=../{source}");
+        println!("cargo:rerun-if-changed=../../../{source}");
     }
     let builder = Builder {
         rustc: variable("RUSTC"),
@@ -181,7 +179,7 @@ impl Builder {
             let name = line.strip_prefix(PACKAGE.0)?.split_once(PACKAGE.1)?.0;
             Some(name.to_owned())
         };
-        let mut constants = "pub const CLUSTERS: &[(&str, &str)] = &[\n".to_owned();
+        let mut constants = "pub const CLUSTER_FILES: &[(&str, &str)] = &[\n".to_owned();
         // Two services may use the same package.
         let mut packages = BTreeSet::from([CLIENT.to_owned()]);
         for demo in DEMOS {
@@ -190,7 +188,7 @@ impl Builder {
             constants += &format!("    ({demo:?}, {text:?}),\n");
             packages.extend(text.lines().filter_map(name));
         }
-        constants += "];\npub const COMPONENTS: &[(&str, &[u8])] = &[\n";
+        constants += "];\npub const COMPONENT_FILES: &[(&str, &[u8])] = &[\n";
         for package in packages {
             let file = format!("{}.wasm", package.replace('-', "_"));
             self.build(&package, "wasm32-wasip2", &file);

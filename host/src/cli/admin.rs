@@ -1,11 +1,11 @@
 //! The CLI's client for a host's admin interface.
 
-use crate::admin::client::{self, Place};
 use crate::cli::check;
 use crate::cli::failure::Failure;
-use crate::config::{ClusterName, Config, Host, HostName, InvalidValue};
-use crate::os::{Os, process};
-use crate::transport::certificates::{Identity, admin_config};
+use bookshop_admin::client::{self, Place};
+use bookshop_certificates::{Identity, admin_config};
+use bookshop_config::{ClusterName, Config, Host, HostName, InvalidValue};
+use bookshop_os::{Os, process};
 use bytes::Bytes;
 use clap::Args;
 use http::StatusCode;

@@ -3,10 +3,10 @@
 use crate::cli::admin::address;
 use crate::cli::check;
 use crate::cli::failure::Failure;
-use crate::client::Client;
-use crate::config::{self, HostName};
-use crate::os::Os;
-use crate::transport::certificates::{self, Identity};
+use bookshop_certificates::{self as certificates, Identity};
+use bookshop_client::Client;
+use bookshop_config::{self as config, HostName};
+use bookshop_os::Os;
 use clap::Args;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

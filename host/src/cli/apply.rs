@@ -1,14 +1,14 @@
 //! `bookshop-host apply`: shows what a cluster file changes, then makes it the active one.
 
-use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
 use crate::cli::cluster_state::{self, WITHIN};
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
-use crate::config::Config;
-use crate::control::difference::{Change, Losses, Sign};
-use crate::control::registry::Value;
-use crate::os::{Os, console};
+use bookshop_admin::registry::ControlPart;
+use bookshop_config::Config;
+use bookshop_control::difference::{Change, Losses, Sign};
+use bookshop_control::registry::Value;
+use bookshop_os::{Os, console};
 use clap::Args;
 use serde::Serialize;
 use std::path::PathBuf;
@@ -213,7 +213,7 @@ fn agree(arguments: &Arguments) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::difference::{Side, difference};
+    use bookshop_control::difference::{Side, difference};
     use expect_test::expect;
     use std::path::Path;
 

@@ -1,20 +1,20 @@
 //! `bookshop-host backup`: writes the state of replicated services to a file or standard output,
 //! without downtime.
 
-use crate::admin::data::Data;
-use crate::admin::groups::GroupPart;
-use crate::admin::groups::snapshots::{ChunkAsked, ChunkPart, Kept};
-use crate::admin::groups::unsettled;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::progress::{Console, Progress};
-use crate::config::builtin::CONTROL;
-use crate::config::{GroupName, ServiceName};
-use crate::groups::backup::{BackupError, FORMAT, Header, Pairs, Section, Total, Writer};
-use crate::os::clock::sleep;
-use crate::os::{Os, console, stream};
-use crate::values::partition::SLICES;
+use bookshop_admin::data::Data;
+use bookshop_admin::groups::GroupPart;
+use bookshop_admin::groups::snapshots::{ChunkAsked, ChunkPart, Kept};
+use bookshop_admin::groups::unsettled;
+use bookshop_config::builtin::CONTROL;
+use bookshop_config::{GroupName, ServiceName};
+use bookshop_groups::backup::{BackupError, FORMAT, Header, Pairs, Section, Total, Writer};
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console, stream};
+use bookshop_types::slice::SLICES;
 use bytes::Bytes;
 use clap::Args;
 use serde::{Deserialize, Serialize};

@@ -3,9 +3,9 @@
 use crate::cli::api::Api;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::client::CallOptions;
-use crate::config::duration;
-use crate::os::Os;
+use bookshop_client::CallOptions;
+use bookshop_config::duration;
+use bookshop_os::Os;
 use clap::Args;
 use std::time::Duration;
 

@@ -8,13 +8,13 @@ use crate::cli::check;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::config::{Config, HostName};
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
-use crate::transport::certificates::{
-    self, CertificateError, DAYS_DEFAULT, DAYS_MAX, Entry, Identity, Kind, Registrar, Role, State,
-    Written,
+use bookshop_certificates::{
+    self as certificates, CertificateError, DAYS_DEFAULT, DAYS_MAX, Entry, Identity, Kind,
+    Registrar, Role, State, Written,
 };
+use bookshop_config::{Config, HostName};
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
 use clap::{Args, Subcommand};
 use std::path::{Path, PathBuf};
 use std::time::Duration;

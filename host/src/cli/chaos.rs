@@ -3,14 +3,14 @@
 //! Each command becomes one request. The receiving host resolves the host names and forwards it.
 //! Checks that do not need the names run here.
 
-use crate::admin::chaos::{Healing, Injection, Link, Place};
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::lifecycle::DRAIN_WAIT;
 use crate::cli::output;
-use crate::config::{HostName, ServiceName, duration};
-use crate::os::Os;
-use crate::transport::chaos::Percent;
+use bookshop_admin::chaos::{Healing, Injection, Link, Place};
+use bookshop_config::{HostName, ServiceName, duration};
+use bookshop_os::Os;
+use bookshop_transport::chaos::Percent;
 use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -247,7 +247,7 @@ fn milliseconds(text: &str) -> Result<u64, String> {
     let time = duration::parse(text).map_err(|error| error.to_string())?;
     if time.subsec_nanos() % 1_000_000 > 0 {
         let example = duration::format(Duration::from_millis(
-            crate::transport::chaos::milliseconds(time),
+            bookshop_transport::chaos::milliseconds(time),
         ));
         return Err(format!(
             "{text:?} is finer than the timer resolution; use whole milliseconds, for example {example:?}"

@@ -1,7 +1,6 @@
 //! `bookshop-host check`: loads and links a cluster file's components as a host would, without
 //! starting anything.
 
-use crate::call::dispatch::ServiceId;
 use crate::cli::build;
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
@@ -9,19 +8,21 @@ use crate::cli::output::{self, Paint, Style};
 use crate::cli::pack::given::{self, Opened};
 use crate::cli::progress::Console;
 use crate::cli::table::{Cell, Table};
-use crate::component::compile::Compiler;
-use crate::component::engine;
-use crate::component::files::{Given, protected::Protected};
-use crate::component::imports::postgres;
-use crate::component::linker::{Exporter, Exporters, ServiceLinker};
-use crate::component::short_digest;
-use crate::component::{self, Loaded};
-use crate::config::{Config, ConfigError, Problem, ServiceConfig};
-use crate::control::code;
-use crate::host::COMPILED_FOLDER;
-use crate::os::{Os, process};
-use crate::values::error_chain::chain;
-use crate::values::interface;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::{Config, ConfigError, Problem, ServiceConfig};
+use bookshop_control::code;
+use bookshop_node::COMPILED_FOLDER;
+use bookshop_os::{Os, process};
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::engine;
+use bookshop_runtime::files::Given;
+use bookshop_runtime::files::protected::Protected;
+use bookshop_runtime::imports::postgres;
+use bookshop_runtime::linker::{Exporter, Exporters, ServiceLinker};
+use bookshop_runtime::short_digest;
+use bookshop_runtime::{self as component, Loaded};
+use bookshop_types::error_chain::chain;
+use bookshop_types::interface;
 use clap::Args;
 use serde::Serialize;
 use std::collections::BTreeSet;

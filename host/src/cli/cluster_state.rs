@@ -1,12 +1,12 @@
 //! Fetches the cluster's control state for commands that need an active revision. Right after
 //! startup, they wait for an election and the first write.
 
-use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::control::registry::Value;
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
+use bookshop_admin::registry::ControlPart;
+use bookshop_control::registry::Value;
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
 use std::time::Duration;
 
 /// Request timeout. The host sends several requests to the leader, which may need electing first.

@@ -2,8 +2,8 @@
 //! cannot crash the host.
 
 use crate::cli::failure::Failure;
-use crate::component::compile::{self, CompileError};
-use crate::os::{Os, process};
+use bookshop_os::{Os, process};
+use bookshop_runtime::compile::{self, CompileError};
 use clap::Args;
 use std::path::PathBuf;
 

@@ -3,7 +3,7 @@
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
 use crate::cli::table::Table;
-use crate::config::{Absent, KeyDoc, reference};
+use bookshop_config::{Absent, KeyDoc, reference};
 use clap::Args;
 
 #[derive(Debug, Args)]

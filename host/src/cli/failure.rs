@@ -1,10 +1,10 @@
 //! Command failures: messages for the user and an exit code for scripts.
 
-use crate::admin;
-use crate::call::call_error::CallError;
-use crate::client::ClientError;
-use crate::config::ConfigError;
-use crate::values::error_chain::chain;
+use bookshop_admin as admin;
+use bookshop_call::call_error::CallError;
+use bookshop_client::ClientError;
+use bookshop_config::ConfigError;
+use bookshop_types::error_chain::chain;
 use shop_load::LoadError;
 use std::error::Error;
 use std::io;

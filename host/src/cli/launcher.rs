@@ -1,20 +1,20 @@
 //! `bookshop-host run`: runs every host of the cluster file as a child process, or one host in this
 //! process.
 
-use crate::admin::parent::Parent;
 use crate::cli::pack::given;
 use crate::cli::{build, check};
-use crate::config::{Config, ConfigError};
-use crate::control::host_revision::{self, RevisionError};
-use crate::host::{self, Ending, Host, Restart, StartError};
-use crate::os::clock::sleep;
-use crate::os::listeners::Listeners;
-use crate::os::service_manager::{self, State};
-use crate::os::signal::StopSignals;
-use crate::os::task::{self, Task};
-use crate::os::{Os, console, process, stream};
-use crate::transport::certificates::{self, CertificateError};
-use crate::values::error_chain::chain;
+use bookshop_admin::parent::Parent;
+use bookshop_certificates::{self as certificates, CertificateError};
+use bookshop_config::{Config, ConfigError};
+use bookshop_control::host_revision::{self, RevisionError};
+use bookshop_node::{self as host, Ending, Host, Restart, StartError};
+use bookshop_os::clock::sleep;
+use bookshop_os::listeners::Listeners;
+use bookshop_os::service_manager::{self, State};
+use bookshop_os::signal::StopSignals;
+use bookshop_os::task::{self, Task};
+use bookshop_os::{Os, console, process, stream};
+use bookshop_types::error_chain::chain;
 use std::future::pending;
 use std::io;
 use std::path::PathBuf;

@@ -3,8 +3,8 @@
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::config::{HostName, ServiceName};
-use crate::os::Os;
+use bookshop_config::{HostName, ServiceName};
+use bookshop_os::Os;
 use clap::Args;
 use serde::Deserialize;
 use serde_json::json;

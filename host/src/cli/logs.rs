@@ -3,12 +3,12 @@
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
-use crate::config::ServiceName;
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::os::task;
-use crate::telemetry::log_ring::LogRecord;
-use crate::telemetry::{Level, timestamp};
+use bookshop_config::ServiceName;
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_os::task;
+use bookshop_telemetry::log_ring::LogRecord;
+use bookshop_telemetry::{Level, timestamp};
 use clap::Args;
 use serde::Deserialize;
 use serde_json::Value;
@@ -219,7 +219,7 @@ fn text(line: &LogRecord, has_host: bool, style: Style) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::Fields;
+    use bookshop_telemetry::Fields;
 
     #[test]
     fn a_line_says_when_how_bad_who_and_what() {

@@ -4,7 +4,7 @@
 //! once, with its causes. Results go to standard output, and progress messages go to standard
 //! error.
 
-use crate::os::{Os, console, task};
+use bookshop_os::{Os, console, task};
 use clap::{Parser, Subcommand};
 use failure::Failure;
 use output::{Paint, Style};
@@ -251,7 +251,7 @@ enum Command {
     )]
     ConfigKeys(config_keys::Arguments),
     /// Compile one component; hosts run this as a child process
-    #[command(name = crate::component::compile::COMPILE_COMMAND, hide = true)]
+    #[command(name = bookshop_runtime::compile::COMPILE_COMMAND, hide = true)]
     CompileComponent(compile::Arguments),
 }
 

@@ -6,10 +6,10 @@ use crate::cli::cluster_state::{active, no_service};
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::pack::text::table;
-use crate::config::{HostName, ServiceConfig, ServiceName};
-use crate::control::difference::Losses;
-use crate::control::registry::Value;
-use crate::os::Os;
+use bookshop_config::{HostName, ServiceConfig, ServiceName};
+use bookshop_control::difference::Losses;
+use bookshop_control::registry::Value;
+use bookshop_os::Os;
 use clap::Args;
 use serde::Serialize;
 use std::path::Path;
@@ -155,7 +155,7 @@ fn listed(hosts: &[HostName]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use bookshop_config::Config;
 
     const HEAD: &str = "[cluster]\nname = \"shop\"\n";
 

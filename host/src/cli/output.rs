@@ -1,6 +1,6 @@
 //! Standard output and colour.
 
-use crate::os::{console, process};
+use bookshop_os::{console, process};
 use serde::Serialize;
 use std::io::{self, IsTerminal, Write};
 

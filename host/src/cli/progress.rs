@@ -1,6 +1,6 @@
 //! Progress output: a bar on a terminal, plain lines otherwise.
 
-use crate::os::console;
+use bookshop_os::console;
 use indicatif::{ProgressBar, ProgressStyle};
 use std::sync::Mutex;
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! `bookshop-host revisions`: shows the active cluster file, its rollout progress, and earlier
 //! revisions.
 
-use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::control::registry::{Outcome, Value};
-use crate::os::Os;
+use bookshop_admin::registry::ControlPart;
+use bookshop_control::registry::{Outcome, Value};
+use bookshop_os::Os;
 use clap::Args;
 use std::time::Duration;
 

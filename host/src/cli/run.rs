@@ -3,10 +3,10 @@
 use crate::cli::failure::Failure;
 use crate::cli::launcher::{self, RunError};
 use crate::cli::oci::fetch;
-use crate::config::duration;
-use crate::host::StartError;
-use crate::os::clock::SkewedClock;
-use crate::os::{Os, structured};
+use bookshop_config::duration;
+use bookshop_node::StartError;
+use bookshop_os::clock::SkewedClock;
+use bookshop_os::{Os, structured};
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 use std::sync::Arc;

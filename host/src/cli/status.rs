@@ -1,15 +1,15 @@
 //! `bookshop-host status`: the hosts and services of a running cluster.
 
-use crate::admin::groups::{GroupPart, Replica};
-use crate::admin::parent::HostStatus;
-use crate::admin::status::{CanaryPart, Problem, Severity};
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::component::short_digest;
-use crate::os::Os;
-use crate::telemetry::{CountersSnapshot, LogSnapshot};
+use bookshop_admin::groups::{GroupPart, Replica};
+use bookshop_admin::parent::HostStatus;
+use bookshop_admin::status::{CanaryPart, Problem, Severity};
+use bookshop_os::Os;
+use bookshop_runtime::short_digest;
+use bookshop_telemetry::{CountersSnapshot, LogSnapshot};
 use clap::Args;
 use serde::Deserialize;
 use serde_json::Value;

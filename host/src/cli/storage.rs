@@ -2,8 +2,8 @@
 
 use crate::cli::check;
 use crate::cli::failure::Failure;
-use crate::config::{Config, HostName};
-use crate::os::Os;
+use bookshop_config::{Config, HostName};
+use bookshop_os::Os;
 use clap::{Args, Subcommand};
 use folder::Folder;
 use std::path::PathBuf;

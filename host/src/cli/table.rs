@@ -1,7 +1,7 @@
 //! Aligned text tables.
 
 use crate::cli::output::{Paint, Style};
-use crate::os::console;
+use bookshop_os::console;
 
 /// One cell of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::Style;
-use crate::os::clock::sleep;
-use crate::os::signal::StopSignals;
-use crate::os::task::{self, Task};
-use crate::os::terminal::{Event, Key, Screen};
-use crate::os::{Os, stream};
+use bookshop_os::clock::sleep;
+use bookshop_os::signal::StopSignals;
+use bookshop_os::task::{self, Task};
+use bookshop_os::terminal::{Event, Key, Screen};
+use bookshop_os::{Os, stream};
 use clap::Args;
 use figures::{Answer, Figures};
 use std::time::Duration;

@@ -1,13 +1,14 @@
 //! `bookshop-host trace`: shows a request's path through services and hosts, and what was slow or
 //! failed.
 
-use crate::admin::traces::{Listed, way::Way};
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::os::Os;
-use crate::telemetry::timestamp;
+use bookshop_admin::traces::Listed;
+use bookshop_admin::traces::way::Way;
+use bookshop_os::Os;
+use bookshop_telemetry::timestamp;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

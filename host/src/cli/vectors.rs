@@ -6,12 +6,12 @@
 use crate::cli::api::Api;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::client::{CallOptions, Callable, Client, RemoteFunction};
-use crate::os::Os;
-use crate::values::codec::Shape;
-use crate::values::interface;
-use crate::values::json::Written;
-use crate::values::vectors;
+use bookshop_client::{CallOptions, Callable, Client, RemoteFunction};
+use bookshop_os::Os;
+use bookshop_types::interface;
+use bookshop_values::codec::Shape;
+use bookshop_values::json::Written;
+use bookshop_values::vectors;
 use clap::Args;
 use serde::Serialize;
 use serde_json::{Value, json};

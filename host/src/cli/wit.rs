@@ -4,7 +4,7 @@
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::wit_sync::{self, Change};
-use crate::os::{Disk, Os};
+use bookshop_os::{Disk, Os};
 use clap::Subcommand;
 use std::io;
 use std::path::{Path, PathBuf};

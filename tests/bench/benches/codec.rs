@@ -1,9 +1,9 @@
 //! Benchmarks the value codec on a full shop order and on a 1 MiB byte list.
 
 use bench::{Outcome, order, paths};
-use bookshop_host::component::engine::{self, Room};
-use bookshop_host::values::codec::{MessageType, Shape};
-use bookshop_host::values::json;
+use bookshop_runtime::engine::{self, Room};
+use bookshop_values::codec::{MessageType, Shape};
+use bookshop_values::json;
 use criterion::{Criterion, Throughput};
 use mimalloc::MiMalloc;
 use std::hint::black_box;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 fn main() -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let host = runtime.block_on(InProcess::start(&paths::program()?))?;
     let callees = runtime.block_on(Callees::prepare(&host))?;
     let mut criterion = Criterion::default().configure_from_args();

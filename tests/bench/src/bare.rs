@@ -4,10 +4,10 @@
 //! Wasmtime uses the host's pool and compiler settings, so the difference is the host's overhead.
 
 use crate::{Outcome, scratch};
-use bookshop_host::component::engine::{self, Room};
-use bookshop_host::os::Os;
-use bookshop_host::storage::scratch::Scratch;
-use bookshop_host::values::json;
+use bookshop_os::Os;
+use bookshop_runtime::engine::{self, Room};
+use bookshop_storage::scratch::Scratch;
+use bookshop_values::json;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -20,7 +20,7 @@ const IN_FLIGHT: [usize; 2] = [1, 16];
 /// # Errors
 /// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let host = runtime.block_on(InProcess::start(&scale.program))?;
     let callees = runtime.block_on(Callees::prepare(&host))?;
     let threads = process::cores();
@@ -116,7 +116,7 @@ fn run(callee: &Callee, threads: usize, in_flight: usize, time: Duration) -> Out
 }
 
 fn thread(callee: &Callee, in_flight: usize, is_over: &Arc<AtomicBool>) -> Outcome<Vec<f64>> {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     runtime.block_on(async {
         let lanes: Vec<_> = (0..in_flight)
             .map(|_| {

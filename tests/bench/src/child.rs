@@ -1,8 +1,8 @@
 //! Child processes of a benchmark. They never outlive it, however it ends.
 
 use crate::{Outcome, cluster};
-use bookshop_host::os::signal::StopSignals;
-use bookshop_host::os::task;
+use bookshop_os::signal::StopSignals;
+use bookshop_os::task;
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeSet;
 use std::io::Read;

@@ -12,7 +12,7 @@ use crate::statistics::Samples;
 use crate::wrk::{self, Load, Request};
 use crate::{Outcome, paths};
 use bookshop_host::client::{CallOptions, Client};
-use bookshop_host::os::Os;
+use bookshop_os::Os;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -91,7 +91,7 @@ struct Shop {
 
 impl Shop {
     fn open(api: SocketAddr) -> Outcome<Self> {
-        let runtime = bookshop_host::os::task::runtime()?;
+        let runtime = bookshop_os::task::runtime()?;
         let client = runtime.block_on(Client::connect(api, &Os::real()))?;
         Ok(Self { runtime, client })
     }

@@ -12,7 +12,7 @@ use crate::scale::Scale;
 /// # Errors
 /// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     runtime.block_on(async {
         let host = InProcess::start(&scale.program).await?;
         let callees = Callees::prepare(&host).await?;

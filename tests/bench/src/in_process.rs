@@ -1,18 +1,18 @@
 //! A real host in this process, called through its router.
 
 use crate::{Outcome, paths, scratch};
-use bookshop_host::admin::parent::Parent;
-use bookshop_host::call::dispatch::{Dispatch, Invocation, Reach};
-use bookshop_host::call::envelope::Envelope;
-use bookshop_host::component::service::Service;
-use bookshop_host::config::Config;
-use bookshop_host::host::{self, Host};
-use bookshop_host::os::Os;
-use bookshop_host::services::State;
-use bookshop_host::transport::certificates;
-use bookshop_host::values::interface::FunctionName;
-use bookshop_host::values::json;
-use bookshop_host::values::payload::Payload;
+use bookshop_admin::parent::Parent;
+use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::envelope::Envelope;
+use bookshop_certificates as certificates;
+use bookshop_config::Config;
+use bookshop_node::{self as host, Host};
+use bookshop_os::Os;
+use bookshop_runtime::service::Service;
+use bookshop_services::State;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::json;
+use bookshop_values::payload::Payload;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use crate::scale::Scale;
 use crate::statistics::Samples;
 use crate::{Outcome, paths};
 use bookshop_host::client::{CallOptions, Client};
-use bookshop_host::os::{Os, task};
+use bookshop_os::{Os, task};
 use std::path::Path;
 use std::time::{Duration, Instant};
 use wasmtime::component::Val;

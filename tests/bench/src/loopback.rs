@@ -77,7 +77,7 @@ fn end<T>(ends: Ends, place: usize, work: impl Future<Output = Outcome<T>>) -> O
         Ends::OneCore => pin(0)?,
         Ends::TwoCores => pin(place)?,
     }
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     runtime.block_on(async { tokio::time::timeout(PATIENCE, work).await? })
 }
 

@@ -7,7 +7,7 @@ use bench::{
     paths, remote, replicas, replicas_failover, sockets, spread, start, state, sustained, swap,
     traces, upgrade,
 };
-use bookshop_host::values::error_chain::chain;
+use bookshop_types::error_chain::chain;
 use clap::{Parser, ValueEnum};
 use mimalloc::MiMalloc;
 use std::path::PathBuf;

@@ -4,7 +4,7 @@ use crate::Outcome;
 use crate::cluster_file::Addresses;
 use crate::statistics::Samples;
 use bookshop_host::client::{CallOptions, Client, ClientError};
-use bookshop_host::os::{Os, task};
+use bookshop_os::{Os, task};
 use serde_json::json;
 use std::net::SocketAddr;
 use std::sync::Arc;

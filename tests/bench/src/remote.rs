@@ -28,7 +28,7 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let mut cluster = Cluster::start(&scale.program, &file)?;
     cluster.until_running(PATIENCE)?;
     let api = file.hosts.first().ok_or("the file has no hosts")?.api;
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let two_hosts = cluster.until(PATIENCE, || {
         runtime.block_on(TwoHosts::connect(api, &order_arguments))
     })?;

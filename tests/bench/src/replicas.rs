@@ -28,7 +28,7 @@ const OTHER_WRITERS: usize = 2;
 /// # Errors
 /// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     Cluster::prepare(&scale.program, &replicas_host::file()?)?;
     let peers = Peers::find(report);
     let variants = variants();

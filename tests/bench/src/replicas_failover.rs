@@ -42,7 +42,7 @@ enum Failure {
 /// # Errors
 /// The hosts do not recover, or an acknowledged write is lost.
 pub fn failover(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let file = replicas_host::file()?;
     Cluster::prepare(&scale.program, &file)?;
     let mut results = Vec::new();
@@ -149,7 +149,7 @@ fn etcd_killed(etcd: &Etcd, kills: usize) -> Outcome<Samples> {
 /// # Errors
 /// The hosts do not start.
 pub fn elections(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let file = replicas_host::file()?;
     Cluster::prepare(&scale.program, &file)?;
     let hosts = Hosts::start(&scale.program, &file)?;

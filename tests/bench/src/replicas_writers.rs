@@ -5,7 +5,7 @@ use crate::Outcome;
 use crate::cluster_file::Addresses;
 use crate::replicas_host::PATIENCE;
 use bookshop_host::client::{CallOptions, Client, RemoteFunction};
-use bookshop_host::os::Os;
+use bookshop_os::Os;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

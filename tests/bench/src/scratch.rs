@@ -5,8 +5,8 @@
 //! order, and an ever-growing store would distort the measurement.
 
 use crate::Outcome;
-use bookshop_host::os::Os;
-use bookshop_host::storage::scratch::{Scratch, ScratchError};
+use bookshop_os::Os;
+use bookshop_storage::scratch::{Scratch, ScratchError};
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::{ComponentType, Linker, Lower};

@@ -1,8 +1,8 @@
 //! A client that places orders and reads the cluster status.
 
 use crate::{Outcome, order};
-use bookshop_host::admin::client;
-use bookshop_host::os::{Os, task};
+use bookshop_admin::client;
+use bookshop_os::{Os, task};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{SendRequest, handshake};

@@ -37,7 +37,7 @@ const SETTLE: Duration = Duration::from_secs(2);
 /// # Errors
 /// A component is not built, or a call fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let file = state_host::file(Checkpoints::None)?;
     Cluster::prepare(&scale.program, &file)?;
     commands(&runtime, &file, scale, report)?;

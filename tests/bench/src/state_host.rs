@@ -4,7 +4,7 @@ use crate::cluster::Cluster;
 use crate::cluster_file::{ClusterFile, Draft};
 use crate::{Outcome, paths};
 use bookshop_host::client::{CallOptions, Client, RemoteFunction};
-use bookshop_host::os::Os;
+use bookshop_os::Os;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;

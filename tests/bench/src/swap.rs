@@ -8,7 +8,7 @@ use crate::report::{Report, Row};
 use crate::scale::Scale;
 use crate::statistics::{Samples, Sorted};
 use crate::{Outcome, order, paths};
-use bookshop_host::os::task;
+use bookshop_os::task;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
 use hyper::client::conn::http1::{SendRequest, handshake};

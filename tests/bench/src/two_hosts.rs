@@ -5,7 +5,7 @@ use crate::callees::{Callee, VERIFICATION_VERSION, expect};
 use crate::cluster_file::Draft;
 use crate::{Outcome, bare, order, paths};
 use bookshop_host::client::{CallOptions, Client, RemoteFunction};
-use bookshop_host::os::Os;
+use bookshop_os::Os;
 use std::net::SocketAddr;
 use std::time::Duration;
 use wasmtime::component::Val;

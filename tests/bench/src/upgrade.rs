@@ -22,7 +22,7 @@ const AFTER: Duration = Duration::from_millis(300);
 /// # Errors
 /// The hosts do not start, or an upgrade is refused.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
-    let runtime = bookshop_host::os::task::runtime()?;
+    let runtime = bookshop_os::task::runtime()?;
     let file = replicas_host::controlled_file(SERVICE)?;
     paths::forget(&replicas_host::HOSTS)?;
     Cluster::prepare(&scale.program, &file)?;

@@ -19,7 +19,7 @@ const TOLERANCE_PERCENT: usize = 5;
 
 #[test]
 fn a_call_allocates_what_it_did() {
-    let runtime = bookshop_host::os::task::runtime().expect("a runtime");
+    let runtime = bookshop_os::task::runtime().expect("a runtime");
     runtime.block_on(async {
         let program = paths::program().expect("the binary is built");
         let host = InProcess::start(&program).await.expect("the host starts");

@@ -1,8 +1,8 @@
 //! Fuzzes `codec`, which decodes messages from peers and API clients.
 
 use crate::message;
-use bookshop_host::values::codec::MessageType;
-use bookshop_host::values::payload::values_bytes;
+use bookshop_values::codec::MessageType;
+use bookshop_values::payload::values_bytes;
 use wasmtime::component::Val;
 
 /// Message size limit. Small, so that the fuzzer reaches it.

@@ -1,6 +1,6 @@
 //! Fuzzes `json`, which converts user-supplied JSON, with every kind of type.
 
-use bookshop_host::values::json::{from_json, to_json};
+use bookshop_values::json::{from_json, to_json};
 use std::sync::OnceLock;
 use wasmtime::component::Component;
 use wasmtime::component::types::{ComponentItem, Type};

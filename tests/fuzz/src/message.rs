@@ -1,6 +1,6 @@
 //! Derives a message type from input bytes.
 
-use bookshop_host::values::codec::{MessageType, Shape};
+use bookshop_values::codec::{MessageType, Shape};
 
 /// Number of leading input bytes that select the type. The rest is the message.
 pub const TYPE_BYTES: usize = 32;

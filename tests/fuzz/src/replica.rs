@@ -1,10 +1,10 @@
 //! Fuzzes the messages that replicas receive from peers: `replica::message`, `replica::network` and
 //! their framing.
 
-use bookshop_host::replica::identity::Identity;
-use bookshop_host::replica::message::{self, CONTEXT_BYTES_MAX, ENTRIES_MAX};
-use bookshop_host::replica::network::{CHUNK_BYTES_MAX, ChunkRequest};
-use bookshop_host::transport::replicas::frame;
+use bookshop_replica::identity::Identity;
+use bookshop_replica::message::{self, CONTEXT_BYTES_MAX, ENTRIES_MAX};
+use bookshop_replica::network::{CHUNK_BYTES_MAX, ChunkRequest};
+use bookshop_transport::replicas::frame;
 use bytes::Bytes;
 
 /// Runs every parser of replica input and returns whether the bytes are a valid message.

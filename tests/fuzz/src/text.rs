@@ -1,9 +1,9 @@
 //! Fuzzes user-supplied files: the cluster file, and the components and database addresses it
 //! names.
 
-use bookshop_host::component::check_header;
-use bookshop_host::config::Config;
-use bookshop_host::config::postgres::Address;
+use bookshop_config::Config;
+use bookshop_config::postgres::Address;
+use bookshop_runtime::check_header;
 use std::path::Path;
 
 /// Parses a cluster file.

@@ -6,7 +6,7 @@ use crate::range::{on_all_cores, simulate};
 use crate::story;
 use crate::workloads::Kind;
 use anyhow::Result;
-use bookshop_host::simulation::{Faults, Guests, Plan};
+use bookshop_simulator::{Faults, Guests, Plan};
 
 /// Number of calls per run: enough for timers, messages and checkpoints.
 const CALLS: u64 = 24;

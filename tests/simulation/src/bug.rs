@@ -2,7 +2,7 @@
 //! a workload.
 
 use crate::workloads::{Kind, Mutant};
-use bookshop_host::simulation::{AnyMutant, Faults, HostMutant};
+use bookshop_simulator::{AnyMutant, Faults, HostMutant};
 
 /// A bug that takes time to show. A restarted host sees the current state store, which hides the
 /// bug for a while.

@@ -12,9 +12,9 @@ mod story;
 mod workloads;
 
 use anyhow::{Context, Result};
-use bookshop_host::config::Config;
-use bookshop_host::os::{Os, task};
-use bookshop_host::simulation::Guests;
+use bookshop_config::Config;
+use bookshop_os::{Os, task};
+use bookshop_simulator::Guests;
 use clap::Parser;
 use options::{Mode, Options};
 use std::path::Path;

@@ -7,7 +7,7 @@ use crate::outcome::print_totals;
 use crate::range::simulate;
 use crate::workloads::Kind;
 use anyhow::Result;
-use bookshop_host::simulation::{AnyMutant, Guests, Plan, Violation};
+use bookshop_simulator::{AnyMutant, Guests, Plan, Violation};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;

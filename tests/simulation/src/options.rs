@@ -2,7 +2,7 @@
 
 use crate::bug::Bug;
 use crate::workloads::Kind;
-use bookshop_host::simulation::{Faults, HOSTS_MAX, Plan};
+use bookshop_simulator::{Faults, HOSTS_MAX, Plan};
 use clap::Parser;
 use std::ops::Range;
 use std::path::PathBuf;

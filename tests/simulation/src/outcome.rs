@@ -1,6 +1,6 @@
 //! Aggregated simulation results.
 
-use bookshop_host::simulation::Report;
+use bookshop_simulator::Report;
 use std::time::Duration;
 
 /// Totals over the simulations that passed.

@@ -5,7 +5,7 @@ use crate::outcome::{Sums, print_totals};
 use crate::story;
 use crate::workloads::Kind;
 use anyhow::Result;
-use bookshop_host::simulation::{Guests, Plan, Report, Violation, World};
+use bookshop_simulator::{Guests, Plan, Report, Violation, World};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};

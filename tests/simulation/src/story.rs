@@ -3,7 +3,7 @@
 use crate::options::{Options, faults_text};
 use crate::range::{Failure, simulate};
 use crate::workloads::Kind;
-use bookshop_host::simulation::{Guests, Plan, Violation};
+use bookshop_simulator::{Guests, Plan, Violation};
 
 /// Number of event lines printed for a violation.
 const LINES: usize = 60;

@@ -2,6 +2,7 @@
 //! tests are in `tests/browser`.
 
 use crate::command::{Stream, output, program, succeeds, watch};
+use crate::prerequisites;
 use crate::shop::Shop;
 use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
@@ -82,12 +83,7 @@ fn chromium(root: &Path) -> Result<String> {
     if let Some(path) = find(root) {
         return Ok(path);
     }
-    let install = ["install", "--yes", "--no-install-recommends", "chromium"];
-    let installed = succeeds(program(root, "apt-get", &["update"]))?
-        && succeeds(program(root, "apt-get", &install))?;
-    if !installed {
-        bail!("Chromium is missing and apt-get cannot install it; install it manually");
-    }
+    prerequisites::apt_install(root, &["chromium"])?;
     find(root).context("Chromium is installed, but not on PATH")
 }
 

@@ -16,7 +16,7 @@ const FOLDER: &str = "tests/api";
 /// The OpenAPI description and schemathesis config of each target: the shop and the admin
 /// interface.
 const SHOP: [&str; 2] = ["components/shop/frontend/openapi.yaml", "shop.toml"];
-const ADMIN: [&str; 2] = ["host/src/admin/openapi.json", "admin.toml"];
+const ADMIN: [&str; 2] = ["host/crates/admin/src/openapi.json", "admin.toml"];
 
 /// Time per target, in seconds. The systematic cases take less, and random requests fill the rest.
 const TIME: &str = "60";

@@ -1,5 +1,6 @@
 //! Runs external commands and prints their command lines.
 
+use crate::prerequisites;
 use anyhow::{Context, Result};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -18,6 +19,13 @@ pub fn cargo(root: &Path, arguments: &[&str]) -> Command {
 pub fn program(root: &Path, name: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(name);
     command.args(arguments).current_dir(root);
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let go = root.join(prerequisites::GO).join("bin");
+    if let Ok(path) = std::env::join_paths(std::env::split_paths(&path).chain([go])) {
+        command.env("PATH", path);
+    }
+    // Wasmtime would capture a native backtrace for every guest error.
+    command.env_remove("RUST_BACKTRACE");
     // `cargo run` sets these for this package. Other packages' build scripts would see them change,
     // and rerun whenever `cargo` and `cargo xtask` alternate.
     let of_this_package = |name: &str| {

@@ -10,6 +10,7 @@ mod deploy;
 mod guests;
 mod metrics;
 mod package;
+mod prerequisites;
 mod python;
 mod python_guests;
 mod released;
@@ -31,6 +32,8 @@ cargo xtask COMMAND
 
   test [STEP …]   run all checks or the named steps; prints each step's duration, then `N passed, N failed`
                   --quick: a subset for small changes · --all: also checks that rarely find anything new
+  unit CRATE [FILTER]
+                  run the unit tests of one crate of the host, for example `unit storage wal`
   simulate …      run the stateful services on simulated hosts: --seeds A..B --faults LIST --mutants --every-action --help
   tidy [--json]   check the repository rules that the compiler cannot enforce
   build-guests    build the components, fixtures and Python guests as WebAssembly (needs Python 3)
@@ -60,6 +63,7 @@ fn run() -> Result<bool> {
         ["test", "--quick", steps @ ..] => suite::run(&root, Extent::Quick, steps),
         ["test", "--all", steps @ ..] => suite::run(&root, Extent::All, steps),
         ["test", steps @ ..] => suite::run(&root, Extent::Usual, steps),
+        ["unit", name, filter @ ..] => suite::unit(&root, name, filter),
         ["tidy"] => tidy::run(&root, tidy::Format::Text),
         ["tidy", "--json"] => tidy::run(&root, tidy::Format::Json),
         ["build-guests"] => guests::build(&root),

@@ -2,7 +2,7 @@
 
 use crate::command::{Stream, cargo, program, succeeds, watch};
 use crate::guests;
-use crate::suite::Extent;
+use crate::suite::{Extent, Profile};
 use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
 use anyhow::Result;
@@ -65,10 +65,10 @@ pub fn run(root: &Path, arguments: &[&str]) -> Result<bool> {
 ///
 /// # Errors
 /// Cargo or the simulation cannot be run.
-pub fn test(root: &Path, extent: Extent) -> Result<Totals> {
+pub fn test(root: &Path, profile: &Profile, extent: Extent) -> Result<Totals> {
     let workspace = Workspace::read(root)?;
     let mut totals = Totals::default();
-    if !build_simulation(root)? {
+    if !succeeds(profile.cargo(&["build", "--release"], &[PROGRAM, PACKAGE]))? {
         totals.failed += 1;
         return Ok(totals);
     }
@@ -99,11 +99,7 @@ fn build(root: &Path) -> Result<bool> {
             return Ok(false);
         }
     }
-    build_simulation(root)
-}
-
-/// Also builds the host binary, which compiles the components.
-fn build_simulation(root: &Path) -> Result<bool> {
+    // The simulation uses the binary to compile components.
     succeeds(cargo(
         root,
         &[

@@ -7,17 +7,20 @@
 mod beside;
 mod features;
 mod finished;
+mod profile;
 mod steps;
 
-use crate::guests;
 use crate::totals::Totals;
 use crate::workspace::Workspace;
+use crate::{guests, prerequisites};
 use anyhow::{Result, bail};
 use beside::Beside;
 use finished::Finished;
 use std::path::Path;
 use std::time::Instant;
 use steps::Step;
+
+pub use profile::Profile;
 
 /// How thorough a run is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,6 +94,14 @@ const QUICK: [Stage; 1] = [Stage {
 /// invalid.
 pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
     guests::ensure_targets(root)?;
+    if extent != Extent::Quick
+        && (names.is_empty()
+            || names
+                .iter()
+                .any(|name| Step::named(name).is_some_and(Step::needs_tools)))
+    {
+        prerequisites::install(root)?;
+    }
     let workspace = Workspace::read(root)?;
     let begin = Instant::now();
     let here = |step: Step| {
@@ -135,6 +146,26 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
         totals += finished.totals;
     }
     println!("total {:.0} s", begin.elapsed().as_secs_f64());
+    println!("{totals}");
+    Ok(totals.failed == 0)
+}
+
+/// Runs the unit tests of one crate of the host whose names contain a filter. Returns whether they
+/// passed.
+///
+/// # Errors
+/// There is no such crate, or cargo cannot be run.
+pub fn unit(root: &Path, name: &str, filter: &[&str]) -> Result<bool> {
+    let workspace = Workspace::read(root)?;
+    let package = format!("bookshop-{}", name.trim_start_matches("bookshop-"));
+    let crates = workspace.host_crates();
+    if !crates.contains(&package.as_str()) {
+        let names = crates.join(", ").replace("bookshop-", "");
+        bail!("there is no crate {name}; the crates are {names}");
+    }
+    let profile = Profile::write(root, &workspace, Extent::Quick)?;
+    let selection = [&["--lib"], filter].concat();
+    let totals = steps::tests(root, &profile, &selection, &[&package], 1, Extent::Quick)?;
     println!("{totals}");
     Ok(totals.failed == 0)
 }

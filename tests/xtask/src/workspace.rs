@@ -28,6 +28,8 @@ struct Package {
     #[serde(default)]
     version: String,
     manifest_path: PathBuf,
+    /// The registries that the package may go to. `None` allows all, and an empty list none.
+    publish: Option<Vec<String>>,
     dependencies: Vec<Dependency>,
     targets: Vec<Target>,
 }
@@ -112,12 +114,8 @@ impl Workspace {
             let mut names = package.dependencies.iter().map(|needed| &needed.name);
             names.any(|needed| needed == name)
         };
-        let program = self.packages.iter().find(|it| it.name == PROGRAM);
-        let has_engine = |package: &&Package| {
-            package.name == PROGRAM
-                || depends(package, PROGRAM)
-                || program.is_some_and(|program| depends(program, &package.name))
-        };
+        let has_engine =
+            |package: &&Package| self.is_in(package, "host") || depends(package, PROGRAM);
         let (engine, rest): (Vec<&Package>, Vec<&Package>) =
             self.packages.iter().partition(has_engine);
         [engine, rest].map(|packages| {
@@ -126,6 +124,27 @@ impl Workspace {
                 .map(|package| package.name.as_str())
                 .collect()
         })
+    }
+
+    /// Returns the binary's package and the packages of `host/crates`.
+    pub fn host_crates(&self) -> Vec<&str> {
+        self.names(|package| package.name == PROGRAM || self.is_in(package, "host/crates"))
+    }
+
+    /// Returns the packages that `cargo install` needs.
+    pub fn published(&self) -> Vec<&str> {
+        self.names(|package| self.is_in(package, "host") && package.publish.is_none())
+    }
+
+    fn names(&self, is_wanted: impl Fn(&Package) -> bool) -> Vec<&str> {
+        let wanted = self.packages.iter().filter(|package| is_wanted(package));
+        wanted.map(|package| package.name.as_str()).collect()
+    }
+
+    fn is_in(&self, package: &Package, directory: &str) -> bool {
+        package
+            .manifest_path
+            .starts_with(self.workspace_root.join(directory))
     }
 }
 

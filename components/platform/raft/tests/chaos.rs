@@ -47,6 +47,6 @@ fn what_a_seed_does_is_known() {
     assert_eq!(
         traces,
         chaos::TRACES,
-        "the component must produce the same traces: see host/src/groups/consensus"
+        "the component must produce the same traces: see host/crates/groups/src/consensus"
     );
 }

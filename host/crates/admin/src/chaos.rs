@@ -3,9 +3,9 @@
 //! This module has the request and response types and the handlers for this host (`?scope=host`).
 //! Each link is owned by its sending host. [`everywhere`] distributes the links to their owners.
 
-use crate::admin::{Admin, AdminError};
-use crate::config::Config;
-use crate::transport::chaos::{ChaosError, Delay, Fault, Percent, Rule, milliseconds};
+use crate::{Admin, AdminError};
+use bookshop_config::Config;
+use bookshop_transport::chaos::{ChaosError, Delay, Fault, Percent, Rule, milliseconds};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,10 +1,10 @@
 //! Client for single requests to a host's admin interface.
 
-use crate::os::Os;
-use crate::os::clock::timeout;
-use crate::os::http::{Client, ConnectError, Ends, Options, SendError};
-use crate::transport::certificates::explain;
-use crate::values::error_chain::chain;
+use bookshop_certificates::explain;
+use bookshop_os::Os;
+use bookshop_os::clock::timeout;
+use bookshop_os::http::{Client, ConnectError, Ends, Options, SendError};
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use http::{Method, Request, StatusCode, header};
 use rustls::ClientConfig;

@@ -1,9 +1,9 @@
 //! `POST /v1/services/NAME/stop|start`: on this host only (`?scope=host`), or on every host that
 //! runs the service.
 
-use crate::admin::{Admin, AdminError, client};
-use crate::config::Host;
-use crate::services::supervisor::SupervisorError;
+use crate::{Admin, AdminError, client};
+use bookshop_config::Host;
+use bookshop_services::supervisor::SupervisorError;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
 //! `GET /v1/data`: which groups exist and which hosts store their state. `apply` and `backup` rely
 //! on this instead of the cluster file.
 
-use crate::admin::{Admin, registry, status};
-use crate::config::{Config, GroupName, HostName};
-use crate::control::difference::StoredService;
-use crate::control::registry::{Outcome, RegistryError};
-use crate::groups::discovery::LocalReplica;
-use crate::replica::discovery::Layout;
+use crate::{Admin, registry, status};
+use bookshop_config::{Config, GroupName, HostName};
+use bookshop_control::difference::StoredService;
+use bookshop_control::registry::{Outcome, RegistryError};
+use bookshop_groups::discovery::LocalReplica;
+use bookshop_replica::discovery::Layout;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,12 +6,12 @@
 //! share. One token is for operators and the other is for read-only clients such as Prometheus. If
 //! the OS does not report socket owners, every client needs a token.
 
-use crate::admin::client::{TOKEN_FILE, read_token};
-use crate::config::{Cluster, HostName};
-use crate::os::disk::resolved;
-use crate::os::owner::NOBODY;
-use crate::os::{Os, process, task};
-use crate::transport::certificates::{self, Identity};
+use crate::client::{TOKEN_FILE, read_token};
+use bookshop_certificates::{self as certificates, Identity};
+use bookshop_config::{Cluster, HostName};
+use bookshop_os::disk::resolved;
+use bookshop_os::owner::NOBODY;
+use bookshop_os::{Os, process, task};
 use http::{HeaderMap, header};
 use sha2::{Digest, Sha256};
 use std::io;

@@ -2,12 +2,12 @@
 //! `POST /v1/groups/SERVICE/transfer`. [`changes`] handles membership changes, and [`snapshots`]
 //! handles checkpoints and backups.
 
-use crate::admin::{Admin, AdminError, client, status};
-use crate::config::{GroupName, HostName, ServiceConfig};
-use crate::services::Slot;
-use crate::services::group::fetching::Fetching;
-use crate::services::group::{GroupHandle, GroupStatus};
-use crate::services::group::{MemberPart, Membership};
+use crate::{Admin, AdminError, client, status};
+use bookshop_config::{GroupName, HostName, ServiceConfig};
+use bookshop_services::Slot;
+use bookshop_services::group::fetching::Fetching;
+use bookshop_services::group::{GroupHandle, GroupStatus};
+use bookshop_services::group::{MemberPart, Membership};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -412,9 +412,9 @@ async fn hand_over(admin: &Admin, service: &str, to: &str) -> Result<Value, Admi
     let group = group_here(admin, service)?;
     let to: HostName = to
         .parse()
-        .map_err(|error: crate::config::InvalidValue| AdminError::Invalid(error.to_string()))?;
+        .map_err(|error: bookshop_config::InvalidValue| AdminError::Invalid(error.to_string()))?;
     let handing = group.transfer(to.clone());
-    let handed = crate::os::clock::timeout(admin.os.clock.as_ref(), TRANSFER_TIMEOUT, handing);
+    let handed = bookshop_os::clock::timeout(admin.os.clock.as_ref(), TRANSFER_TIMEOUT, handing);
     let handed = handed.await.unwrap_or_else(|_elapsed| {
         Err(format!(
             "{to} did not take over within {} s",

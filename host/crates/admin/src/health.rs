@@ -4,8 +4,8 @@
 //! A host that does not respond to `/livez` should be restarted. A host that fails `/readyz` should
 //! temporarily receive no traffic.
 
-use crate::admin::{Admin, status};
-use crate::transport::probe::Intention;
+use crate::{Admin, status};
+use bookshop_transport::probe::Intention;
 use http::{Method, StatusCode};
 
 /// A health check.

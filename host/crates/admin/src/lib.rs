@@ -4,25 +4,25 @@
 //! machines can reach it. [`server`] handles the protocol, and the other modules implement the
 //! operations.
 
-use crate::admin::client::Place;
-use crate::admin::console::Console;
-use crate::admin::parent::Parent;
-use crate::admin::restart_request::Restart;
-use crate::call::dispatch::Dispatch;
-use crate::config::{Config, Host, HostName};
-use crate::control::rollout_status::RolloutStatus;
-use crate::groups::discovery;
-use crate::groups::snapshots::Pins;
-use crate::os::Os;
-use crate::services::Services;
-use crate::services::supervisor::Supervisor;
-use crate::telemetry::traces::Traces;
-use crate::telemetry::{Log, LogCounters};
-use crate::transport::certificates::Credentials;
-use crate::transport::chaos::Chaos;
-use crate::transport::component_replication::Spread;
-use crate::transport::peers::Peers;
-use crate::transport::probe::Intention;
+use crate::client::Place;
+use crate::console::Console;
+use crate::parent::Parent;
+use crate::restart_request::Restart;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_certificates::Credentials;
+use bookshop_config::{Config, Host, HostName};
+use bookshop_control::rollout_status::RolloutStatus;
+use bookshop_groups::discovery;
+use bookshop_groups::snapshots::Pins;
+use bookshop_os::Os;
+use bookshop_services::Services;
+use bookshop_services::supervisor::Supervisor;
+use bookshop_telemetry::traces::Traces;
+use bookshop_telemetry::{Log, LogCounters};
+use bookshop_transport::chaos::Chaos;
+use bookshop_transport::component_replication::Spread;
+use bookshop_transport::peers::Peers;
+use bookshop_transport::probe::Intention;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

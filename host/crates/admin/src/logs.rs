@@ -1,10 +1,10 @@
 //! `GET /v1/logs`: this host's latest log lines, or those after a sequence number, with optional
 //! long polling.
 
-use crate::admin::{Admin, AdminError};
-use crate::os::clock::sleep;
-use crate::telemetry::Level;
-use crate::telemetry::log_ring::LogRecord;
+use crate::{Admin, AdminError};
+use bookshop_os::clock::sleep;
+use bookshop_telemetry::Level;
+use bookshop_telemetry::log_ring::LogRecord;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -4,15 +4,15 @@
 //! and only `bookshop_problems` queries other hosts. Names and units are a stable interface:
 //! `docs/observe.md` lists them, and the alerts in `config/prometheus` use them. Label values come
 //! from the cluster file, with two bounded exceptions: callers (see
-//! [`Callers`](crate::telemetry::Callers)) and metrics recorded by services (see
-//! [`Metrics`](crate::telemetry::Metrics)).
+//! [`Callers`](bookshop_telemetry::Callers)) and metrics recorded by services (see
+//! [`Metrics`](bookshop_telemetry::Metrics)).
 
-use crate::admin::console::queue::{self, Queues};
-use crate::admin::status::LinkPart;
-use crate::admin::{Admin, console, status};
-use crate::os::{process, usage};
-use crate::telemetry::exposition::Page;
-use crate::telemetry::{Level, LogSnapshot};
+use crate::console::queue::{self, Queues};
+use crate::status::LinkPart;
+use crate::{Admin, console, status};
+use bookshop_os::{process, usage};
+use bookshop_telemetry::exposition::Page;
+use bookshop_telemetry::{Level, LogSnapshot};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

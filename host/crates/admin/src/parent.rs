@@ -4,7 +4,7 @@
 //! [`ToParent`] to standard output, and logs to standard error. EOF on standard input means that
 //! the parent has exited, for whatever reason. The host then drains and stops.
 
-use crate::os::task::{self, Task};
+use bookshop_os::task::{self, Task};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -4,21 +4,21 @@
 //! Any host can serve these requests. It queries the `control` service, whose leader may be on
 //! another host.
 
-use crate::admin::{Admin, AdminError, data};
-use crate::component::depot::{COMPONENT_BYTES_MAX, DepotError};
-use crate::component::{Digest, short_digest};
-use crate::config::Config;
-use crate::control::difference::{self, Losses, StoredService, refusals};
-use crate::control::registry::{
+use crate::{Admin, AdminError, data};
+use bookshop_config::Config;
+use bookshop_control::difference::{self, Losses, StoredService, refusals};
+use bookshop_control::registry::{
     Application, ApplyError, Component, Registry, RegistryError, RevisionEntry, Standing, Turn,
     Value,
 };
-use crate::os::clock::{Clock, Elapsed, timeout};
-use crate::os::disk::resolved;
-use crate::services::supervisor::SupervisorError;
-use crate::transport::component_replication::Spread;
-use crate::transport::components::CARRY_TIMEOUT;
-use crate::values::error_chain::chain;
+use bookshop_os::clock::{Clock, Elapsed, timeout};
+use bookshop_os::disk::resolved;
+use bookshop_runtime::depot::{COMPONENT_BYTES_MAX, DepotError};
+use bookshop_runtime::{Digest, short_digest};
+use bookshop_services::supervisor::SupervisorError;
+use bookshop_transport::component_replication::Spread;
+use bookshop_transport::components::CARRY_TIMEOUT;
+use bookshop_types::error_chain::chain;
 use bytes::{Bytes, BytesMut};
 use http_body::Body;
 use http_body_util::{BodyExt, Limited};

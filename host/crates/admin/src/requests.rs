@@ -1,16 +1,16 @@
 //! Handlers for the JSON routes of the admin interface, which [`Route`](super::routes::Route)
 //! lists.
 
-use crate::admin::client::{COMPONENT_MEDIA, COMPONENTS_PATH};
-use crate::admin::console::queue::Queues;
-use crate::admin::control::Change;
-use crate::admin::groups::changes::Verb;
-use crate::admin::parent::HostRequest;
-use crate::admin::{
+use crate::client::{COMPONENT_MEDIA, COMPONENTS_PATH};
+use crate::console::queue::Queues;
+use crate::control::Change;
+use crate::groups::changes::Verb;
+use crate::parent::HostRequest;
+use crate::{
     Admin, AdminError, chaos, console, control, data, groups, logs, registry, restart, rollback,
     status, stores, traces,
 };
-use crate::os::clock::{Elapsed, timeout};
+use bookshop_os::clock::{Elapsed, timeout};
 use http::{Method, Request, header};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;

@@ -1,7 +1,7 @@
 //! `POST /v1/hosts/NAME/restart`: restarts a host in place. Any host accepts the request and
 //! forwards it.
 
-use crate::admin::{Admin, AdminError, client};
+use crate::{Admin, AdminError, client};
 use serde_json::{Value, json};
 use std::time::Duration;
 

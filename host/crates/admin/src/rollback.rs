@@ -4,11 +4,11 @@
 //! These are the equivalents of `bookshop-host apply --revision N`, `rollback` and `swap` for data
 //! that the cluster already has. `registry` validates the change.
 
-use crate::admin::registry::{self, Apply, Done};
-use crate::admin::{Admin, AdminError};
-use crate::config::Config;
-use crate::control::difference::{Side, difference, summary};
-use crate::control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
+use crate::registry::{self, Apply, Done};
+use crate::{Admin, AdminError};
+use bookshop_config::Config;
+use bookshop_control::difference::{Side, difference, summary};
+use bookshop_control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
 
 /// The author recorded in the history.
 const BY: &str = "console";

@@ -1,9 +1,9 @@
 //! The admin interface's routes and the roles that they require. [`server`](super::server) serves
 //! only the routes listed here, and `openapi.json` describes them.
 
-use crate::admin::console::page::File;
-use crate::admin::door::Role;
-use crate::admin::health::Probe;
+use crate::console::page::File;
+use crate::door::Role;
+use crate::health::Probe;
 use http::Method;
 
 /// The OpenAPI description of all routes.

@@ -9,22 +9,22 @@
 //! CORS preflight to send those types, and preflights are never granted. The console's files are
 //! public because they contain no cluster data.
 
-use crate::admin::console::events::Events;
-use crate::admin::console::page::File;
-use crate::admin::door::Visitor;
-use crate::admin::health::Probe;
-use crate::admin::routes::{self, Route};
-use crate::admin::seats::{Seat, Seats};
-use crate::admin::{Admin, AdminError, console, metrics, requests};
-use crate::os::clock::timeout;
-use crate::os::network::{TcpListener, TcpStream};
-use crate::os::task::{self, Task};
-use crate::serve::accepting::Accepting;
-use crate::serve::arrival::Arrival;
-use crate::serve::origin::{self, OriginError};
-use crate::telemetry::exposition;
-use crate::transport::certificates;
-use crate::values::error_chain::chain;
+use crate::console::events::Events;
+use crate::console::page::File;
+use crate::door::Visitor;
+use crate::health::Probe;
+use crate::routes::{self, Route};
+use crate::seats::{Seat, Seats};
+use crate::{Admin, AdminError, console, metrics, requests};
+use bookshop_certificates as certificates;
+use bookshop_ingress::accepting::Accepting;
+use bookshop_ingress::arrival::Arrival;
+use bookshop_ingress::origin::{self, OriginError};
+use bookshop_os::clock::timeout;
+use bookshop_os::network::{TcpListener, TcpStream};
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::exposition;
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::{Either, Full};

@@ -1,19 +1,19 @@
 //! `GET /v1/status`: the cluster's hosts and services, aggregated over all hosts that respond.
 
-use crate::admin::client::Place;
-use crate::admin::groups::{self, ReplicaPart};
-use crate::admin::parent::HostStatus;
-use crate::admin::{Admin, chaos, client};
-use crate::control::rollout_status::RolloutStatus;
-use crate::groups::discovery::LocalReplica;
-use crate::os::task::{self, Task};
-use crate::os::{Os, process};
-use crate::services::canary::Canary;
-use crate::services::daemon::{Condition, Phase};
-use crate::services::{Slot, State};
-use crate::storage::volatile::Storage;
-use crate::telemetry::{CountersSnapshot, FiguresSnapshot, LogSnapshot};
-use crate::transport::peers::Health;
+use crate::client::Place;
+use crate::groups::{self, ReplicaPart};
+use crate::parent::HostStatus;
+use crate::{Admin, chaos, client};
+use bookshop_control::rollout_status::RolloutStatus;
+use bookshop_groups::discovery::LocalReplica;
+use bookshop_os::task::{self, Task};
+use bookshop_os::{Os, process};
+use bookshop_services::canary::Canary;
+use bookshop_services::daemon::{Condition, Phase};
+use bookshop_services::{Slot, State};
+use bookshop_storage::volatile::Storage;
+use bookshop_telemetry::{CountersSnapshot, FiguresSnapshot, LogSnapshot};
+use bookshop_transport::peers::Health;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::time::Duration;

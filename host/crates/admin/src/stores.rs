@@ -1,12 +1,12 @@
 //! `/v1/stores/NAME`: operator access to a store's keys. Any host serves these requests, using the
 //! same calls as services.
 
-use crate::admin::{Admin, AdminError};
-use crate::call::dispatch::Dispatch;
-use crate::call::envelope::Envelope;
-use crate::call::store::{Caller, Store, StoreError};
-use crate::config::HOST;
-use crate::values::error_chain::chain;
+use crate::{Admin, AdminError};
+use bookshop_call::dispatch::Dispatch;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::store::{Caller, Store, StoreError};
+use bookshop_config::HOST;
+use bookshop_types::error_chain::chain;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;

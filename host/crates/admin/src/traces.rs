@@ -4,10 +4,10 @@
 //! Hosts do not exchange spans while serving a call. The host that handles the request queries the
 //! others, and [`way`] assembles their responses.
 
-use crate::admin::{Admin, AdminError, client, logs};
-use crate::os::clock::sleep;
-use crate::os::task;
-use crate::telemetry::traces::{Lists, Name, Span, TraceId, identity};
+use crate::{Admin, AdminError, client, logs};
+use bookshop_os::clock::sleep;
+use bookshop_os::task;
+use bookshop_telemetry::traces::{Lists, Name, Span, TraceId, identity};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::borrow::Cow;

@@ -3,13 +3,13 @@
 //! Every source of calls (HTTP, a guest's import, the admin interface) creates an [`Invocation`]
 //! and passes it to a [`Dispatch`].
 
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::call::signature::Signature;
-use crate::config::ServiceConfig;
-use crate::telemetry::traces::Traces;
-use crate::values::interface::FunctionName;
-use crate::values::payload::Payload;
+use crate::call_error::CallError;
+use crate::envelope::Envelope;
+use crate::signature::Signature;
+use bookshop_config::ServiceConfig;
+use bookshop_telemetry::traces::Traces;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::Payload;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;

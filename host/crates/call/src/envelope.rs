@@ -2,9 +2,9 @@
 
 pub mod trace;
 
-use crate::call::scope::Scope;
-use crate::os::{Clock, Entropy};
-use crate::telemetry::traces::{Notes, Parts};
+use crate::scope::Scope;
+use bookshop_os::{Clock, Entropy};
+use bookshop_telemetry::traces::{Notes, Parts};
 use http::HeaderMap;
 use sha2::{Digest, Sha256};
 use std::fmt;

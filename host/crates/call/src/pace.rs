@@ -6,7 +6,7 @@
 //! limits how long a body may be idle. The request and response bodies report their progress here,
 //! the router waits here for a timeout, and nested calls get their deadlines from here.
 
-use crate::os::Clock;
+use bookshop_os::Clock;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -249,8 +249,8 @@ impl Pace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::ManualClock;
-    use crate::os::task::yield_now;
+    use bookshop_os::fake::ManualClock;
+    use bookshop_os::task::yield_now;
 
     /// An action, preceded by a delay in half seconds.
     type Step = (u64, fn(&Pace));

@@ -1,7 +1,7 @@
 //! Function signatures as seen by the caller and the callee, which may differ.
 
-use crate::values::codec::FunctionTypes;
-use crate::values::interface::FunctionName;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::codec::FunctionTypes;
 use http::{HeaderValue, Uri};
 use std::sync::Arc;
 

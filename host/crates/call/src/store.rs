@@ -8,9 +8,9 @@
 use super::call_error::CallError;
 use super::dispatch::{Answer, Dispatch, Invocation, Reach, ServiceId};
 use super::envelope::Envelope;
-use crate::config::builtin::STORE_INTERFACE;
-use crate::values::interface::FunctionName;
-use crate::values::payload::Payload;
+use bookshop_config::builtin::STORE_INTERFACE;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::Payload;
 use data_encoding::BASE64;
 use std::sync::Arc;
 use wasmtime::component::Val;
@@ -337,7 +337,7 @@ fn page(value: Val) -> Option<Page> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::Os;
+    use bookshop_os::Os;
     use std::sync::atomic::{AtomicU32, Ordering};
     use std::time::Duration;
 

@@ -7,8 +7,8 @@ use super::folder::Folder;
 use super::identity::{Identity, Role};
 use super::pem;
 use super::revocation::List;
-use crate::config::ClusterName;
-use crate::os::Os;
+use bookshop_config::ClusterName;
+use bookshop_os::Os;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, DistinguishedName,
     DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose,

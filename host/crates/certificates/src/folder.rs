@@ -2,7 +2,7 @@
 
 use super::CertificateError;
 use super::identity::{Identity, Role};
-use crate::os::Disk;
+use bookshop_os::Disk;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use super::CertificateError;
 use super::certificate::Facts;
-use crate::config::{ClusterName, HostName};
+use bookshop_config::{ClusterName, HostName};
 use rustls::pki_types::{CertificateDer, ServerName};
 use std::fmt;
 

@@ -3,9 +3,9 @@
 
 use super::authority::DAY;
 use super::*;
-use crate::config::{ClusterName, HostName};
-use crate::os::clock::Sleep;
-use crate::os::{Clock, Os, task};
+use bookshop_config::{ClusterName, HostName};
+use bookshop_os::clock::Sleep;
+use bookshop_os::{Clock, Os, task};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ServerConfig};
 use std::path::{Path, PathBuf};
@@ -76,7 +76,7 @@ impl Scene {
         #[allow(clippy::disallowed_methods, reason = "tests have no data directory")]
         let folder = std::env::temp_dir().join(format!(
             "bookshop-certs-{name}-{}",
-            crate::os::process::id()
+            bookshop_os::process::id()
         ));
         let clock = TestClock::at(NEW_YEAR);
         let os = Os {

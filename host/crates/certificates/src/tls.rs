@@ -7,8 +7,8 @@
 
 use super::files::Usable;
 use super::verify::{Admits, Callees, Callers};
-use crate::config::ClusterName;
-use crate::os::Clock;
+use bookshop_config::ClusterName;
+use bookshop_os::Clock;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::UnixTime;
 use rustls::server::danger::ClientCertVerifier;

@@ -6,7 +6,7 @@
 
 use super::certificate::Facts;
 use super::identity::{Identity, Role};
-use crate::config::ClusterName;
+use bookshop_config::ClusterName;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};

@@ -1,6 +1,6 @@
 //! Errors of calls made from outside the cluster.
 
-use crate::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -3,10 +3,10 @@
 use super::{
     CallOptions, Client, ClientError, IDEMPOTENCY_KEY_HEADER, TIMEOUT_HEADER, TYPE_HEADER,
 };
-use crate::call::call_error::wire;
-use crate::call::envelope::{CONSISTENCY_HEADER, STALE};
-use crate::os::clock::timeout;
-use crate::values::codec::TypeHash;
+use bookshop_call::call_error::wire;
+use bookshop_call::envelope::{CONSISTENCY_HEADER, STALE};
+use bookshop_os::clock::timeout;
+use bookshop_values::codec::TypeHash;
 use bytes::Bytes;
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt, Full, Limited};

@@ -2,7 +2,7 @@
 
 use super::exchange::{self, Content};
 use super::{CallOptions, Client, ClientError, TYPE_HEADER};
-use crate::values::codec::{MessageType, Shape};
+use bookshop_values::codec::{MessageType, Shape};
 use serde::Deserialize;
 use std::sync::Arc;
 use wasmtime::component::Val;

@@ -15,10 +15,10 @@
 //! # }
 //! ```
 
-use crate::os::Os;
-use crate::os::clock::timeout;
-use crate::os::executor::Tasks;
-use crate::os::task::{self, Task};
+use bookshop_os::Os;
+use bookshop_os::clock::timeout;
+use bookshop_os::executor::Tasks;
+use bookshop_os::task::{self, Task};
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::client::conn::http2::{self, SendRequest};

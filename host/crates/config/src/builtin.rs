@@ -1,6 +1,6 @@
 //! The built-in components, and the implicit `control` service that stores the cluster's own state.
 //!
-//! This module defines the code, placement and limits of `control`. `crate::control` installs the
+//! This module defines the code, placement and limits of `control`. `bookshop_control` installs the
 //! code where hosts load it from, and calls the service. The other built-in services are stores,
 //! which [`store`](super::store) reads from the cluster file.
 
@@ -20,12 +20,12 @@ use super::section::Section;
 use super::service::{InstanceMode, ServiceConfig};
 use super::surroundings::Surroundings;
 use super::swap::Swap;
-use crate::values::interface::without_version;
+use bookshop_types::interface::without_version;
 
 /// The name of the control service. Reserved in clusters that run it.
 pub const CONTROL: &str = "control";
 
-/// A component built by `host/build.rs`.
+/// A component built by `host/crates/embedded/build.rs`.
 pub struct Code {
     /// Prefix of its file name.
     name: &'static str,
@@ -37,14 +37,14 @@ pub struct Code {
 /// The component that stores the cluster's state: `components/platform/control`.
 pub static REGISTRY: Code = Code {
     name: CONTROL,
-    bytes: include_bytes!(concat!(env!("OUT_DIR"), "/control.wasm")),
+    bytes: bookshop_embedded::CONTROL,
     file: OnceLock::new(),
 };
 
 /// The component that implements a store: `components/platform/store`.
 pub static STORE: Code = Code {
     name: "store",
-    bytes: include_bytes!(concat!(env!("OUT_DIR"), "/store.wasm")),
+    bytes: bookshop_embedded::STORE,
     file: OnceLock::new(),
 };
 

@@ -53,7 +53,8 @@ impl ConfigError {
     }
 
     /// Creates the error for a file that cannot be read.
-    pub(crate) fn unreadable(file: &Path, cause: &io::Error) -> Self {
+    #[must_use]
+    pub fn unreadable(file: &Path, cause: &io::Error) -> Self {
         let remedy = match cause.kind() {
             io::ErrorKind::PermissionDenied => "give this user read access",
             io::ErrorKind::InvalidData => "save it as UTF-8 text",
@@ -66,7 +67,8 @@ impl ConfigError {
     }
 
     /// Creates an error for the whole file. `message` must name the file.
-    pub(crate) fn unusable(file: &Path, message: String) -> Self {
+    #[must_use]
+    pub fn unusable(file: &Path, message: String) -> Self {
         Self {
             problems: vec![Problem {
                 file: file.to_owned(),

@@ -2,7 +2,7 @@
 //! `[service.NAME.replicated]`, and group names.
 //!
 //! Each partition is a separate group with a separate leader.
-//! [`values::partition`](crate::values::partition) maps calls to partitions.
+//! [`values::partition`](bookshop_values::partition) maps calls to partitions.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ use super::name::{ServiceName, is_kebab};
 use super::replicated::{Query, read_functions};
 use super::section::Section;
 use super::{Config, HostName, Replicated, ServiceConfig};
-use crate::values::interface::FunctionName;
+use bookshop_types::interface::FunctionName;
 
 /// How a service is partitioned.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::error::InvalidValue;
 use super::kind::Kind;
-use crate::os::process;
+use bookshop_os::process;
 
 /// Parses a URL path prefix: `/`, or a path such as `/api` without a trailing slash.
 ///

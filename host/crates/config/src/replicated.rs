@@ -9,8 +9,8 @@ use super::kind::Kind;
 use super::name::{InterfaceName, is_kebab};
 use super::partitions::Partitions;
 use super::section::Section;
-use crate::values::interface;
-use crate::values::interface::FunctionName;
+use bookshop_types::interface;
+use bookshop_types::interface::FunctionName;
 
 /// Replication settings of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]

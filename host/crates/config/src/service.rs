@@ -19,7 +19,7 @@ use super::section::Section;
 use super::store::{self, Store};
 use super::surroundings::{RawSurroundings, Surroundings};
 use super::swap::Swap;
-use crate::values::interface::FunctionName;
+use bookshop_types::interface::FunctionName;
 
 /// Cargo's output directory for components, relative to its target directory.
 const CARGO_COMPONENTS: &str = "wasm32-wasip2/component";

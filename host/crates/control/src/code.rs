@@ -1,7 +1,7 @@
 //! Writes the built-in components to files, so that hosts load them like any other component.
 
-use crate::config::Config;
-use crate::os::Os;
+use bookshop_config::Config;
+use bookshop_os::Os;
 use std::io;
 use std::path::{Path, PathBuf};
 

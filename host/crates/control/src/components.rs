@@ -1,9 +1,9 @@
 //! Computes the digests of the components that a cluster file refers to.
 
-use crate::component::{self, LoadError};
-use crate::config::{Config, ServiceConfig};
-use crate::control::registry::Component;
-use crate::os::Os;
+use crate::registry::Component;
+use bookshop_config::{Config, ServiceConfig};
+use bookshop_os::Os;
+use bookshop_runtime::{self as component, LoadError};
 use std::io;
 use std::path::{Path, PathBuf};
 

@@ -3,8 +3,8 @@
 //! This module does no I/O. It turns two parsed files and their component digests into a list of
 //! changes. [`keys`] flattens each section, and [`refusal`] decides what is rejected.
 
-use crate::config::{Config, HostName, ServiceConfig};
-use crate::control::registry::Component;
+use crate::registry::Component;
+use bookshop_config::{Config, HostName, ServiceConfig};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

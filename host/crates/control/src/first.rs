@@ -1,7 +1,7 @@
 //! The cluster's first revision: the file that its hosts were started with.
 
-use crate::config::HostName;
-use crate::control::registry::{Application, ApplyError, Component, Registry};
+use crate::registry::{Application, ApplyError, Component, Registry};
+use bookshop_config::HostName;
 
 /// Applies the file that `host` was started with as the first revision. Any host may call this. If
 /// a revision is already active, it stays, and its number is returned.

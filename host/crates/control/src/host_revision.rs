@@ -5,10 +5,10 @@
 //! to the previous one, so a bad file only interrupts one host briefly. Every change is persisted
 //! before it takes effect.
 
-use crate::component::depot;
-use crate::config::{Config, ConfigError, Pinned};
-use crate::control::registry::Value;
-use crate::os::Os;
+use crate::registry::Value;
+use bookshop_config::{Config, ConfigError, Pinned};
+use bookshop_os::Os;
+use bookshop_runtime::depot;
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -3,17 +3,17 @@
 //!
 //! `wit/control/registry.wit` documents each call and its size limits.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Dispatch, Invocation, Reach};
-use crate::call::envelope::{Envelope, Recording};
-use crate::config::builtin::{CONTROL, INTERFACE};
-use crate::config::{HOST, HostName};
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::services::{FunctionType, Services, State, address};
-use crate::values::interface::FunctionName;
-use crate::values::json::to_json;
-use crate::values::payload::Payload;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::envelope::{Envelope, Recording};
+use bookshop_config::builtin::{CONTROL, INTERFACE};
+use bookshop_config::{HOST, HostName};
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_services::{FunctionType, Services, State, address};
+use bookshop_types::interface::FunctionName;
+use bookshop_values::json::to_json;
+use bookshop_values::payload::Payload;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -402,7 +402,7 @@ impl Registry {
                 {
                     sleep(clock, LOOK).await;
                 }
-                None => return Err(crate::services::not_running(slot).into()),
+                None => return Err(bookshop_services::not_running(slot).into()),
             }
         };
         let name = FunctionName {

@@ -1,7 +1,7 @@
 //! Pending writes of replicas: the order in which a save enters the log, and the queue used while
 //! the disk is full.
 
-use crate::replica::member::Save;
+use bookshop_replica::member::Save;
 use bytes::Bytes;
 use std::collections::VecDeque;
 

@@ -13,9 +13,9 @@
 //! | 4 | [`Total`] as JSON: ends a service |
 //! | 5 | SHA-256 of everything before this frame; the last frame |
 
-use crate::os::block::{BlockDisk, BlockFile};
-use crate::replica::bytes::{Reader as BytesReader, Writer as BytesWriter};
-use crate::replica::keyspace::ROSTER;
+use bookshop_os::block::{BlockDisk, BlockFile};
+use bookshop_replica::bytes::{Reader as BytesReader, Writer as BytesWriter};
+use bookshop_replica::keyspace::ROSTER;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -3,9 +3,9 @@
 //! Only the replica that executed the call has this information, and only while it leads. Any other
 //! replica starts a new trace when it sends the message.
 
-use crate::call::envelope::{Envelope, Recording};
-use crate::replica::event::Outcome;
-use crate::replica::keyspace::MessageId;
+use bookshop_call::envelope::{Envelope, Recording};
+use bookshop_replica::event::Outcome;
+use bookshop_replica::keyspace::MessageId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -61,8 +61,8 @@ impl Causes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::entropy::SeededEntropy;
-    use crate::replica::work::{Effects, Message};
+    use bookshop_os::fake::SeededEntropy;
+    use bookshop_replica::work::{Effects, Message};
     use std::time::Duration;
 
     fn envelope(recording: Recording) -> Envelope {

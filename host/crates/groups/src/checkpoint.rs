@@ -2,14 +2,14 @@
 //! fast.
 
 use super::journal::{Journal, Order};
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::os::task;
-use crate::services::group::fatal::Fatal;
-use crate::services::group::{CheckpointAsked, Request};
-use crate::storage::state::{Fold, GroupId, Store, StoreError};
-use crate::telemetry::Log;
-use crate::values::error_chain::chain;
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_os::task;
+use bookshop_services::group::fatal::Fatal;
+use bookshop_services::group::{CheckpointAsked, Request};
+use bookshop_storage::state::{Fold, GroupId, Store, StoreError};
+use bookshop_telemetry::Log;
+use bookshop_types::error_chain::chain;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 

@@ -1,19 +1,19 @@
 //! Delivers a group's outbox messages to their target services, and returns the results to the
 //! group.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Dispatch, Invocation, Reach};
-use crate::call::envelope::Envelope;
-use crate::groups::causes::Causes;
-use crate::os::Os;
-use crate::os::executor::Tasks;
-use crate::replica::event::Outgoing;
-use crate::replica::work::Message;
-use crate::services::group::Request;
-use crate::services::{FunctionType, Services, address};
-use crate::values::interface::FunctionName;
-use crate::values::json::to_json;
-use crate::values::payload::Payload;
+use crate::causes::Causes;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::envelope::Envelope;
+use bookshop_os::Os;
+use bookshop_os::executor::Tasks;
+use bookshop_replica::event::Outgoing;
+use bookshop_replica::work::Message;
+use bookshop_services::group::Request;
+use bookshop_services::{FunctionType, Services, address};
+use bookshop_types::interface::FunctionName;
+use bookshop_values::json::to_json;
+use bookshop_values::payload::Payload;
 use hyper::rt::Executor as _;
 use serde_json::Value;
 use std::sync::Arc;

@@ -1,17 +1,17 @@
 //! Discovery between hosts before their replicas can communicate: which replicas already exist, and
 //! which ID a new one gets.
 
-use crate::config::builtin::CONTROL;
-use crate::config::{Config, GroupName, HostName};
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
-use crate::replica::founding::decision::Control;
-use crate::replica::identity::Identity;
-use crate::replica::network::{Answering, HelloSource, ReplicaRequests};
-use crate::replica::roster::Roster;
-use crate::replica::standing::Standing;
-use crate::services::group::Request;
+use bookshop_config::builtin::CONTROL;
+use bookshop_config::{Config, GroupName, HostName};
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use bookshop_replica::founding::decision::Control;
+use bookshop_replica::identity::Identity;
+use bookshop_replica::network::{Answering, HelloSource, ReplicaRequests};
+use bookshop_replica::roster::Roster;
+use bookshop_replica::standing::Standing;
+use bookshop_services::group::Request;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -366,9 +366,9 @@ fn names(roster: &Roster) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replica::founding::{Founding, Lineage, PREDECESSORS_MAX};
-    use crate::replica::identity::Birth;
-    use crate::replica::network::HELLO_BYTES_MAX;
+    use bookshop_replica::founding::{Founding, Lineage, PREDECESSORS_MAX};
+    use bookshop_replica::identity::Birth;
+    use bookshop_replica::network::HELLO_BYTES_MAX;
 
     /// The maximum number of groups in a host's state store.
     const GROUPS: usize = 4096;

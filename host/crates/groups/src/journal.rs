@@ -1,13 +1,13 @@
 //! The log thread. It appends the writes of all groups, and fsyncs once per batch.
 
 use super::backlog::{self, Backlog, Piece};
-use crate::os::task;
-use crate::replica::member::Save;
-use crate::services::group::fatal::Fatal;
-use crate::storage::state::GroupId;
-use crate::storage::wal::{AppendError, Log, SyncError};
-use crate::telemetry::LogCounters;
-use crate::values::error_chain::chain;
+use bookshop_os::task;
+use bookshop_replica::member::Save;
+use bookshop_services::group::fatal::Fatal;
+use bookshop_storage::state::GroupId;
+use bookshop_storage::wal::{AppendError, Log, SyncError};
+use bookshop_telemetry::LogCounters;
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -35,7 +35,7 @@ pub struct Progress {
 }
 
 /// A command for the log thread. The channel is unbounded, but
-/// [`Group`](crate::replica::group::Group) and the leader's message window limit each group's bytes
+/// [`Group`](bookshop_replica::group::Group) and the leader's message window limit each group's bytes
 /// in flight.
 pub enum Order {
     /// Persist a replica's save.

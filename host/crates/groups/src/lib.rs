@@ -3,12 +3,12 @@
 //!
 //! | thread | role |
 //! |---|---|
-//! | state, state-1 … | one task per group ([`replica_task`]), which executes the decisions of [`Group::step`](crate::replica::group::Group::step) and runs the group's guests; also schedules checkpoints |
+//! | state, state-1 … | one task per group ([`replica_task`]), which executes the decisions of [`Group::step`](bookshop_replica::group::Group::step) and runs the group's guests; also schedules checkpoints |
 //! | log | appends and fsyncs for all groups together ([`journal`]) |
 //! | checkpoint | exists during a checkpoint, and writes applied entries to the state store ([`checkpoint`]) |
 //!
-//! Calls arrive through [`GroupHandle`](crate::services::group::GroupHandle). Queries run on other
-//! threads, against [published](crate::replica::published) state. With several replicas, they first
+//! Calls arrive through [`GroupHandle`](bookshop_services::group::GroupHandle). Queries run on other
+//! threads, against [published](bookshop_replica::published) state. With several replicas, they first
 //! request a read index from the group.
 
 pub mod backlog;

@@ -4,18 +4,18 @@
 use super::backup::{Item, Pairs, Reader, Section, Total};
 use super::recovery::opening::Files;
 use super::recovery::{LOG_FOLDER, RecoveryError, STATE_FOLDER};
-use crate::config::{GroupName, HostName};
-use crate::os::Os;
-use crate::replica::founding::{Founding, Lineage, number};
-use crate::replica::group::{self, Group, GroupError};
-use crate::replica::identity::{Birth, Identity, Position, next_generation};
-use crate::replica::keyspace::ROSTER;
-use crate::replica::member::{self, MemberError, RecordError};
-use crate::replica::roster::Roster;
-use crate::replica::sessions::Bounds;
-use crate::replica::wit::{EntryKind, HardState};
-use crate::storage::state::{Fold, ReadError, Staging, StoreError, View};
-use crate::storage::wal;
+use bookshop_config::{GroupName, HostName};
+use bookshop_os::Os;
+use bookshop_replica::founding::{Founding, Lineage, number};
+use bookshop_replica::group::{self, Group, GroupError};
+use bookshop_replica::identity::{Birth, Identity, Position, next_generation};
+use bookshop_replica::keyspace::ROSTER;
+use bookshop_replica::member::{self, MemberError, RecordError};
+use bookshop_replica::roster::Roster;
+use bookshop_replica::sessions::Bounds;
+use bookshop_replica::wit::{EntryKind, HardState};
+use bookshop_storage::state::{Fold, ReadError, Staging, StoreError, View};
+use bookshop_storage::wal;
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
 
@@ -106,9 +106,9 @@ fn files<'a>(folder: &Path, os: &'a Os) -> Files<'a> {
 
 /// One host's replica of a service, opened for forced recovery.
 pub struct Survivor {
-    store: crate::storage::state::Store,
+    store: bookshop_storage::state::Store,
     log: wal::Log,
-    group: crate::storage::state::GroupId,
+    group: bookshop_storage::state::GroupId,
     identity: Identity,
     roster: Roster,
     state: Group,
@@ -344,7 +344,7 @@ impl Beginner {
 /// A host that is being restored.
 struct Filling<'a> {
     beginner: &'a Beginner,
-    store: crate::storage::state::Store,
+    store: bookshop_storage::state::Store,
     log: wal::Log,
 }
 

@@ -1,17 +1,17 @@
 //! Runs one job of a group on its service's component and returns the outcome. Shared by production
 //! and the simulator.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::Dispatch;
-use crate::call::envelope::Envelope;
-use crate::call::signature::Signature;
-use crate::replica::event::Outcome;
-use crate::replica::keyspace::{KeyHash, Meta};
-use crate::replica::sessions::{Recorded, SessionKey};
-use crate::replica::work::{Effects, Work};
-use crate::services::pool;
-use crate::services::version::Version;
-use crate::values::interface::FunctionName;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::signature::Signature;
+use bookshop_replica::event::Outcome;
+use bookshop_replica::keyspace::{KeyHash, Meta};
+use bookshop_replica::sessions::{Recorded, SessionKey};
+use bookshop_replica::work::{Effects, Work};
+use bookshop_services::pool;
+use bookshop_services::version::Version;
+use bookshop_types::interface::FunctionName;
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use wasmtime::component::Val;

@@ -3,10 +3,10 @@
 //! An offered snapshot is held as a view, which costs only the data that changes while it is held.
 //! It is fetched in chunks that each start after a key, so an interrupted transfer can resume.
 
-use crate::os::Os;
-use crate::replica::network::{Chunk, ChunkError, ChunkRequest, SnapshotSource};
-use crate::replica::part;
-use crate::storage::state::View;
+use bookshop_os::Os;
+use bookshop_replica::network::{Chunk, ChunkError, ChunkRequest, SnapshotSource};
+use bookshop_replica::part;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -140,7 +140,7 @@ fn let_go(pins: &mut Vec<Pin>, is_fetched: bool, max: usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::state::Base;
+    use bookshop_storage::state::Base;
 
     #[test]
     fn who_fetches_a_state_does_not_lose_it_to_the_offers_that_follow() {

@@ -2,7 +2,7 @@
 //! with many cores runs many groups in parallel. The first thread also owns the connections to
 //! other replicas. This module is independent of what runs on the threads.
 
-use crate::os::task::{self, Lane};
+use bookshop_os::task::{self, Lane};
 use std::io;
 use std::thread::JoinHandle;
 use tokio::sync::oneshot;

@@ -1,10 +1,10 @@
 //! An accept loop that keeps retrying, so that no server exits or spins when the process runs out
 //! of file descriptors.
 
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::os::network::{TcpListener, TcpStream};
-use crate::telemetry::Log;
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_os::network::{TcpListener, TcpStream};
+use bookshop_telemetry::Log;
 use std::io;
 use std::time::Duration;
 

@@ -12,15 +12,15 @@
 //! service need not be placed on this host. [`server`] handles the protocol and calls
 //! [`Api::answer`].
 
-use crate::call::dispatch::{Dispatch, Invocation, Reach};
-use crate::call::envelope::Envelope;
-use crate::call::envelope::trace;
-use crate::config::{API, Config, HostName};
-use crate::os::Os;
-use crate::os::clock::timeout_at;
-use crate::serve::origin;
-use crate::services::Services;
-use crate::values::payload::Payload;
+use crate::origin;
+use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::envelope::Envelope;
+use bookshop_call::envelope::trace;
+use bookshop_config::{API, Config, HostName};
+use bookshop_os::Os;
+use bookshop_os::clock::timeout_at;
+use bookshop_services::Services;
+use bookshop_values::payload::Payload;
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, Response};
 use http_body_util::Full;
@@ -38,8 +38,8 @@ mod options;
 mod path;
 mod patience;
 
-use crate::call::call_error::CallError;
 use body::Room;
+use bookshop_call::call_error::CallError;
 use error::ApiError;
 use find::Found;
 use form::Form;

@@ -4,7 +4,7 @@
 //! is stopping. The host must not close such a connection unread. The `http`, `api` and `admin`
 //! servers check here before they close a connection.
 
-use crate::os::clock::{self, Clock, timeout};
+use bookshop_os::clock::{self, Clock, timeout};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -51,7 +51,7 @@ impl Arrival {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::RealClock;
+    use bookshop_os::clock::RealClock;
 
     async fn check(comes_after: Option<Duration>, expected: std::ops::Range<Duration>) {
         let (arrival, clock) = (Arrival::default(), RealClock::start());

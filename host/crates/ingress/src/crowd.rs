@@ -4,8 +4,8 @@
 //! At the limit, a new connection evicts the longest-idle ones. Each connection reports through its
 //! [`Seat`] whether it is idle.
 
-use crate::os::Clock;
-use crate::os::clock::timeout;
+use bookshop_os::Clock;
+use bookshop_os::clock::timeout;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -143,7 +143,7 @@ impl Drop for Seat {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::ManualClock;
+    use bookshop_os::fake::ManualClock;
 
     #[tokio::test]
     async fn who_waits_the_longest_makes_room_and_who_works_stays() {
@@ -167,7 +167,7 @@ mod tests {
             tokio::select! {
                 biased;
                 seat = crowd.enter(&clock) => seat.is_none(),
-                () = async { loop { clock.advance(LEAVE_WITHIN); crate::os::task::yield_now().await } } => false,
+                () = async { loop { clock.advance(LEAVE_WITHIN); bookshop_os::task::yield_now().await } } => false,
             }
         };
         assert!(refused.await, "all connections are busy");

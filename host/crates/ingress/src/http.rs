@@ -6,17 +6,17 @@
 //! its connections. A request never leaves that thread. No service is called until the request's
 //! target is validated and, unless the body is large, the whole request has arrived.
 
-use crate::call::dispatch::{Dispatch, Invocation, Reach, ServiceId};
-use crate::call::envelope::Envelope;
-use crate::component::linker::HTTP_INTERFACE;
-use crate::config::Limits;
-use crate::os::Os;
-use crate::os::network::TcpStream;
-use crate::serve::arrival::Arrival;
-use crate::serve::crowd::Seat;
-use crate::values::interface::FunctionName;
-use crate::values::payload::{Body, Payload};
+use crate::arrival::Arrival;
+use crate::crowd::Seat;
 use answer::Answer;
+use bookshop_call::dispatch::{Dispatch, Invocation, Reach, ServiceId};
+use bookshop_call::envelope::Envelope;
+use bookshop_config::Limits;
+use bookshop_os::Os;
+use bookshop_os::network::TcpStream;
+use bookshop_runtime::linker::HTTP_INTERFACE;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::{Body, Payload};
 use http::{HeaderValue, Request, Response, StatusCode, header};
 use http_body::Body as _;
 use hyper::body::Incoming;

@@ -2,11 +2,11 @@
 //! rest.
 
 use super::Host;
-use crate::os::clock::{sleep, timeout};
-use crate::os::task::{self, Task};
-use crate::services::State;
-use crate::transport::peers::Health;
-use crate::transport::probe::{self, Intention};
+use bookshop_os::clock::{sleep, timeout};
+use bookshop_os::task::{self, Task};
+use bookshop_services::State;
+use bookshop_transport::peers::Health;
+use bookshop_transport::probe::{self, Intention};
 use std::thread::JoinHandle;
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! Host startup errors.
 
-use crate::control::code::CodeError;
-use crate::control::host_revision::RevisionError;
-use crate::groups::RecoveryError;
-use crate::transport::certificates::CertificateError;
+use bookshop_certificates::CertificateError;
+use bookshop_control::code::CodeError;
+use bookshop_control::host_revision::RevisionError;
+use bookshop_groups::RecoveryError;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;

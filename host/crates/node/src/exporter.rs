@@ -4,12 +4,12 @@
 //! Calls never wait for the exporter. Spans wait in a bounded queue; those that do not fit are
 //! dropped and counted.
 
-use crate::config::{Config, HostName};
-use crate::os::clock::{Elapsed, sleep, timeout};
-use crate::os::http::{Client, Options, Proxies};
-use crate::os::{Os, process};
-use crate::telemetry::Log;
-use crate::telemetry::traces::Traces;
+use bookshop_config::{Config, HostName};
+use bookshop_os::clock::{Elapsed, sleep, timeout};
+use bookshop_os::http::{Client, Options, Proxies};
+use bookshop_os::{Os, process};
+use bookshop_telemetry::Log;
+use bookshop_telemetry::traces::Traces;
 use bytes::Bytes;
 use prost::Message;
 use send::{Accepted, Failure};

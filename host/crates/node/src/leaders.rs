@@ -4,15 +4,15 @@
 //! A partition returns to its home host. Any other group moves to a host that leads at least two
 //! fewer such groups. Each host moves only the groups that it leads.
 
-use crate::config::builtin::CONTROL;
-use crate::config::{GroupName, HostName};
-use crate::groups::replica_task::BEHIND_MAX;
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::services::group::GroupHandle;
-use crate::services::{Services, Slot};
-use crate::telemetry::Log;
-use crate::transport::peers::{Health, Peers};
+use bookshop_config::builtin::CONTROL;
+use bookshop_config::{GroupName, HostName};
+use bookshop_groups::replica_task::BEHIND_MAX;
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::{Services, Slot};
+use bookshop_telemetry::Log;
+use bookshop_transport::peers::{Health, Peers};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

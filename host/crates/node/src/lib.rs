@@ -1,23 +1,23 @@
 //! The lifecycle of one host from start to drained stop, with its services, serving threads, peer
 //! connections and admin interface.
 
-use crate::admin::parent::Parent;
-use crate::call::dispatch::Dispatch;
-use crate::component::engine::Ticker;
-use crate::config::Config;
-use crate::groups;
-use crate::os::Os;
-use crate::os::disk::FolderLock;
-use crate::os::listeners::Listeners;
-use crate::os::task::Task;
-use crate::services::Services;
-use crate::services::daemon::Daemons;
-use crate::services::group::fatal::Fatal;
-use crate::services::supervisor::Supervisor;
-use crate::telemetry::Log;
-use crate::transport::peers::Peers;
-use crate::transport::probe::{Intention, Introducer};
-use crate::transport::wire::Wire;
+use bookshop_admin::parent::Parent;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_config::Config;
+use bookshop_groups as groups;
+use bookshop_os::Os;
+use bookshop_os::disk::FolderLock;
+use bookshop_os::listeners::Listeners;
+use bookshop_os::task::Task;
+use bookshop_runtime::engine::Ticker;
+use bookshop_services::Services;
+use bookshop_services::daemon::Daemons;
+use bookshop_services::group::fatal::Fatal;
+use bookshop_services::supervisor::Supervisor;
+use bookshop_telemetry::Log;
+use bookshop_transport::peers::Peers;
+use bookshop_transport::probe::{Intention, Introducer};
+use bookshop_transport::wire::Wire;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ mod slices;
 mod start;
 mod whose;
 
-pub use crate::admin::restart_request::{Ending, Restart, RestartError};
+pub use bookshop_admin::restart_request::{Ending, Restart, RestartError};
 pub use error::StartError;
 pub use start::start;
 

@@ -4,12 +4,12 @@
 //! Replicas found a group or delete their state only on this basis, never because of the local
 //! cluster file.
 
-use crate::config::{Config, HostName};
-use crate::control::registry::{Registry, RegistryError};
-use crate::groups::discovery::{self, ActiveRevision};
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::transport::peers::Peers;
+use bookshop_config::{Config, HostName};
+use bookshop_control::registry::{Registry, RegistryError};
+use bookshop_groups::discovery::{self, ActiveRevision};
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_transport::peers::Peers;
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! Opens a host's listeners and holds them for a restart in place.
 
 use super::StartError;
-use crate::os::Os;
-use crate::os::listeners::Listeners;
-use crate::os::network::TcpListener;
+use bookshop_os::Os;
+use bookshop_os::listeners::Listeners;
+use bookshop_os::network::TcpListener;
 use std::io;
 use std::net::SocketAddr;
 

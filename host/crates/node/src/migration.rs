@@ -1,19 +1,19 @@
 //! Background state migration. The leader migrates state written by another version of the service,
 //! without waiting for a call.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::ServiceId;
-use crate::call::envelope::Envelope;
-use crate::config::Config;
-use crate::os::Os;
-use crate::os::clock::{sleep, timeout_at};
-use crate::services::group::Command;
-use crate::services::group::GroupHandle;
-use crate::services::version::Version;
-use crate::services::{Services, Slot};
-use crate::telemetry::Log;
-use crate::values::interface::FunctionName;
-use crate::values::partition::{SLICES, Slice};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_call::envelope::Envelope;
+use bookshop_config::Config;
+use bookshop_os::Os;
+use bookshop_os::clock::{sleep, timeout_at};
+use bookshop_services::group::Command;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::version::Version;
+use bookshop_services::{Services, Slot};
+use bookshop_telemetry::Log;
+use bookshop_types::interface::FunctionName;
+use bookshop_types::slice::{SLICES, Slice};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,27 +1,27 @@
 //! Builds the parts of a host from its configuration: the wasmtime engine, the service table and
 //! the routes.
 
-use crate::call::dispatch::ServiceId;
-use crate::component::compile::Compiler;
-use crate::component::engine::{self, Allocation, Room, Ticker};
-use crate::component::files::Files;
-use crate::component::imports::postgres::Pools;
-use crate::component::imports::sockets::udp::Strangers;
-use crate::component::names::Names;
-use crate::component::secrets::Secrets;
-use crate::component::service::Service;
-use crate::config::{
+use crate::error::StartError;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::{
     Config, Host, HostName, InstanceMode, ServiceConfig, ServiceName, StorageMode,
 };
-use crate::control::code;
-use crate::host::error::StartError;
-use crate::os::Os;
-use crate::serve::http::Route;
-use crate::services::group::GroupHandle;
-use crate::services::{Services, Slot, State, supervisor};
-use crate::storage::scratch::Scratch;
-use crate::storage::volatile::Storage;
-use crate::telemetry::{Callers, Figures, Log, Metrics, ServiceLog, traces};
+use bookshop_control::code;
+use bookshop_ingress::http::Route;
+use bookshop_os::Os;
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::engine::{self, Allocation, Room, Ticker};
+use bookshop_runtime::files::Files;
+use bookshop_runtime::imports::postgres::Pools;
+use bookshop_runtime::imports::sockets::udp::Strangers;
+use bookshop_runtime::names::Names;
+use bookshop_runtime::secrets::Secrets;
+use bookshop_runtime::service::Service;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::{Services, Slot, State, supervisor};
+use bookshop_storage::scratch::Scratch;
+use bookshop_storage::volatile::Storage;
+use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog, traces};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;

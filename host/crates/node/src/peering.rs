@@ -5,23 +5,23 @@
 //! thread. The purpose is in the first message of the handshake, which is peeked without being
 //! consumed.
 
-use crate::host::serving::{Entrance, Handovers, hand_over};
-use crate::os::Os;
-use crate::os::clock::{sleep, timeout};
-use crate::os::network::{Accepted, TcpListener, TcpStream};
-use crate::os::task::{self, Task};
-use crate::serve::accepting::Accepting;
-use crate::telemetry::Log;
-use crate::transport::certificates::{self, Purpose};
-use crate::transport::greetings::CROWDED;
-use crate::transport::incoming::Incoming;
+use crate::serving::{Entrance, Handovers, hand_over};
+use bookshop_certificates::{self as certificates, Purpose};
+use bookshop_ingress::accepting::Accepting;
+use bookshop_os::Os;
+use bookshop_os::clock::{sleep, timeout};
+use bookshop_os::network::{Accepted, TcpListener, TcpStream};
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::Log;
+use bookshop_transport::greetings::CROWDED;
+use bookshop_transport::incoming::Incoming;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
 /// Limit for probe connections (one per host) plus connections whose purpose is not known yet. It
 /// is twice the separate limit for the latter
-/// ([`Greetings`](crate::transport::greetings::Greetings)).
+/// ([`Greetings`](bookshop_transport::greetings::Greetings)).
 const CONNECTIONS_MAX: usize = 2048;
 /// A peer's first message arrives immediately. A silent connection goes to the serving threads,
 /// which time out its handshake.

@@ -2,10 +2,10 @@
 //! hold the cluster file, service data, and compiled code that runs unchecked.
 
 use super::COMPILED_FOLDER;
-use crate::config::{Config, builtin};
-use crate::os::Os;
-use crate::os::disk::Others;
-use crate::telemetry::Log;
+use bookshop_config::{Config, builtin};
+use bookshop_os::Os;
+use bookshop_os::disk::Others;
+use bookshop_telemetry::Log;
 
 /// Restricts the directories of the host called `name`. A failure is logged and does not prevent
 /// serving.

@@ -3,7 +3,7 @@
 //!
 //! For a new revision, the task fetches, compiles, loads and links the components without running
 //! them. It then requests its host's turn and records the revision as [on
-//! trial](crate::control::host_revision). If only one component changed, the task hot swaps it. Any
+//! trial](bookshop_control::host_revision). If only one component changed, the task hot swaps it. Any
 //! other change restarts the host in place.
 //!
 //! The new process adopts the revision once its services run and its groups know their leaders. It
@@ -11,22 +11,22 @@
 //! reason, and the other hosts stay unchanged. If the registry is unreachable, the host keeps
 //! running its current revision.
 
-use crate::component::Digest;
-use crate::component::compile::Compiler;
-use crate::config::{Config, HostName};
-use crate::control::host_revision::{Before, RevisionFile, effective};
-use crate::control::registry::{Component, Outcome, Registry, Value};
-use crate::control::rollout_status::RolloutStatus;
-use crate::host::Restart;
-use crate::host::lifecycle::Follower;
-use crate::os::Os;
-use crate::services::Services;
-use crate::services::supervisor::Supervisor;
-use crate::services::version;
-use crate::telemetry::Log;
-use crate::transport::component_replication::{Spread, SpreadError};
-use crate::transport::peers::Peers;
-use crate::values::error_chain::chain;
+use crate::Restart;
+use crate::lifecycle::Follower;
+use bookshop_config::{Config, HostName};
+use bookshop_control::host_revision::{Before, RevisionFile, effective};
+use bookshop_control::registry::{Component, Outcome, Registry, Value};
+use bookshop_control::rollout_status::RolloutStatus;
+use bookshop_os::Os;
+use bookshop_runtime::Digest;
+use bookshop_runtime::compile::Compiler;
+use bookshop_services::Services;
+use bookshop_services::supervisor::Supervisor;
+use bookshop_services::version;
+use bookshop_telemetry::Log;
+use bookshop_transport::component_replication::{Spread, SpreadError};
+use bookshop_transport::peers::Peers;
+use bookshop_types::error_chain::chain;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -4,8 +4,8 @@
 //! Without descriptors for its log a host exits, and without descriptors for its peers it is cut
 //! off, so those come first.
 
-use crate::config::Config;
-use crate::telemetry::Log;
+use bookshop_config::Config;
+use bookshop_telemetry::Log;
 
 /// Descriptors that every host needs: log, state store, listeners, threads, the admin interface
 /// with all its connections, loaded components, and the outgoing connections of services.

@@ -1,18 +1,18 @@
 //! The serving threads. Each runs connections of all kinds on a dedicated runtime, and a request
 //! never leaves its thread.
 
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::os::network::{Accepted, TcpListener, TcpStream};
-use crate::os::task::{self, Task};
-use crate::serve::accepting::Accepting;
-use crate::serve::api::{self, Api, Caller};
-use crate::serve::crowd::{Crowd, Seat};
-use crate::serve::http::{Front, refusal};
-use crate::telemetry::Log;
-use crate::transport::Refusals;
-use crate::transport::certificates::{self, Credentials};
-use crate::transport::incoming::Incoming;
+use bookshop_certificates::{self as certificates, Credentials};
+use bookshop_ingress::accepting::Accepting;
+use bookshop_ingress::api::{self, Api, Caller};
+use bookshop_ingress::crowd::{Crowd, Seat};
+use bookshop_ingress::http::{Front, refusal};
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_os::network::{Accepted, TcpListener, TcpStream};
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::Log;
+use bookshop_transport::Refusals;
+use bookshop_transport::incoming::Incoming;
 use rustls::pki_types::CertificateDer;
 use std::io;
 use std::sync::Arc;
@@ -137,7 +137,7 @@ impl Doors {
             Entrance::Http => {
                 if let Some(seat) = seat {
                     let front = Arc::clone(&self.front);
-                    crate::serve::http::connection(front, stream, seat, stop).await;
+                    bookshop_ingress::http::connection(front, stream, seat, stop).await;
                 }
             }
             Entrance::Peer => Arc::clone(&self.incoming).connection(stream, stop).await,

@@ -1,16 +1,16 @@
 //! Drives slice rebalancing. Sends the progress of all partitions to those that this host leads,
 //! until the service's slices are spread across all of them.
 
-use crate::call::dispatch::ServiceId;
-use crate::control::registry::{Outcome, Registry, RegistryError};
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::replica::draft::DraftError;
-use crate::replica::published::Published;
-use crate::replica::slices::moves::Siblings;
-use crate::services::group::GroupHandle;
-use crate::services::{Services, Slot};
-use crate::values::error_chain::chain;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_control::registry::{Outcome, Registry, RegistryError};
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_replica::draft::DraftError;
+use bookshop_replica::published::Published;
+use bookshop_replica::slices::moves::Siblings;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::{Services, Slot};
+use bookshop_types::error_chain::chain;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};

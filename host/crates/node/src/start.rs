@@ -4,10 +4,10 @@
 use super::room::Room;
 use super::serving::{self, Entrance};
 use super::{Host, Options, StartError, peering};
-use crate::os::network::TcpListener;
-use crate::os::task::{self, Task};
-use crate::serve::crowd::Crowd;
-use crate::transport::replicas;
+use bookshop_ingress::crowd::Crowd;
+use bookshop_os::network::TcpListener;
+use bookshop_os::task::{self, Task};
+use bookshop_transport::replicas;
 use bound::{Bound, Sockets};
 use loaded::Loaded;
 use opened::Opened;

@@ -5,10 +5,10 @@
 //! another directory, whose host is not in the cluster file, has recorded the same addresses.
 
 use super::StartError;
-use crate::config::{Config, Host};
-use crate::control::host_revision::RevisionFile;
-use crate::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
-use crate::os::Os;
+use bookshop_config::{Config, Host};
+use bookshop_control::host_revision::RevisionFile;
+use bookshop_groups::recovery::{LOG_FOLDER, STATE_FOLDER};
+use bookshop_os::Os;
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::Path;

@@ -147,35 +147,3 @@ pub async fn sleep(clock: &dyn Clock, duration: Duration) {
         .sleep_until(clock.monotonic().saturating_add(duration))
         .await;
 }
-
-/// A test clock that moves only when advanced, and then wakes the sleepers that are due.
-#[cfg(test)]
-#[derive(Default)]
-pub struct ManualClock(tokio::sync::watch::Sender<Duration>);
-
-#[cfg(test)]
-impl ManualClock {
-    /// Advances the clock.
-    pub fn advance(&self, by: Duration) {
-        self.0.send_modify(|now| *now += by);
-    }
-}
-
-#[cfg(test)]
-impl Clock for ManualClock {
-    fn monotonic(&self) -> Duration {
-        *self.0.borrow()
-    }
-
-    fn wall(&self) -> Duration {
-        self.monotonic()
-    }
-
-    fn sleep_until(&self, moment: Duration) -> Sleep {
-        let mut now = self.0.subscribe();
-        Box::pin(async move {
-            // The clock is dropped only when its test ends.
-            let _ = now.wait_for(|now| *now >= moment).await;
-        })
-    }
-}

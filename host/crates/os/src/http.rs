@@ -30,7 +30,7 @@ pub use connector::{ConnectError, Ends};
 pub use proxies::{Proxies, is_loopback};
 
 /// The `User-Agent` of the host's own requests.
-pub const USER_AGENT: &str = concat!(env!("CARGO_PKG_NAME"), "/", env!("CARGO_PKG_VERSION"));
+pub const USER_AGENT: &str = concat!("bookshop-host/", env!("CARGO_PKG_VERSION"));
 /// Shorter than the 5 s after which Node and Apache close idle connections, so that a request
 /// rarely races with the close.
 const IDLE_MAX: Duration = Duration::from_secs(4);

@@ -20,6 +20,7 @@ pub mod console;
 pub mod disk;
 pub mod entropy;
 pub mod executor;
+pub mod fake;
 pub mod http;
 pub mod listeners;
 pub mod network;

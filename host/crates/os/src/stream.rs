@@ -5,7 +5,6 @@
 use std::fs;
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
-use wasmtime_wasi::WasiCtxBuilder;
 
 /// The file name that means stdin or stdout.
 pub const STANDARD: &str = "-";
@@ -50,11 +49,6 @@ pub fn output_to(path: &Path) -> io::Result<Box<dyn Write>> {
 pub fn is_standard_output(path: &Path) -> bool {
     let names = [STANDARD, "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
     names.iter().any(|name| path == Path::new(name))
-}
-
-/// Gives a component the standard streams of this process.
-pub fn attach(component: &mut WasiCtxBuilder) {
-    component.inherit_stdio();
 }
 
 /// Whether stdin is a terminal.

@@ -2,7 +2,7 @@
 
 use super::founding::{Founding, Lineage, number};
 use super::identity::Birth;
-use crate::config::{Config, GroupName, HostName};
+use bookshop_config::{Config, GroupName, HostName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 use super::bytes::Unreadable;
 use super::entry::Write;
 use super::keyspace::Meta;
-use crate::storage::state::{ReadError, View};
+use bookshop_storage::state::{ReadError, View};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 

@@ -5,8 +5,8 @@ use super::keyspace::{KeyHash, MessageId, Meta};
 use super::sessions::{Recorded, SessionKey};
 use super::slices::moves::Siblings;
 use super::work::{Effects, Message};
-use crate::storage::state::View;
-use crate::values::partition::Slice;
+use bookshop_storage::state::View;
+use bookshop_types::slice::Slice;
 use bytes::Bytes;
 use std::sync::Arc;
 

@@ -21,7 +21,7 @@
 //! Integers in keys are big-endian, so keys sort in numeric order.
 
 use super::bytes::{Reader, Unreadable, Writer};
-use crate::values::partition::Slice;
+use bookshop_types::slice::Slice;
 use bytes::{BufMut, Bytes, BytesMut};
 
 /// Key prefix of the digest of the version that last migrated the state.

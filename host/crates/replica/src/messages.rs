@@ -4,7 +4,7 @@ use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{KeyHash, MessageId};
 use super::work::Message;
-use crate::storage::state::View;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
 

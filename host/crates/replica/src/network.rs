@@ -6,7 +6,7 @@
 //! understand them.
 
 use super::bytes::{Reader, Unreadable, Writer};
-use crate::config::HostName;
+use bookshop_config::HostName;
 use bytes::Bytes;
 use std::pin::Pin;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use super::bytes::{Reader, Unreadable, Writer, text_bytes};
 use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{META, Meta};
 use super::network::{CHUNK_BYTES_MAX, ChunkRequest};
-use crate::storage::state::{Chunk, ReadError, View};
+use bookshop_storage::state::{Chunk, ReadError, View};
 use bytes::Bytes;
 
 /// The requested chunk size: large enough that round trips do not matter, and small enough to build
@@ -102,9 +102,9 @@ pub fn meta(part: Bytes) -> Option<Meta> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replica::keyspace::{DATA, prefixed};
-    use crate::replica::work::KEY_BYTES_MAX;
-    use crate::storage::state::Base;
+    use crate::keyspace::{DATA, prefixed};
+    use crate::work::KEY_BYTES_MAX;
+    use bookshop_storage::state::Base;
 
     type Pairs = Vec<(Bytes, Bytes)>;
 

@@ -2,9 +2,9 @@
 
 use super::keyspace::Meta;
 use super::slices::{Record, Stage};
-use crate::storage::state::View;
-use crate::values::partition::Slice;
 use arc_swap::ArcSwapOption;
+use bookshop_storage::state::View;
+use bookshop_types::slice::Slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;

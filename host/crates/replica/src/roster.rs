@@ -7,7 +7,7 @@
 use super::bytes::{Reader, Unreadable, Writer};
 use super::founding::Founding;
 use super::wit::Members;
-use crate::config::HostName;
+use bookshop_config::HostName;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 

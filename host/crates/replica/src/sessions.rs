@@ -12,8 +12,8 @@ use super::keyspace::{
     EXPIRED_ORDER, KeyHash, SESSION, SESSION_ORDER, numbered, prefixed, split_numbered,
 };
 use super::work::ENTRY_BYTES_RESERVED;
-use crate::config::Replicated;
-use crate::storage::state::View;
+use bookshop_config::Replicated;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 
 /// The retention of used keys, as a multiple of the retention of results.

@@ -7,8 +7,8 @@
 use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{Meta, SLICE, sliced};
-use crate::storage::state::View;
-use crate::values::partition::Slice;
+use bookshop_storage::state::View;
+use bookshop_types::slice::Slice;
 use bytes::Bytes;
 
 mod mirror;

@@ -1,6 +1,6 @@
 //! A replica's role in its group, as seen by the rest of the host.
 
-use crate::config::HostName;
+use bookshop_config::HostName;
 use std::fmt;
 
 /// A replica's role.

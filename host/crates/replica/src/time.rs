@@ -1,7 +1,7 @@
 //! Group time: it never goes backwards, and follows cluster time (`os/clock/cluster.rs`) on the
 //! leader's host.
 
-use crate::os::clock::cluster::Confirmation;
+use bookshop_os::clock::cluster::Confirmation;
 use std::time::Duration;
 
 /// A reading of the clocks.

@@ -4,7 +4,7 @@ use super::bytes::{Reader, Unreadable, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{TIMER, TIMER_ORDER, numbered, prefixed};
 use super::work::Alarm;
-use crate::storage::state::View;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 
 /// A timer's due time in milliseconds, and its key.

@@ -6,8 +6,8 @@
 
 use super::entry::{ENTRY_BYTES_MAX, write_bytes};
 use super::keyspace::{DATA, MIGRATED, Meta, TIMER, prefixed, sliced};
-use crate::storage::quota::Change;
-use crate::storage::state::{ReadError, View};
+use bookshop_storage::quota::Change;
+use bookshop_storage::state::{ReadError, View};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::ops::Bound;

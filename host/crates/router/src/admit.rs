@@ -3,11 +3,11 @@
 
 use super::Router;
 use super::failures::late;
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::os::clock::{Elapsed, cluster, sleep, timeout_at};
-use crate::services::Slot;
-use crate::services::admission::{Permit, Refusal};
+use bookshop_call::call_error::CallError;
+use bookshop_call::envelope::Envelope;
+use bookshop_os::clock::{Elapsed, cluster, sleep, timeout_at};
+use bookshop_services::Slot;
+use bookshop_services::admission::{Permit, Refusal};
 use std::time::Duration;
 
 /// Minimum retry delay for a refused caller. With less, the caller would retry before anything has

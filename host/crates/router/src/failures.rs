@@ -1,11 +1,11 @@
 //! Builds the errors that callers see.
 
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::component::service::Service;
-use crate::os::clock::Elapsed;
-use crate::os::task;
-use crate::services::Slot;
+use bookshop_call::call_error::CallError;
+use bookshop_call::envelope::Envelope;
+use bookshop_os::clock::Elapsed;
+use bookshop_os::task;
+use bookshop_runtime::service::Service;
+use bookshop_services::Slot;
 use std::time::Duration;
 
 /// Checks that the configuration allows this caller. HTTP requests are governed by the service's

@@ -1,8 +1,8 @@
 //! The body of an HTTP response that its handler is still producing.
 
 use super::handler::Handling;
-use crate::call::pace::Pace;
-use crate::values::payload::Body;
+use bookshop_call::pace::Pace;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{HeaderMap, header};
 use http_body::{Body as _, Frame};

@@ -3,17 +3,17 @@
 
 use super::guest_body::GuestBody;
 use super::{Router, failures};
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Dispatch, Invocation};
-use crate::call::pace::{Over, Pace};
-use crate::component::service::Service;
-use crate::os::task::{self, Task};
-use crate::services::Slot;
-use crate::services::admission::Permit;
-use crate::services::instance::HttpReply;
-use crate::services::pool;
-use crate::services::version::Version;
-use crate::values::payload::{Body, Payload};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Dispatch, Invocation};
+use bookshop_call::pace::{Over, Pace};
+use bookshop_os::task::{self, Task};
+use bookshop_runtime::service::Service;
+use bookshop_services::Slot;
+use bookshop_services::admission::Permit;
+use bookshop_services::instance::HttpReply;
+use bookshop_services::pool;
+use bookshop_services::version::Version;
+use bookshop_values::payload::{Body, Payload};
 use http::{Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt, Empty};
 use std::pin::Pin;

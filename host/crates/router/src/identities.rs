@@ -1,29 +1,12 @@
-//! Extracts entity IDs from a call, so that all calls about one order or customer can be found.
-//!
-//! Only a hash of each ID is stored, so a trace reveals its subject only to a reader who already
-//! knows the ID.
+//! Finds the IDs among a call's arguments, so that traces can be searched by order or customer.
 
+use bookshop_telemetry::traces::{IDENTITIES_MAX, Identities, identity};
 use wasmtime::component::Val;
 
-/// Maximum IDs stored per call. Most calls concern a single entity.
-const EACH_MAX: usize = 2;
 /// Maximum search depth: a record argument and the records nested in it.
 const DEPTH_MAX: usize = 3;
 /// Maximum fields inspected per call, regardless of argument size.
 const FIELDS_MAX: usize = 64;
-
-/// Hashes of a call's entity IDs. 0 marks an unused slot.
-pub type Identities = [u64; EACH_MAX];
-
-/// Returns the case-insensitive hash of an ID.
-#[must_use]
-pub fn identity(text: &str) -> u64 {
-    // FNV-1a is stable across hosts and versions.
-    let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
-        (hash ^ u64::from(byte.to_ascii_lowercase())).wrapping_mul(0x0100_0000_01b3)
-    });
-    hash.max(1)
-}
 
 /// Returns the IDs in a call's arguments: the first strings whose parameter or field name is `id`
 /// or ends in `-id`.
@@ -46,7 +29,7 @@ struct Found {
 impl Found {
     fn look(&mut self, name: &str, value: &Val, depth: usize) {
         self.looked_at += 1;
-        if self.count == EACH_MAX || self.looked_at > FIELDS_MAX {
+        if self.count == IDENTITIES_MAX || self.looked_at > FIELDS_MAX {
             return;
         }
         match value {

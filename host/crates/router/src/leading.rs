@@ -6,22 +6,22 @@
 //! or carries an idempotency key.
 
 use super::{Called, Router, report, types};
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Invocation, Reach};
-use crate::call::envelope::Envelope;
-use crate::call::signature::Signature;
-use crate::os::clock::{Elapsed, sleep, timeout_at};
-use crate::replica::published::Snapshot;
-use crate::replica::slices::Stage;
-use crate::replica::standing::{Role, Standing};
-use crate::services::group::GroupHandle;
-use crate::services::version::Version;
-use crate::services::waits::{Place, RETRY_AFTER};
-use crate::services::{Slot, not_running};
-use crate::transport::outgoing::leading::{Attempted, Prepared};
-use crate::values::interface::FunctionName;
-use crate::values::partition::Slice;
-use crate::values::payload::Payload;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Invocation, Reach};
+use bookshop_call::envelope::Envelope;
+use bookshop_call::signature::Signature;
+use bookshop_os::clock::{Elapsed, sleep, timeout_at};
+use bookshop_replica::published::Snapshot;
+use bookshop_replica::slices::Stage;
+use bookshop_replica::standing::{Role, Standing};
+use bookshop_services::group::GroupHandle;
+use bookshop_services::version::Version;
+use bookshop_services::waits::{Place, RETRY_AFTER};
+use bookshop_services::{Slot, not_running};
+use bookshop_transport::outgoing::leading::{Attempted, Prepared};
+use bookshop_types::interface::FunctionName;
+use bookshop_types::slice::Slice;
+use bookshop_values::payload::Payload;
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;

@@ -2,12 +2,13 @@
 //! service's replicas, and their results are joined.
 
 use super::Router;
-use crate::call::call_error::CallError;
-use crate::call::dispatch::Invocation;
-use crate::services::Slot;
-use crate::services::version::Version;
-use crate::values::partition::{self, Slice};
-use crate::values::payload::{Payload, values_bytes};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::Invocation;
+use bookshop_services::Slot;
+use bookshop_services::version::Version;
+use bookshop_types::slice::Slice;
+use bookshop_values::partition;
+use bookshop_values::payload::{Payload, values_bytes};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::Poll;

@@ -3,16 +3,16 @@
 
 use super::Router;
 use super::route::is_command;
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Invocation, Reach, ServiceId};
-use crate::call::envelope::{Envelope, Recording, part_id};
-use crate::services::Slot;
-use crate::telemetry::traces::{
-    Entry, Identities, Name, Notes, Span, SpanId, Timed, TraceId, identities, microseconds,
-    request_name,
+use crate::identities::identities;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Invocation, Reach, ServiceId};
+use bookshop_call::envelope::{Envelope, Recording, part_id};
+use bookshop_services::Slot;
+use bookshop_telemetry::traces::{
+    Entry, Identities, Name, Notes, Span, SpanId, Timed, TraceId, microseconds, request_name,
 };
-use crate::values::interface::FunctionName;
-use crate::values::payload::Payload;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::Payload;
 use http::{Method, Uri};
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Wraps an HTTP request body to notify the call's [`Pace`] when the handler is waiting for the
 //! client.
 
-use crate::call::pace::Pace;
-use crate::values::payload::Body;
+use bookshop_call::pace::Pace;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::Request;
 use http_body::{Body as _, Frame, SizeHint};

@@ -2,14 +2,14 @@
 //! it.
 
 use super::Router;
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Invocation, Reach};
-use crate::services::Slot;
-use crate::services::group::GroupHandle;
-use crate::services::partitions::Extent;
-use crate::services::version::Version;
-use crate::values::partition::Slice;
-use crate::values::payload::Payload;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Invocation, Reach};
+use bookshop_services::Slot;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::partitions::Extent;
+use bookshop_services::version::Version;
+use bookshop_types::slice::Slice;
+use bookshop_values::payload::Payload;
 use std::sync::Arc;
 
 /// The possible routes of a call.

@@ -5,8 +5,8 @@
 //! step. The turnstile staggers them. It does not limit requests in flight: a request that waits
 //! for anything releases its pass.
 
-use crate::os::clock::{Clock, timeout};
-use crate::os::task;
+use bookshop_os::clock::{Clock, timeout};
+use bookshop_os::task;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -63,7 +63,7 @@ impl Pass<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::ManualClock;
+    use bookshop_os::fake::ManualClock;
     use std::future::{pending, ready};
     use std::pin::Pin;
     use std::task::{Context, Poll, Waker};

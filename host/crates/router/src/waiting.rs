@@ -2,8 +2,8 @@
 
 use super::Router;
 use super::failures::may_call;
-use crate::call::call_error::CallError;
-use crate::call::dispatch::Wait;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::Wait;
 use std::sync::Arc;
 
 impl Router {

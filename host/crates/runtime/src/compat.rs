@@ -14,7 +14,7 @@
 //! The caller writes the arguments and the callee writes the results. `async` is a calling
 //! convention and does not affect compatibility.
 
-use crate::values::codec::{FunctionTypes, MessageType, Shape};
+use bookshop_values::codec::{FunctionTypes, MessageType, Shape};
 use std::fmt;
 use wasmtime::component::types::{ComponentFunc, Type};
 

@@ -3,14 +3,14 @@
 //! Compilation runs in a child process of this binary (`bookshop-host compile-component`), so a
 //! component that crashes the compiler or exhausts its resources affects nothing else.
 
-use crate::component;
-use crate::component::engine;
-use crate::os::Os;
-use crate::os::clock::{sleep, timeout};
-use crate::os::console;
-use crate::os::disk::Others;
-use crate::os::process::{self, Program};
-use crate::telemetry::Log;
+use crate as component;
+use crate::engine;
+use bookshop_os::Os;
+use bookshop_os::clock::{sleep, timeout};
+use bookshop_os::console;
+use bookshop_os::disk::Others;
+use bookshop_os::process::{self, Program};
+use bookshop_telemetry::Log;
 use std::hash::{Hash, Hasher};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -6,8 +6,8 @@
 //! removed when detected. Methods do blocking file I/O, so serving threads must not call them. The
 //! depot is local and never contacts other hosts.
 
-use crate::component::{self, Digest};
-use crate::os::Os;
+use crate::{self as component, Digest};
+use bookshop_os::Os;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};

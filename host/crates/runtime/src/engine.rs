@@ -1,6 +1,6 @@
 //! wasmtime settings, which are identical wherever code is compiled or run, and the epoch ticker.
 
-use crate::os::task;
+use bookshop_os::task;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{JoinHandle, park_timeout};

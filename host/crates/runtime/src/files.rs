@@ -5,10 +5,10 @@
 //! files. Symlinks within the directory are resolved at load time. A symlink that points outside it
 //! prevents the service from loading, as does any [`protected`] file.
 
-use crate::config::Surroundings;
-use crate::os::Disk;
-use crate::os::disk::{Entry, resolved};
 use arc_swap::ArcSwap;
+use bookshop_config::Surroundings;
+use bookshop_os::Disk;
+use bookshop_os::disk::{Entry, resolved};
 use bytes::Bytes;
 use protected::{Guard, Protected};
 use std::collections::BTreeMap;

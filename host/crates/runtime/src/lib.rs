@@ -1,9 +1,9 @@
 //! A component loaded from a file: its digest, compiled code, imports and exports.
 
-use crate::component::compile::{CompileError, Compiler};
-use crate::os::Os;
-use crate::values::interface;
-use crate::values::interface::FunctionName;
+use crate::compile::{CompileError, Compiler};
+use bookshop_os::Os;
+use bookshop_types::interface;
+use bookshop_types::interface::FunctionName;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::io;

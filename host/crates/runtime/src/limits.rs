@@ -1,7 +1,7 @@
 //! Per-call limits on memory and CPU time.
 
-use crate::os::Clock;
-use crate::telemetry::Counters;
+use bookshop_os::Clock;
+use bookshop_telemetry::Counters;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -181,7 +181,7 @@ impl<F: Future> Future for Metered<'_, F> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::Sleep;
+    use bookshop_os::clock::Sleep;
     use std::sync::Mutex;
 
     /// A manually advanced clock.

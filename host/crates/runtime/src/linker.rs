@@ -1,15 +1,15 @@
 //! Links a loaded component. Each import resolves to a host implementation or a call to another
 //! service. Otherwise loading fails.
 
-use crate::call::dispatch::ServiceId;
-use crate::call::signature::Signature;
-use crate::component::compat;
-use crate::component::imports::{self, StoreData, offered};
-use crate::component::{Functions, Loaded};
-use crate::config::{Callers, ServiceConfig};
-use crate::values::codec::FunctionTypes;
-use crate::values::interface;
-use crate::values::interface::FunctionName;
+use crate::compat;
+use crate::imports::{self, StoreData, offered};
+use crate::{Functions, Loaded};
+use bookshop_call::dispatch::ServiceId;
+use bookshop_call::signature::Signature;
+use bookshop_config::{Callers, ServiceConfig};
+use bookshop_types::interface;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::codec::FunctionTypes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use wasmtime::Engine;

@@ -4,7 +4,7 @@
 //! time, so the component's own lookup results stay valid for a while. Only other addresses trigger
 //! a new, rate-limited lookup.
 
-use crate::os::Os;
+use bookshop_os::Os;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
@@ -79,8 +79,8 @@ impl Names {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::ManualClock;
-    use crate::os::network::{Connecting, Network, Resolving, TcpListener};
+    use bookshop_os::fake::ManualClock;
+    use bookshop_os::network::{Connecting, Network, Resolving, TcpListener};
     use std::net::SocketAddr;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU8, Ordering};
@@ -121,7 +121,7 @@ mod tests {
             Arc::new(InTurn::default()),
         );
         let os = Os {
-            clock: Arc::clone(&clock) as Arc<dyn crate::os::Clock>,
+            clock: Arc::clone(&clock) as Arc<dyn bookshop_os::Clock>,
             network: Arc::clone(&network) as Arc<dyn Network>,
             ..Os::real()
         };

@@ -4,9 +4,9 @@
 //! They are read each time the service is loaded, so `stop` and `start` pick up new values. They
 //! stay in memory and are passed only to the component.
 
-use crate::config::{Secret, ServiceConfig};
-use crate::os::{Os, process};
 use arc_swap::ArcSwap;
+use bookshop_config::{Secret, ServiceConfig};
+use bookshop_os::{Os, process};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;

@@ -1,19 +1,20 @@
 //! Runtime state of a service: configuration, log and metrics. Shared by all its versions and
 //! calls.
 
-use crate::call::dispatch::ServiceId;
-use crate::component::files::{Files, Given, protected::Protected};
-use crate::component::imports::postgres::Pools;
-use crate::component::imports::sockets::udp::Strangers;
-use crate::component::names::Names;
-use crate::component::secrets::Secrets;
-use crate::config::{Config, ServiceConfig};
-use crate::os::{Os, task};
-use crate::replica::published::Published;
-use crate::storage::scratch::Scratch;
-use crate::storage::volatile::Storage;
-use crate::telemetry::{Callers, Figures, Metrics, ServiceLog};
-use crate::values::error_chain::chain;
+use crate::files::protected::Protected;
+use crate::files::{Files, Given};
+use crate::imports::postgres::Pools;
+use crate::imports::sockets::udp::Strangers;
+use crate::names::Names;
+use crate::secrets::Secrets;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::{Config, ServiceConfig};
+use bookshop_os::{Os, task};
+use bookshop_replica::published::Published;
+use bookshop_storage::scratch::Scratch;
+use bookshop_storage::volatile::Storage;
+use bookshop_telemetry::{Callers, Figures, Metrics, ServiceLog};
+use bookshop_types::error_chain::chain;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;

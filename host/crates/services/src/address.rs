@@ -1,10 +1,10 @@
 //! Resolves the target function of an outbox message among the types of all loaded services.
 
 use super::{FunctionType, Services, Slot};
-use crate::call::dispatch::Address;
-use crate::config::ServiceConfig;
-use crate::values::interface;
-use crate::values::json::{self, ArgumentsError, keep_known_fields};
+use bookshop_call::dispatch::Address;
+use bookshop_config::ServiceConfig;
+use bookshop_types::interface;
+use bookshop_values::json::{self, ArgumentsError, keep_known_fields};
 use serde_json::Value;
 use std::sync::Arc;
 use wasmtime::component::Val;

@@ -1,8 +1,8 @@
 //! Admission control for a service: a concurrency limit, a bounded queue, and an explicit refusal
 //! for the rest.
 
-use crate::os::Clock;
-use crate::os::clock::timeout_at;
+use bookshop_os::Clock;
+use bookshop_os::clock::timeout_at;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -149,7 +149,7 @@ impl Drop for Waiting<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::Os;
+    use bookshop_os::Os;
 
     #[tokio::test]
     async fn calls_beyond_the_queue_are_refused_and_waiting_ends_at_the_deadline() {

@@ -4,13 +4,13 @@
 //! This applies only to pooled services. A single-use instance would be discarded before prewarming
 //! paid off.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Answer, Dispatch, Invocation};
-use crate::call::envelope::Envelope;
-use crate::config::InstanceMode;
-use crate::os::clock::timeout;
-use crate::services::pool;
-use crate::services::version::Version;
+use crate::pool;
+use crate::version::Version;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::envelope::Envelope;
+use bookshop_config::InstanceMode;
+use bookshop_os::clock::timeout;
 use std::sync::Arc;
 
 /// Instances to prewarm: enough for one client and its next request, while the service creates more

@@ -1,14 +1,14 @@
 //! A second version of a service that gets a share of the calls alongside the active one. It is
 //! either a canary on trial, or the previous version, kept for a while as a latency baseline.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::ServiceId;
-use crate::call::signature::Signature;
-use crate::component::linker::HTTP_INTERFACE;
-use crate::services::version::Version;
-use crate::telemetry::Figures;
-use crate::values::interface::FunctionName;
-use crate::values::payload::Payload;
+use crate::version::Version;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_call::signature::Signature;
+use bookshop_runtime::linker::HTTP_INTERFACE;
+use bookshop_telemetry::Figures;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::Payload;
 use std::sync::Arc;
 use std::time::Duration;
 

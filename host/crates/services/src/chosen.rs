@@ -36,7 +36,7 @@ impl super::Services {
     /// Adopts another host's records that concern the current term of a replica on this host.
     pub fn learn_chosen(&self, heard: &BTreeMap<String, u64>) {
         for (name, term) in heard {
-            let group = name.parse::<crate::config::GroupName>().ok();
+            let group = name.parse::<bookshop_config::GroupName>().ok();
             let group = group.and_then(|it| self.find(it.service.as_str())?.group(it.place()));
             if group.is_some_and(|group| group.standing().borrow().term == *term) {
                 self.chosen.record(name, *term);

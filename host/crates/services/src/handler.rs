@@ -5,11 +5,11 @@
 //! controls when its changes take effect. A 0.3 handler returns its response while its tasks keep
 //! writing the body, and this module commits at the end of that body.
 
-use crate::component::imports::{HasCallState, StoreData};
-use crate::component::linker::HANDLERS;
-use crate::services::instance::HttpReply;
-use crate::values::interface::FunctionName;
-use crate::values::payload::Body;
+use crate::instance::HttpReply;
+use bookshop_runtime::imports::{HasCallState, StoreData};
+use bookshop_runtime::linker::HANDLERS;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::Body;
 use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{Request, header};
 use http_body_util::BodyExt;

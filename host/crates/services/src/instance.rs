@@ -1,22 +1,22 @@
 //! One call in one store: sets the limits, instantiates, calls the function, and explains any
 //! failure.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::Dispatch;
-use crate::call::envelope::Envelope;
-use crate::call::pace::Pace;
-use crate::call::scope::Scope;
-use crate::component::imports::answer::{Answering, RestLost};
-use crate::component::imports::service::FailedCall;
-use crate::component::imports::{CallState, HasCallState, Kept, RESOURCES_MAX, StoreData};
-use crate::component::limits::{CpuExceeded, CpuMeter, MemoryMeter};
-use crate::os::task;
-use crate::replica::published::Snapshot;
-use crate::replica::work::{Effects, Work, WorkError};
-use crate::services::handler::Handler;
-use crate::services::version::{Export, Version};
-use crate::storage::volatile::CommitError;
-use crate::values::payload::{Body, values_bytes};
+use crate::handler::Handler;
+use crate::version::{Export, Version};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::pace::Pace;
+use bookshop_call::scope::Scope;
+use bookshop_os::task;
+use bookshop_replica::published::Snapshot;
+use bookshop_replica::work::{Effects, Work, WorkError};
+use bookshop_runtime::imports::answer::{Answering, RestLost};
+use bookshop_runtime::imports::service::FailedCall;
+use bookshop_runtime::imports::{CallState, HasCallState, Kept, RESOURCES_MAX, StoreData};
+use bookshop_runtime::limits::{CpuExceeded, CpuMeter, MemoryMeter};
+use bookshop_storage::volatile::CommitError;
+use bookshop_values::payload::{Body, values_bytes};
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -288,7 +288,7 @@ impl Instance {
 
 /// Creates a store with a service's limits. The guest yields at every tick, and is terminated once
 /// it exceeds its CPU `budget`, if it has one.
-pub(crate) fn store(
+pub fn store(
     version: &Version,
     envelope: Envelope,
     dispatch: Arc<dyn Dispatch>,

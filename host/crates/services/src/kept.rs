@@ -1,9 +1,9 @@
 //! Instances that a request retains for its next call to the same service
 //! (`instance = "per-request"`).
 
-use crate::call::scope::Scope;
-use crate::services::instance::Instance;
-use crate::services::version::Version;
+use crate::instance::Instance;
+use crate::version::Version;
+use bookshop_call::scope::Scope;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 

@@ -1,18 +1,18 @@
 //! The service table. The router reads it on every call, and only the supervisor changes it.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::ServiceId;
-use crate::component::service::Service;
-use crate::os::Clock;
-use crate::os::clock::sleep;
-use crate::replica::keyspace::Meta;
-use crate::services::admission::Admission;
-use crate::services::daemon::Daemon;
-use crate::services::group::GroupHandle;
-use crate::services::version::Version;
-use crate::telemetry::figures::MARK_EVERY;
-use crate::values::interface::FunctionName;
+use crate::admission::Admission;
+use crate::daemon::Daemon;
+use crate::group::GroupHandle;
+use crate::version::Version;
 use arc_swap::{ArcSwap, ArcSwapOption};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_os::Clock;
+use bookshop_os::clock::sleep;
+use bookshop_replica::keyspace::Meta;
+use bookshop_runtime::service::Service;
+use bookshop_telemetry::figures::MARK_EVERY;
+use bookshop_types::interface::FunctionName;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,11 +1,12 @@
 //! Maps a call to its slice, and the slice to its partition.
 
 use super::Slot;
-use crate::call::call_error::CallError;
-use crate::call::signature::Signature;
-use crate::config::Replicated;
-use crate::replica::slices;
-use crate::values::partition::{Argument, Slice};
+use bookshop_call::call_error::CallError;
+use bookshop_call::signature::Signature;
+use bookshop_config::Replicated;
+use bookshop_replica::slices;
+use bookshop_types::slice::Slice;
+use bookshop_values::partition::Argument;
 use wasmtime::component::Val;
 
 /// The state that a call reads or changes.

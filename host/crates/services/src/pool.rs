@@ -5,22 +5,22 @@
 //! call, or after a randomised number of calls, so that instances created together are not replaced
 //! together.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Dispatch, Invocation};
-use crate::call::envelope::Envelope;
-use crate::call::pace::Pace;
-use crate::call::scope::Scope;
-use crate::component::limits::{CpuMeter, Metered};
-use crate::config::InstanceMode;
-use crate::replica::published::Snapshot;
-use crate::replica::work::{Effects, Work, WorkError};
-use crate::services::instance::{CallReply, Failure, HttpReply, Instance};
-use crate::services::kept;
-use crate::services::requests::Requests;
-use crate::services::version::Version;
-use crate::storage::volatile::Turn;
-use crate::values::interface::FunctionName;
-use crate::values::payload::Body;
+use crate::instance::{CallReply, Failure, HttpReply, Instance};
+use crate::kept;
+use crate::requests::Requests;
+use crate::version::Version;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Dispatch, Invocation};
+use bookshop_call::envelope::Envelope;
+use bookshop_call::pace::Pace;
+use bookshop_call::scope::Scope;
+use bookshop_config::InstanceMode;
+use bookshop_replica::published::Snapshot;
+use bookshop_replica::work::{Effects, Work, WorkError};
+use bookshop_runtime::limits::{CpuMeter, Metered};
+use bookshop_storage::volatile::Turn;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::Body;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::oneshot;
 use wasmtime::component::Val;

@@ -1,11 +1,11 @@
 //! One run of a program, which is a component that exports `wasi:cli/run`. Daemons are programs
 //! that a host runs.
 
-use crate::call::call_error::CallError;
-use crate::component::imports::{HasCallState, StoreData};
-use crate::component::limits::CpuMeter;
-use crate::services::instance;
-use crate::services::version::Version;
+use crate::instance;
+use crate::version::Version;
+use bookshop_call::call_error::CallError;
+use bookshop_runtime::imports::{HasCallState, StoreData};
+use bookshop_runtime::limits::CpuMeter;
 use wasmtime::Store;
 use wasmtime_wasi::I32Exit;
 

@@ -3,8 +3,8 @@
 //! another version of the interface.
 
 use super::FunctionType;
-use crate::call::signature::Signature;
-use crate::values::codec::{FunctionTypes, MessageType, Shape};
+use bookshop_call::signature::Signature;
+use bookshop_values::codec::{FunctionTypes, MessageType, Shape};
 use http::HeaderValue;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;

@@ -1,7 +1,7 @@
 //! Replays an HTTP request across reruns of one call. The body that one run has read is buffered
 //! for the next.
 
-use crate::values::payload::Body;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::request::Parts;
 use http_body::Frame;

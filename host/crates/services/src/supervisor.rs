@@ -2,18 +2,18 @@
 //!
 //! One task makes all changes to the service table. [`Supervisor`] is its handle.
 
-use crate::call::dispatch::ServiceId;
-use crate::component::compile::Compiler;
-use crate::component::linker::ServiceLinker;
-use crate::component::{self, Loaded, short_digest};
-use crate::config::{Config, HostName, Pinned};
-use crate::os::clock::{sleep, timeout, timeout_at};
-use crate::os::task::{self, Task};
-use crate::os::{Os, process};
-use crate::services::version::Version;
-use crate::services::{ServiceTypes, Services, Slot, State, ahead};
-use crate::telemetry::Log;
-use crate::values::error_chain::chain;
+use crate::version::Version;
+use crate::{ServiceTypes, Services, Slot, State, ahead};
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::{Config, HostName, Pinned};
+use bookshop_os::clock::{sleep, timeout, timeout_at};
+use bookshop_os::task::{self, Task};
+use bookshop_os::{Os, process};
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::linker::ServiceLinker;
+use bookshop_runtime::{self as component, Loaded, short_digest};
+use bookshop_telemetry::Log;
+use bookshop_types::error_chain::chain;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -3,11 +3,11 @@
 //! Built once per loaded component. Callers by name (the `api` endpoint and peers) look functions
 //! up here, never in a running version.
 
-use crate::call::signature::Signature;
-use crate::component::Functions;
-use crate::values::codec::FunctionTypes;
-use crate::values::interface;
-use crate::values::interface::FunctionName;
+use bookshop_call::signature::Signature;
+use bookshop_runtime::Functions;
+use bookshop_types::interface;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::codec::FunctionTypes;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 use std::sync::Arc;
@@ -84,8 +84,8 @@ mod tests {
     use wasmtime::component::Component;
 
     use super::*;
-    use crate::component::Loaded;
-    use crate::component::engine;
+    use bookshop_runtime::Loaded;
+    use bookshop_runtime::engine;
 
     /// Checks how many functions are callable by name in a component that exports one function in
     /// `interface`.

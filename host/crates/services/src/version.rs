@@ -1,17 +1,17 @@
 //! A version of a service: its linked code, its exports, and instances retained for reuse.
 
-use crate::call::call_error::CallError;
-use crate::call::signature::Signature;
-use crate::component::Functions;
-use crate::component::compat::Fit;
-use crate::component::imports::StoreData;
-use crate::component::linker;
-use crate::component::service::Service;
-use crate::replica::keyspace::Meta;
-use crate::services::handler::HandlerIndices;
-use crate::services::pool::Idle;
-use crate::values::codec::FunctionTypes;
-use crate::values::interface::FunctionName;
+use crate::handler::HandlerIndices;
+use crate::pool::Idle;
+use bookshop_call::call_error::CallError;
+use bookshop_call::signature::Signature;
+use bookshop_replica::keyspace::Meta;
+use bookshop_runtime::Functions;
+use bookshop_runtime::compat::Fit;
+use bookshop_runtime::imports::StoreData;
+use bookshop_runtime::linker;
+use bookshop_runtime::service::Service;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::codec::FunctionTypes;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
@@ -213,6 +213,6 @@ fn export_index(
     let name = ty
         .exports(engine)
         .map(|(name, _)| name)
-        .find(|name| crate::values::interface::compatible(name) == interface)?;
+        .find(|name| bookshop_types::interface::compatible(name) == interface)?;
     component.get_export_index(None, name)
 }

@@ -3,10 +3,10 @@
 //!
 //! Waiters do no work and hold no service permit, so they have a separate limit.
 
-use crate::call::call_error::CallError;
-use crate::os::Clock;
-use crate::os::clock::timeout;
-use crate::replica::published::Published;
+use bookshop_call::call_error::CallError;
+use bookshop_os::Clock;
+use bookshop_os::clock::timeout;
+use bookshop_replica::published::Published;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -98,7 +98,7 @@ impl Drop for Place<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::ManualClock;
+    use bookshop_os::fake::ManualClock;
     use std::future::Future;
     use std::pin::pin;
     use std::task::{Context, Poll, Waker};

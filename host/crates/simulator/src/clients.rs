@@ -4,7 +4,7 @@ use super::calls::Reply;
 use super::events::{Local, SimEvent};
 use super::workload::{Heard, Request};
 use super::world::{Step, Stop, World, violated};
-use crate::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use std::sync::Arc;
 use std::time::Duration;
 

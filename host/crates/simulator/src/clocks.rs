@@ -3,7 +3,7 @@
 
 use super::events::Local;
 use super::world::{Step, World, violated};
-use crate::os::Clock;
+use bookshop_os::Clock;
 use std::time::Duration;
 
 /// The default of `cluster.probe-interval`.

@@ -4,11 +4,11 @@ use super::events::Local;
 use super::invariants::durable::Change;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World, violated};
-use crate::groups::backlog::{self, Piece};
-use crate::groups::snapshots::PIN_TIME;
-use crate::replica::member::{self, Input, Kept, Save};
-use crate::storage::state::{Fold, GroupId, StoreError};
-use crate::storage::wal::{AppendError, Log, SyncError};
+use bookshop_groups::backlog::{self, Piece};
+use bookshop_groups::snapshots::PIN_TIME;
+use bookshop_replica::member::{self, Input, Kept, Save};
+use bookshop_storage::state::{Fold, GroupId, StoreError};
+use bookshop_storage::wal::{AppendError, Log, SyncError};
 use std::time::Duration;
 
 /// The retry delay after a full disk.

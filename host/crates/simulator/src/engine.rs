@@ -1,11 +1,11 @@
 //! The consensus engine of simulated replicas: the shipped Raft component, with injected refusals
 //! and traps.
 
-use super::random::Random;
-use crate::groups::consensus::{Engines, Instance};
-use crate::replica::consensus::{Consensus, EngineError};
-use crate::replica::window::Window;
-use crate::replica::wit;
+use bookshop_groups::consensus::{Engines, Instance};
+use bookshop_os::fake::random::Random;
+use bookshop_replica::consensus::{Consensus, EngineError};
+use bookshop_replica::window::Window;
+use bookshop_replica::wit;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -2,8 +2,8 @@
 
 use super::events::{Local, SimEvent};
 use super::world::{Step, Stop, World};
-use crate::replica::member::Input;
-use crate::storage::state::GroupId;
+use bookshop_replica::member::Input;
+use bookshop_storage::state::GroupId;
 use std::time::Duration;
 
 /// Maximum free bytes on a full disk.
@@ -49,7 +49,7 @@ impl World<'_> {
     }
 
     pub(super) fn set_disk_faults(&self, is_on: bool) {
-        let mut disk = super::disk::Faults::default();
+        let mut disk = bookshop_os::fake::disk::Faults::default();
         if is_on {
             disk.failed_sync = self.swarm.failed_syncs;
         }

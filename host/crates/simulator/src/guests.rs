@@ -1,29 +1,29 @@
 //! An application's components, loaded once for many simulations from the same files that a host
 //! would run.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Address, Answer, Dispatch, Invocation, ServiceId};
-use crate::call::signature::Signature;
-use crate::component::compile::Compiler;
-use crate::component::engine::{self, Room};
-use crate::component::files::Files;
-use crate::component::imports::StoreData;
-use crate::component::imports::sockets::udp::Strangers;
-use crate::component::linker::{Exporter, Exporters, LinkError, ServiceLinker};
-use crate::component::names::Names;
-use crate::component::secrets::Secrets;
-use crate::component::service::Service;
-use crate::component::{self, Functions, LoadError, Loaded};
-use crate::config::{Config, ServiceConfig};
-use crate::control::code::{self, CodeError};
-use crate::groups::consensus::Engines;
-use crate::os::Os;
-use crate::replica::published::Published;
-use crate::services::version::{MIGRATION_INTERFACE, Version};
-use crate::services::{FunctionType, ServiceTypes, Services, Slot, State};
-use crate::storage::scratch::Scratch;
-use crate::telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
-use crate::values::codec::FunctionTypes;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Address, Answer, Dispatch, Invocation, ServiceId};
+use bookshop_call::signature::Signature;
+use bookshop_config::{Config, ServiceConfig};
+use bookshop_control::code::{self, CodeError};
+use bookshop_groups::consensus::Engines;
+use bookshop_os::Os;
+use bookshop_replica::published::Published;
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::engine::{self, Room};
+use bookshop_runtime::files::Files;
+use bookshop_runtime::imports::StoreData;
+use bookshop_runtime::imports::sockets::udp::Strangers;
+use bookshop_runtime::linker::{Exporter, Exporters, LinkError, ServiceLinker};
+use bookshop_runtime::names::Names;
+use bookshop_runtime::secrets::Secrets;
+use bookshop_runtime::service::Service;
+use bookshop_runtime::{self as component, Functions, LoadError, Loaded};
+use bookshop_services::version::{MIGRATION_INTERFACE, Version};
+use bookshop_services::{FunctionType, ServiceTypes, Services, Slot, State};
+use bookshop_storage::scratch::Scratch;
+use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
+use bookshop_values::codec::FunctionTypes;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -113,7 +113,7 @@ impl Guests {
         let failed = |error: wasmtime::Error| GuestsError::Engine(format!("{error:#}"));
         let (engine, _) = engine::runtime(room).map_err(failed)?;
         code::write(&config, os)?;
-        let cache = config.cluster.data.join(crate::host::COMPILED_FOLDER);
+        let cache = config.cluster.data.join(bookshop_node::COMPILED_FOLDER);
         let compiler = Compiler::new(program, cache, os.clone());
         let mut loaded: Vec<(ServiceConfig, Loaded)> = Vec::new();
         for service in &config.services {

@@ -3,12 +3,14 @@
 //! it.
 
 use super::workload::Request;
-use crate::replica::entry::{Entry, Kind, Write};
-use crate::replica::keyspace::{KeyHash, MESSAGE, MessageId, ROSTER, TIMER_ORDER, split_numbered};
-use crate::replica::roster::Roster;
-use crate::replica::wit::Members;
-use crate::storage::state::{GroupId, View};
-use crate::values::partition::Slice;
+use bookshop_replica::entry::{Entry, Kind, Write};
+use bookshop_replica::keyspace::{
+    KeyHash, MESSAGE, MessageId, ROSTER, TIMER_ORDER, split_numbered,
+};
+use bookshop_replica::roster::Roster;
+use bookshop_replica::wit::Members;
+use bookshop_storage::state::{GroupId, View};
+use bookshop_types::slice::Slice;
 use bytes::Bytes;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,18 +1,19 @@
 //! A simulated host: the parts that survive its crashes, and the node that runs while it is up.
 
-use super::disk::SimDisk;
 use super::engine::EngineFaults;
 use super::guests::{Guests, NoCalls};
 use super::node::{Node, Replica};
-use super::outside::{self, SimClock};
-use super::random::Random;
+use super::outside;
 use super::swarm::Swarm;
-use crate::config::HostName;
-use crate::groups::replica_task;
-use crate::os::Os;
-use crate::replica::time::Now;
-use crate::services::Services;
-use crate::storage::state::GroupId;
+use bookshop_config::HostName;
+use bookshop_groups::replica_task;
+use bookshop_os::Os;
+use bookshop_os::fake::SimClock;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_os::fake::random::Random;
+use bookshop_replica::time::Now;
+use bookshop_services::Services;
+use bookshop_storage::state::GroupId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};

@@ -3,12 +3,12 @@
 use super::events::Local;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World, violated};
-use crate::config::HostName;
-use crate::replica::identity::Position;
-use crate::replica::member::{Input, Wanted};
-use crate::replica::network::{ChunkError, ChunkRequest};
-use crate::replica::part;
-use crate::storage::state::{GroupId, Staging, StoreError, View};
+use bookshop_config::HostName;
+use bookshop_replica::identity::Position;
+use bookshop_replica::member::{Input, Wanted};
+use bookshop_replica::network::{ChunkError, ChunkRequest};
+use bookshop_replica::part;
+use bookshop_storage::state::{GroupId, Staging, StoreError, View};
 use bytes::Bytes;
 use std::time::Duration;
 

@@ -7,18 +7,18 @@ use super::told::{Look, Sight};
 use super::upgrades::writer;
 use super::workload::CALLER;
 use super::world::{Step, Stop, World, violated};
-use crate::call::call_error::CallError;
-use crate::call::dispatch::Dispatch;
-use crate::call::envelope::Envelope;
-use crate::config::GroupName;
-use crate::groups::run::{self, Call};
-use crate::os::Os;
-use crate::replica::event::{CommandId, Event, Job, Outcome};
-use crate::replica::keyspace::Meta;
-use crate::replica::member::Input;
-use crate::replica::work::{Access, Work};
-use crate::services::{FunctionType, Slot};
-use crate::storage::state::{GroupId, View};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_call::envelope::Envelope;
+use bookshop_config::GroupName;
+use bookshop_groups::run::{self, Call};
+use bookshop_os::Os;
+use bookshop_replica::event::{CommandId, Event, Job, Outcome};
+use bookshop_replica::keyspace::Meta;
+use bookshop_replica::member::Input;
+use bookshop_replica::work::{Access, Work};
+use bookshop_services::{FunctionType, Slot};
+use bookshop_storage::state::{GroupId, View};
 use serde_json::Value;
 use std::pin::pin;
 use std::sync::Arc;
@@ -261,6 +261,6 @@ impl World<'_> {
 pub(super) fn result(types: &FunctionType, values: &[Val]) -> Value {
     let result = types.ty.results().zip(values).next();
     result.map_or(Value::Null, |(ty, value)| {
-        crate::values::json::to_json(value, &ty)
+        bookshop_values::json::to_json(value, &ty)
     })
 }

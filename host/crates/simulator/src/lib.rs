@@ -2,8 +2,8 @@
 //! virtual time, simulated disks and a simulated network.
 //!
 //! A run depends only on its seed. The stateful core is the production code:
-//! [`Member`](crate::replica::member::Member) with Raft, [`Log`](crate::storage::wal::Log),
-//! [`Store`](crate::storage::state::Store), and guests run by [`groups::run`](crate::groups::run).
+//! [`Member`](bookshop_replica::member::Member) with Raft, [`Log`](bookshop_storage::wal::Log),
+//! [`Store`](bookshop_storage::state::Store), and guests run by [`groups::run`](bookshop_groups::run).
 //! Threads, sockets and real files are not simulated, and are covered by whole-process tests.
 //! [`world`] is the event loop, [`invariants`] hold for any service, and each application provides
 //! a [`workload`].
@@ -11,7 +11,6 @@
 mod calls;
 mod clients;
 mod clocks;
-pub mod disk;
 mod durable;
 pub mod engine;
 mod events;
@@ -30,7 +29,6 @@ mod node;
 pub mod outside;
 mod peers;
 pub mod plan;
-pub mod random;
 mod run;
 pub mod slices;
 mod swarm;
@@ -39,9 +37,9 @@ mod upgrades;
 pub mod workload;
 pub mod world;
 
+pub use bookshop_os::fake::random::Random;
 pub use guests::{Guests, GuestsError};
 pub use host::HOSTS_MAX;
 pub use plan::{AnyMutant, Faults, HostMutant, Plan, Report, Violation};
-pub use random::Random;
 pub use workload::{Committed, Heard, Look, Looked, Request, Workload};
 pub use world::World;

@@ -7,9 +7,9 @@ use super::invariants::durable::Terms;
 use super::invariants::entries::Place;
 use super::node::{self, Begun, Node};
 use super::world::{Step, Stop, World, violated};
-use crate::config::GroupName;
-use crate::replica::member;
-use crate::storage::state::GroupId;
+use bookshop_config::GroupName;
+use bookshop_replica::member;
+use bookshop_storage::state::GroupId;
 
 /// Used idempotency keys are remembered for at least this multiple of the result retention.
 const REMEMBERED_AGES: u64 = 7;
@@ -196,7 +196,7 @@ impl World<'_> {
     }
 
     pub(super) fn not_started(&mut self, host: usize, error: &node::StartError) -> Step {
-        let text = crate::values::error_chain::chain(error);
+        let text = bookshop_types::error_chain::chain(error);
         self.tell_of(host, || format!("fails to start: {text}"));
         if self.hosts[host].disk.is_down() {
             return Err(Stop::Ended);

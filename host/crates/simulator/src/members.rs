@@ -6,10 +6,10 @@ use super::events::{Local, SimEvent};
 use super::host::SimHost;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World};
-use crate::replica::founding::Founding;
-use crate::replica::identity::{Birth, Identity};
-use crate::replica::member::{Change, Input};
-use crate::storage::state::{GroupId, StoreError};
+use bookshop_replica::founding::Founding;
+use bookshop_replica::identity::{Birth, Identity};
+use bookshop_replica::member::{Change, Input};
+use bookshop_storage::state::{GroupId, StoreError};
 use std::time::Duration;
 
 /// How often a host that has lost its disk requests to rejoin.
@@ -380,7 +380,7 @@ impl World<'_> {
 impl SimHost {
     /// Replaces the disk with an empty one.
     fn wipe(&mut self, disk_seed: u64, seed: u64) {
-        self.disk = super::disk::SimDisk::new(disk_seed);
+        self.disk = bookshop_os::fake::disk::SimDisk::new(disk_seed);
         let disk = std::sync::Arc::new(self.disk.clone());
         self.os = super::outside::os(&self.clock, seed, disk);
         self.unproven.clear();

@@ -1,7 +1,7 @@
 //! The network between simulated hosts. Each direction between two hosts is a link that delays
 //! messages, may lose, duplicate or reorder them, and may be cut.
 
-use super::random::Random;
+use bookshop_os::fake::random::Random;
 use std::time::Duration;
 
 /// The probability of each fault, per thousand.

@@ -2,10 +2,10 @@
 
 use super::events::Local;
 use super::world::{Step, Stop, World, violated};
-use crate::config::HostName;
-use crate::replica::member::Input;
-use crate::replica::wit;
-use crate::storage::state::GroupId;
+use bookshop_config::HostName;
+use bookshop_replica::member::Input;
+use bookshop_replica::wit;
+use bookshop_storage::state::GroupId;
 
 /// Maximum microseconds until a host's crash is detected, if it is detected at all.
 const LOST_US: u64 = 1_000;

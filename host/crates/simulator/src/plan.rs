@@ -1,6 +1,6 @@
 //! The plan of a simulation, and its outcome.
 
-use crate::replica::mutant::Mutant;
+use bookshop_replica::mutant::Mutant;
 use std::fmt;
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ pub enum AnyMutant {
     /// In a group.
     Group(Mutant),
     /// In the log.
-    Log(crate::storage::wal::Mutant),
+    Log(bookshop_storage::wal::Mutant),
     /// In the host code that drives both.
     Host(HostMutant),
 }
@@ -161,14 +161,14 @@ impl AnyMutant {
         // These two need a second crash within a few operations of the first, in the middle of a
         // multi-sector batch. The log's own tests target that case and detect them.
         let rare = [
-            crate::storage::wal::Mutant::KeepTornTail,
-            crate::storage::wal::Mutant::CutOnce,
+            bookshop_storage::wal::Mutant::KeepTornTail,
+            bookshop_storage::wal::Mutant::CutOnce,
         ];
         Mutant::ALL
             .into_iter()
             .map(Self::Group)
             .chain(
-                crate::storage::wal::Mutant::ALL
+                bookshop_storage::wal::Mutant::ALL
                     .into_iter()
                     .filter(|mutant| !rare.contains(mutant))
                     .map(Self::Log),
@@ -215,7 +215,7 @@ impl AnyMutant {
             Self::Group(mutant) => mutant.needs_replicas(),
             // With no followers to retain entries for, each checkpoint covers a quiet group's whole
             // log.
-            Self::Log(crate::storage::wal::Mutant::HoldSegments) => true,
+            Self::Log(bookshop_storage::wal::Mutant::HoldSegments) => true,
             Self::Log(_)
             | Self::Host(
                 HostMutant::CompactBeforeFold

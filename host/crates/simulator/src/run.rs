@@ -4,10 +4,10 @@ use super::events::Local;
 use super::history::Origin;
 use super::invariants::entries::Place;
 use super::world::{Step, Stop, World, violated};
-use crate::replica::event::{Action, CommandId};
-use crate::replica::member::{self, Input, MemberError, Output, Save};
-use crate::replica::standing::Role;
-use crate::storage::state::GroupId;
+use bookshop_replica::event::{Action, CommandId};
+use bookshop_replica::member::{self, Input, MemberError, Output, Save};
+use bookshop_replica::standing::Role;
+use bookshop_storage::state::GroupId;
 use std::time::Duration;
 
 /// A job's result, in case its group creates an entry from it.
@@ -100,7 +100,7 @@ impl World<'_> {
             self.report.found_damage = true;
             return Err(Stop::Ended);
         }
-        let what = crate::values::error_chain::chain(&error);
+        let what = bookshop_types::error_chain::chain(&error);
         violated(format!(
             "{}: a replica hit a fatal error: {what}",
             self.names[host]

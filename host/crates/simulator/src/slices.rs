@@ -5,15 +5,16 @@ use super::events::{Local, SimEvent};
 use super::host::SimHost;
 use super::world::{Step, Stop, World};
 use super::{invariants, look};
-use crate::replica::event::Event;
-use crate::replica::member::Input;
-use crate::replica::published::Snapshot;
-use crate::replica::slices::{self, moves::Siblings};
-use crate::replica::work::Message;
-use crate::services::{Slot, address};
-use crate::storage::state::GroupId;
-use crate::values::interface::without_version;
-use crate::values::partition::Slice;
+use bookshop_replica::event::Event;
+use bookshop_replica::member::Input;
+use bookshop_replica::published::Snapshot;
+use bookshop_replica::slices;
+use bookshop_replica::slices::moves::Siblings;
+use bookshop_replica::work::Message;
+use bookshop_services::{Slot, address};
+use bookshop_storage::state::GroupId;
+use bookshop_types::interface::without_version;
+use bookshop_types::slice::Slice;
 use std::sync::Arc;
 
 /// Maximum microseconds until the next leader takes a step.

@@ -4,7 +4,7 @@
 use super::engine::EngineFaults;
 use super::network::LinkFaults;
 use super::plan::{Faults, Plan};
-use super::random::Random;
+use bookshop_os::fake::random::Random;
 
 /// The fault rates of one seed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

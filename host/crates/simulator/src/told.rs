@@ -3,9 +3,9 @@
 use super::history::{Caller, Cause, Made};
 use super::workload::{Committed, Looked, Request};
 use super::world::{Step, Stop, World, violated};
-use crate::config::GroupName;
-use crate::replica::wit::EntryKind;
-use crate::storage::state::GroupId;
+use bookshop_config::GroupName;
+use bookshop_replica::wit::EntryKind;
+use bookshop_storage::state::GroupId;
 use serde_json::Value;
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! The clients' calls and expectations in a simulation, written per application.
 
-use super::random::Random;
-use crate::call::call_error::CallError;
-use crate::replica::entry::Kind;
+use bookshop_call::call_error::CallError;
+use bookshop_os::fake::random::Random;
+use bookshop_replica::entry::Kind;
 use serde_json::Value;
 use std::fmt;
 

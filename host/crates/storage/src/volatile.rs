@@ -9,8 +9,8 @@
 //! would make each call wait for the previous one to be scheduled on its thread.
 
 use super::quota::Change;
-use crate::os::Clock;
-use crate::os::clock::timeout;
+use bookshop_os::Clock;
+use bookshop_os::clock::timeout;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

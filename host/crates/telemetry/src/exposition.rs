@@ -151,7 +151,7 @@ impl Family<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::histogram::Histogram;
+    use crate::histogram::Histogram;
     use expect_test::expect;
 
     #[test]

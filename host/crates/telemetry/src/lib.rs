@@ -1,6 +1,6 @@
 //! Observability: the log, per-service metrics and traces.
 
-use crate::os::{Clock, console, structured};
+use bookshop_os::{Clock, console, structured};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub mod output;
 pub mod rate;
 pub mod traces;
 
-pub use crate::os::structured::timestamp;
+pub use bookshop_os::structured::timestamp;
 pub use callers::Callers;
 pub use counters::{Counters, CountersSnapshot, LogCounters, LogSnapshot};
 pub use fields::{Call, Fields};

@@ -5,7 +5,7 @@
 //! series do not block each other.
 
 use super::masking::masked;
-use crate::os::console;
+use bookshop_os::console;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError, RwLock};

@@ -124,9 +124,9 @@ impl ServiceLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::Clock;
-    use crate::os::clock::Sleep;
-    use crate::telemetry::Log;
+    use crate::Log;
+    use bookshop_os::Clock;
+    use bookshop_os::clock::Sleep;
 
     /// A manually advanced clock.
     #[derive(Default)]

@@ -5,9 +5,9 @@
 //! clears it. This module never touches a connection. A drop is silent, so to the waiting side it
 //! looks like a lost message.
 
-use crate::config::{Config, HostName};
-use crate::os::Os;
-use crate::telemetry::Log;
+use bookshop_config::{Config, HostName};
+use bookshop_os::Os;
+use bookshop_telemetry::Log;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -83,7 +83,7 @@ impl Chaos {
     /// Creates the links from `host`, with no faults.
     #[must_use]
     pub fn new(config: &Config, host: &HostName, log: Log, os: Os) -> Self {
-        let link = |to: &crate::config::Host| Link {
+        let link = |to: &bookshop_config::Host| Link {
             to: to.name.clone(),
             is_own: to.name == *host,
             is_faulty: AtomicBool::new(false),

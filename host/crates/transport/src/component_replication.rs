@@ -1,12 +1,12 @@
 //! Replicates components to a majority of hosts, so that the cluster state never refers to code
 //! that one host's failure could lose.
 
-use crate::component::Digest;
-use crate::component::depot::{DepotError, SharedDepot};
-use crate::config::Pinned;
-use crate::control::registry::Component;
-use crate::os::task::{self, Task};
-use crate::transport::components::{Carrier, CarryError};
+use crate::components::{Carrier, CarryError};
+use bookshop_config::Pinned;
+use bookshop_control::registry::Component;
+use bookshop_os::task::{self, Task};
+use bookshop_runtime::Digest;
+use bookshop_runtime::depot::{DepotError, SharedDepot};
 use std::path::PathBuf;
 
 /// A component is on too few hosts, or on no reachable host.

@@ -3,15 +3,15 @@
 //! Received bytes are verified against the digest before use, so neither side has to trust the
 //! other host or its memory.
 
-use crate::component::depot::COMPONENT_BYTES_MAX;
-use crate::os::Os;
-use crate::os::clock::timeout;
-use crate::os::task::TaskError;
-use crate::transport::lane::Lane;
-use crate::transport::message;
-use crate::transport::peers::Peers;
-use crate::transport::wire::{ExchangeError, Wire};
-use crate::values::payload::Body;
+use crate::lane::Lane;
+use crate::message;
+use crate::peers::Peers;
+use crate::wire::{ExchangeError, Wire};
+use bookshop_os::Os;
+use bookshop_os::clock::timeout;
+use bookshop_os::task::TaskError;
+use bookshop_runtime::depot::COMPONENT_BYTES_MAX;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Limited};

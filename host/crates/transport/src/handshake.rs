@@ -1,9 +1,9 @@
 //! Authenticates an incoming peer connection before any application data is read.
 
-use crate::os::Os;
-use crate::os::clock::timeout;
-use crate::transport::certificates::{self, Credentials, Role};
-use crate::transport::peers::Peers;
+use crate::peers::Peers;
+use bookshop_certificates::{self as certificates, Credentials, Role};
+use bookshop_os::Os;
+use bookshop_os::clock::timeout;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;

@@ -10,11 +10,11 @@
 //! | `bookshop-consistency` | optional: `stale` if a query may read slightly outdated state |
 //! | `idempotency-key` | optional: calls with the same key take effect once |
 
-use crate::call::envelope::trace::{self, TraceParent};
-use crate::call::envelope::{
+use bookshop_call::envelope::trace::{self, TraceParent};
+use bookshop_call::envelope::{
     CONSISTENCY_HEADER, Envelope, IDEMPOTENCY_KEY_BYTES_MAX, Recording, STALE, mix,
 };
-use crate::call::scope::Scope;
+use bookshop_call::scope::Scope;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use std::time::Duration;
 

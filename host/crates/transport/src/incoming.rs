@@ -4,32 +4,32 @@
 //! does not name another host of this cluster is closed before any data is read. Calls go to
 //! [`Dispatch`] for local execution only.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Dispatch, Invocation, Reach};
-use crate::call::envelope::Envelope;
-use crate::call::signature::CALL_PATH;
-use crate::component::depot::SharedDepot;
-use crate::os::Os;
-use crate::os::clock::{Elapsed, sleep, timeout, timeout_at};
-use crate::os::executor::Tasks;
-use crate::os::network::TcpStream;
-use crate::services::partitions::Extent;
-use crate::services::{FunctionType, Services, Slot};
-use crate::transport::certificates::Credentials;
-use crate::transport::chaos::{Chaos, Fate};
-use crate::transport::components::COMPONENT_PATH;
-use crate::transport::greetings::{CROWDED, Greetings};
-use crate::transport::lane::{CONNECTION_WINDOW_BYTES, FORWARD_WINDOW_BYTES};
-use crate::transport::message::{self, SERVICE, TYPE, TYPES_PATH, WAIT_PATH, Waited, Waiting};
-use crate::transport::peers::Peers;
-use crate::transport::peers::leads::Led;
-use crate::transport::pieces::Pieces;
-use crate::transport::probe::{self, Introducer, Introduction};
-use crate::transport::replicas::{HELLO_PATH, SNAPSHOT_PATH, Sources};
-use crate::transport::unread::Unread;
-use crate::transport::{Refusals, handshake, head};
-use crate::values::interface::FunctionName;
-use crate::values::payload::{Body, Payload};
+use crate::chaos::{Chaos, Fate};
+use crate::components::COMPONENT_PATH;
+use crate::greetings::{CROWDED, Greetings};
+use crate::lane::{CONNECTION_WINDOW_BYTES, FORWARD_WINDOW_BYTES};
+use crate::message::{self, SERVICE, TYPE, TYPES_PATH, WAIT_PATH, Waited, Waiting};
+use crate::peers::Peers;
+use crate::peers::leads::Led;
+use crate::pieces::Pieces;
+use crate::probe::{self, Introducer, Introduction};
+use crate::replicas::{HELLO_PATH, SNAPSHOT_PATH, Sources};
+use crate::unread::Unread;
+use crate::{Refusals, handshake, head};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::envelope::Envelope;
+use bookshop_call::signature::CALL_PATH;
+use bookshop_certificates::Credentials;
+use bookshop_os::Os;
+use bookshop_os::clock::{Elapsed, sleep, timeout, timeout_at};
+use bookshop_os::executor::Tasks;
+use bookshop_os::network::TcpStream;
+use bookshop_runtime::depot::SharedDepot;
+use bookshop_services::partitions::Extent;
+use bookshop_services::{FunctionType, Services, Slot};
+use bookshop_types::interface::FunctionName;
+use bookshop_values::payload::{Body, Payload};
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt, Limited};
@@ -455,10 +455,7 @@ impl Incoming {
             self.peers.heard(&said.leads);
             self.peers.moved(peer, said.peer);
             // The peer reached this host, so it is probably reachable.
-            if matches!(
-                known.view().health,
-                crate::transport::peers::Health::Down { .. }
-            ) {
+            if matches!(known.view().health, crate::peers::Health::Down { .. }) {
                 known.probe_now();
             }
         }

@@ -6,13 +6,12 @@
 //! replicas use separate connections and a separate format: see [`replicas`]. [`components`]
 //! transfers code.
 
-use crate::os::Os;
-use crate::telemetry::Log;
-use crate::telemetry::rate::TokenBucket;
+use bookshop_os::Os;
+use bookshop_telemetry::Log;
+use bookshop_telemetry::rate::TokenBucket;
 use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 
-pub mod certificates;
 pub mod chaos;
 pub mod component_replication;
 pub mod components;

@@ -6,20 +6,20 @@
 //!   value format. The response is 200 with the results in the same format and types. A host that
 //!   does not know these hashes responds with a failure and the header `bookshop-unknown-types`.
 //! - Function types, sent to such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with
-//!   [`SentTypes`](crate::services::remote_types::SentTypes) as JSON. The response is 200.
+//!   [`SentTypes`](bookshop_services::remote_types::SentTypes) as JSON. The response is 200.
 //! - Wait for changes: `POST /changes/SERVICE` with [`Waiting`] as JSON. The response is 200 with
 //!   [`Waited`], sent on a change or timeout.
 //! - HTTP request for a handler: the original request, with the handler's service in
 //!   `bookshop-service`. The response is the handler's.
 //! - Failure: a status of 400 or above with the header `bookshop-error` and the body
-//!   `{"error": …, "led": …}`. The error uses the format of [`crate::call::call_error::wire`]. A
+//!   `{"error": …, "led": …}`. The error uses the format of [`bookshop_call::call_error::wire`]. A
 //!   host with a replica of the service adds the current leader as [`Led`].
 
-use crate::call::call_error::{CallError, wire as error_wire};
-use crate::call::envelope::trace;
-use crate::transport::head;
-use crate::transport::peers::leads::Led;
-use crate::values::payload::Body;
+use crate::head;
+use crate::peers::leads::Led;
+use bookshop_call::call_error::{CallError, wire as error_wire};
+use bookshop_call::envelope::trace;
+use bookshop_values::payload::Body;
 use bytes::{Bytes, BytesMut};
 use http::uri::{Authority, Scheme};
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, Uri, header};

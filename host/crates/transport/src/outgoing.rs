@@ -4,20 +4,20 @@
 //! on another if the first cannot have executed the call, or if an idempotency key makes a repeat
 //! safe. Every error names the host.
 
-use crate::call::call_error::{CallError, wire as error_wire};
-use crate::call::envelope::Envelope;
-use crate::call::signature::{CALL_PATH, Signature};
-use crate::config::Limits;
-use crate::os::Os;
-use crate::os::clock::{Elapsed, sleep, timeout_at};
-use crate::services::remote_types::SentTypes;
-use crate::services::{Slot, State};
-use crate::transport::lane::Lane;
-use crate::transport::message::{self, TYPE, TYPES_PATH, UNKNOWN_TYPES, VALUES};
-use crate::transport::peers::Peers;
-use crate::transport::peers::leads::Led;
-use crate::transport::wire::{ExchangeError, Wire};
-use crate::values::interface::FunctionName;
+use crate::lane::Lane;
+use crate::message::{self, TYPE, TYPES_PATH, UNKNOWN_TYPES, VALUES};
+use crate::peers::Peers;
+use crate::peers::leads::Led;
+use crate::wire::{ExchangeError, Wire};
+use bookshop_call::call_error::{CallError, wire as error_wire};
+use bookshop_call::envelope::Envelope;
+use bookshop_call::signature::{CALL_PATH, Signature};
+use bookshop_config::Limits;
+use bookshop_os::Os;
+use bookshop_os::clock::{Elapsed, sleep, timeout_at};
+use bookshop_services::remote_types::SentTypes;
+use bookshop_services::{Slot, State};
+use bookshop_types::interface::FunctionName;
 use bytes::Bytes;
 use http::{HeaderValue, Request, Response, header};
 use hyper::body::Incoming;
@@ -243,7 +243,7 @@ impl Outgoing {
         let headers = request.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(VALUES));
         headers.insert(TYPE, function.hash.clone());
-        crate::transport::head::write(envelope, self.os.clock.monotonic(), headers);
+        crate::head::write(envelope, self.os.clock.monotonic(), headers);
         self.wire
             .exchange_before(index, lane, request, envelope.deadline)
             .await

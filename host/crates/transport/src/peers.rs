@@ -3,11 +3,11 @@
 //! Every outgoing call reads this state, and probes and failed calls update it. It owns no
 //! connections, but signals when they must be closed.
 
-use crate::call::dispatch::ServiceId;
-use crate::call::envelope::mix;
-use crate::config::{Config, HostName};
-use crate::os::Os;
-use crate::telemetry::Log;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_call::envelope::mix;
+use bookshop_config::{Config, HostName};
+use bookshop_os::Os;
+use bookshop_telemetry::Log;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

@@ -5,9 +5,9 @@
 //! failing everything else in flight on it. Small chunks are therefore joined and empty ones
 //! dropped before sending: by `outgoing` for requests and by `incoming` for responses.
 
-use crate::os::Clock;
-use crate::os::clock::Sleep;
-use crate::values::payload::Body;
+use bookshop_os::Clock;
+use bookshop_os::clock::Sleep;
+use bookshop_values::payload::Body;
 use bytes::{Bytes, BytesMut};
 use http_body::{Frame, SizeHint};
 use std::pin::Pin;
@@ -114,7 +114,7 @@ impl http_body::Body for Pieces {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::clock::RealClock;
+    use bookshop_os::clock::RealClock;
     use http_body::Body as _;
     use http_body_util::BodyExt;
     use std::collections::VecDeque;

@@ -4,15 +4,15 @@
 //! wall clock and service states. A peer that does not respond in time is excluded from routing
 //! until it does.
 
-use crate::os::Os;
-use crate::os::clock::{sleep, timeout};
-use crate::os::task::{self, Task};
-use crate::services::Services;
-use crate::transport::lane::Lane;
-use crate::transport::peers::leads::Led;
-use crate::transport::peers::{Peers, Said};
-use crate::transport::wire::{ExchangeError, Wire};
-use crate::values::payload::Body;
+use crate::lane::Lane;
+use crate::peers::leads::Led;
+use crate::peers::{Peers, Said};
+use crate::wire::{ExchangeError, Wire};
+use bookshop_os::Os;
+use bookshop_os::clock::{sleep, timeout};
+use bookshop_os::task::{self, Task};
+use bookshop_services::Services;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::Request;
 use http_body_util::{BodyExt, Full, Limited};
@@ -84,11 +84,11 @@ impl Introducer {
     /// Returns the host's current introduction.
     #[must_use]
     pub fn introduction(&self) -> Introduction {
-        let state = |slot: &crate::services::Slot| {
+        let state = |slot: &bookshop_services::Slot| {
             let state = slot.state();
             (slot.service.name.to_string(), state.name().to_owned())
         };
-        let led = |slot: &crate::services::Slot| {
+        let led = |slot: &bookshop_services::Slot| {
             let names = slot.service.config.groups().map(|name| name.to_string());
             let groups = slot.groups.iter();
             let led = groups.map(|group| Led::from(&*group.standing().borrow()));

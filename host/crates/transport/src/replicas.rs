@@ -9,17 +9,17 @@
 //! another thread would cost more than processing it. Delivery is best effort: unsendable messages
 //! are dropped, and the groups retransmit.
 
-use crate::config::{ClusterName, Config, HostName};
-use crate::os::Os;
-use crate::os::network::Accepted;
-use crate::os::task::{self, Task};
-use crate::replica::network::{Frame, Incoming, ReplicaLane, ReplicaNetwork};
-use crate::telemetry::Log;
-use crate::transport::Refusals;
-use crate::transport::certificates::Credentials;
-use crate::transport::chaos::{Chaos, Fate};
-use crate::transport::peers::Peers;
-use crate::transport::wire::Wire;
+use crate::Refusals;
+use crate::chaos::{Chaos, Fate};
+use crate::peers::Peers;
+use crate::wire::Wire;
+use bookshop_certificates::Credentials;
+use bookshop_config::{ClusterName, Config, HostName};
+use bookshop_os::Os;
+use bookshop_os::network::Accepted;
+use bookshop_os::task::{self, Task};
+use bookshop_replica::network::{Frame, Incoming, ReplicaLane, ReplicaNetwork};
+use bookshop_telemetry::Log;
 use presence::{Change, Presence, Way};
 use queue::Queue;
 pub use requests::{HELLO_PATH, REQUEST_BYTES_MAX, SNAPSHOT_PATH, Sources, seal};

@@ -5,7 +5,7 @@
 //! without reading is then refused, and cannot exhaust this host's memory. Used for peer and
 //! external connections.
 
-use crate::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use std::convert::Infallible;

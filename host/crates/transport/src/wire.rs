@@ -4,16 +4,16 @@
 //! module exchanges a request for a response, which `outgoing` and `probe` interpret. It also
 //! determines whether the peer may have acted on a failed request.
 
-use crate::os::Os;
-use crate::os::clock::{Elapsed, sleep, timeout, timeout_at};
-use crate::os::executor::Tasks;
-use crate::os::task::{self, Task};
-use crate::transport::certificates::{self, Credentials};
-use crate::transport::chaos::{Chaos, Fate};
-use crate::transport::lane::Lane;
-use crate::transport::message::ANSWER_HEADER_BYTES_MAX;
-use crate::transport::peers::{Health, Peer, Peers};
-use crate::values::payload::Body;
+use crate::chaos::{Chaos, Fate};
+use crate::lane::Lane;
+use crate::message::ANSWER_HEADER_BYTES_MAX;
+use crate::peers::{Health, Peer, Peers};
+use bookshop_certificates::{self as certificates, Credentials};
+use bookshop_os::Os;
+use bookshop_os::clock::{Elapsed, sleep, timeout, timeout_at};
+use bookshop_os::executor::Tasks;
+use bookshop_os::task::{self, Task};
+use bookshop_values::payload::Body;
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::client::conn::http2::{self, SendRequest};

@@ -31,7 +31,7 @@
 //! Input is untrusted. The decoder checks three bounds before allocating:
 //! - **input**: the minimum encoded size of `count` elements must fit in the remaining bytes.
 //! - **limit**: values are counted like those of a local call, by
-//!   [`payload::value_bytes`](crate::values::payload::value_bytes).
+//!   [`payload::value_bytes`](crate::payload::value_bytes).
 //! - **memory**: a [`Val`] takes tens of bytes, and a record's field names are copied into each
 //!   value. Total allocations, each rounded up to 16 bytes, stay within 64 MiB for any input. If
 //!   wasmtime would allow a local call more under a very high limit, that bound applies instead:
@@ -146,7 +146,7 @@ impl MessageType {
     }
 
     /// Decodes all of `bytes`. `bytes_max` limits the values' size as counted by
-    /// [`payload::value_bytes`](crate::values::payload::value_bytes).
+    /// [`payload::value_bytes`](crate::payload::value_bytes).
     ///
     /// # Errors
     /// See [`DecodeError`]. No input causes allocations beyond the bounds in the module

@@ -1,8 +1,6 @@
 //! Function values in their in-memory, wire and human-readable forms.
 
 pub mod codec;
-pub mod error_chain;
-pub mod interface;
 pub mod json;
 pub mod partition;
 pub mod payload;

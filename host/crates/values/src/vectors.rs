@@ -3,7 +3,7 @@
 //! They validate a new language or toolchain. A value that does not round-trip indicates a bug in
 //! the bindings.
 
-use crate::values::codec::Shape;
+use crate::codec::Shape;
 use wasmtime::component::Val;
 
 /// Maximum values per type. A type with more cases is only partly covered.

@@ -1,13 +1,13 @@
 //! Waits until services have their state on the hosts that a file adds. A file that specifies three
 //! replicas is not fully in effect while only one exists.
 
-use crate::admin::groups::{GroupPart, unsettled};
-use crate::admin::parent::HostStatus;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::config::{Config, GroupName, Host, ServiceConfig};
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
+use bookshop_admin::groups::{GroupPart, unsettled};
+use bookshop_admin::parent::HostStatus;
+use bookshop_config::{Config, GroupName, Host, ServiceConfig};
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
 use serde::Deserialize;
 use std::time::Duration;
 

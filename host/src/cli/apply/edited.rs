@@ -6,9 +6,9 @@ use crate::cli::apply::{Proposal, lines};
 use crate::cli::cluster_state::{WITHIN, active};
 use crate::cli::failure::Failure;
 use crate::cli::output::Style;
-use crate::control::difference::Losses;
-use crate::control::registry::Value;
-use crate::os::{Os, console};
+use bookshop_control::difference::Losses;
+use bookshop_control::registry::Value;
+use bookshop_os::{Os, console};
 use std::path::Path;
 
 /// Applies the file at `path` through `admin`, unless it has been applied before, and prints the

@@ -1,21 +1,21 @@
 //! A cluster file and its components, proposed as the next revision.
 
-use crate::admin::data::Data;
-use crate::admin::registry::{Apply, Candidate, ControlPart, Done, Fits, Kept, Missing, Wanted};
 use crate::cli::admin::Admin;
 use crate::cli::build;
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
 use crate::cli::output;
 use crate::cli::pack::given::Opened;
-use crate::component::Digest;
-use crate::config::Config;
-use crate::control::components::digests;
-use crate::control::difference::{
+use bookshop_admin::data::Data;
+use bookshop_admin::registry::{Apply, Candidate, ControlPart, Done, Fits, Kept, Missing, Wanted};
+use bookshop_config::Config;
+use bookshop_control::components::digests;
+use bookshop_control::difference::{
     Change, Losses, Side, StoredService, difference, note_kept_state, refusals, summary,
 };
-use crate::control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
-use crate::os::{Os, console, process};
+use bookshop_control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
+use bookshop_os::{Os, console, process};
+use bookshop_runtime::Digest;
 use bytes::Bytes;
 use serde_json::json;
 use std::collections::BTreeMap;

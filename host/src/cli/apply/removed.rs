@@ -1,11 +1,11 @@
 //! Waits until the hosts have deleted the services that a revision removes.
 
-use crate::admin::data::Data;
 use crate::cli::admin::Admin;
-use crate::config::Config;
-use crate::control::difference::StoredService;
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
+use bookshop_admin::data::Data;
+use bookshop_config::Config;
+use bookshop_control::difference::StoredService;
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
 use std::time::Duration;
 
 const POLL: Duration = Duration::from_millis(100);

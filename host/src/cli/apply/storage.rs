@@ -2,9 +2,9 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::output;
-use crate::config::{Config, GroupName, size};
-use crate::control::registry::Value;
-use crate::os::{Os, console};
+use bookshop_config::{Config, GroupName, size};
+use bookshop_control::registry::Value;
+use bookshop_os::{Os, console};
 use serde::Deserialize;
 use std::time::Duration;
 

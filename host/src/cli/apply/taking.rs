@@ -1,12 +1,12 @@
 //! Follows the rollout of the active revision, host by host.
 
-use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::config::{Config, duration};
-use crate::control::registry::{Outcome, Standing, Withdrawal};
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
+use bookshop_admin::registry::ControlPart;
+use bookshop_config::{Config, duration};
+use bookshop_control::registry::{Outcome, Standing, Withdrawal};
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
 use clap::Args;
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -2,9 +2,9 @@
 
 use crate::cli::build::{BuildError, Made, stale};
 use crate::cli::progress::Progress;
-use crate::os::disk::resolved;
-use crate::os::process::{self, Program};
-use crate::os::{Disk, Os};
+use bookshop_os::disk::resolved;
+use bookshop_os::process::{self, Program};
+use bookshop_os::{Disk, Os};
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};

@@ -4,11 +4,11 @@
 use crate::cli::build::record::{self, Record, Sources};
 use crate::cli::build::{Made, Reason, cargo, tools, watched};
 use crate::cli::progress::Progress;
-use crate::component::digest;
-use crate::config::BuildCommand;
-use crate::os::process::{self, Program};
-use crate::os::{Disk, Os};
-use crate::values::error_chain::chain;
+use bookshop_config::BuildCommand;
+use bookshop_os::process::{self, Program};
+use bookshop_os::{Disk, Os};
+use bookshop_runtime::digest;
+use bookshop_types::error_chain::chain;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;

@@ -2,7 +2,7 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch::FetchError;
-use crate::control::code::CodeError;
+use bookshop_control::code::CodeError;
 use std::io;
 use std::path::PathBuf;
 

@@ -1,9 +1,9 @@
 //! Compiles components to machine code, with caching and progress output.
 
 use crate::cli::progress::Progress;
-use crate::component::compile::Compiler;
-use crate::component::{self, LoadError};
-use crate::os::Os;
+use bookshop_os::Os;
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::{self as component, LoadError};
 use std::path::{Path, PathBuf};
 use wasmtime::Engine;
 

@@ -2,8 +2,8 @@
 //! replaced by older files.
 
 use crate::cli::build::Reason;
-use crate::component::digest;
-use crate::os::Disk;
+use bookshop_os::Disk;
+use bookshop_runtime::digest;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

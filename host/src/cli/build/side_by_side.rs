@@ -3,8 +3,8 @@
 use crate::cli::build::command::{self, Voice};
 use crate::cli::build::{Made, Reason};
 use crate::cli::progress::Progress;
-use crate::config::{Build, BuildCommand, ServiceConfig};
-use crate::os::{Os, task};
+use bookshop_config::{Build, BuildCommand, ServiceConfig};
+use bookshop_os::{Os, task};
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::path::{Path, PathBuf};

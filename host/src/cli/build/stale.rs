@@ -5,8 +5,8 @@
 
 use crate::cli::build::record::{self, Record, Sources};
 use crate::cli::build::watched;
-use crate::os::Disk;
-use crate::os::disk::resolved;
+use bookshop_os::Disk;
+use bookshop_os::disk::resolved;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Component, Path, PathBuf};
@@ -225,7 +225,7 @@ fn package_files(disk: &dyn Disk, sources: &[PathBuf]) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::disk::RealDisk;
+    use bookshop_os::disk::RealDisk;
     use expect_test::{Expect, expect};
     use std::time::{Duration, UNIX_EPOCH};
 

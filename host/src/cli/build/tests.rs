@@ -1,7 +1,7 @@
 use super::*;
-use crate::config::BuildCommand;
-use crate::os::Disk;
-use crate::os::disk::RealDisk;
+use bookshop_config::BuildCommand;
+use bookshop_os::Disk;
+use bookshop_os::disk::RealDisk;
 use expect_test::{Expect, expect};
 use std::sync::Mutex;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Detects missing build tools and suggests how to install them.
 
-use crate::os::{Disk, process};
+use bookshop_os::{Disk, process};
 use std::path::Path;
 
 /// Known build tools and their installation hints.
@@ -91,7 +91,7 @@ pub fn remedy(program: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::disk::RealDisk;
+    use bookshop_os::disk::RealDisk;
 
     #[test]
     fn the_program_that_is_missing_is_named() {

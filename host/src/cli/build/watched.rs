@@ -1,7 +1,7 @@
 //! Finds a component's source files, or the files that a service reads.
 
-use crate::os::Disk;
-use crate::os::disk::Entry;
+use bookshop_os::Disk;
+use bookshop_os::disk::Entry;
 use std::path::{Path, PathBuf};
 
 /// Maximum number of files scanned per component. `dev` scans five times a second, and a larger
@@ -80,7 +80,7 @@ fn is_source(path: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::disk::RealDisk;
+    use bookshop_os::disk::RealDisk;
 
     fn folder(name: &str, files: &[&str]) -> PathBuf {
         let folder = crate::cli::build::tests::folder(name);

@@ -1,12 +1,12 @@
 //! `bookshop-host chaos show`: the links that have a fault.
 
-use crate::admin::chaos::{Faults, FaultyLink};
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::config::duration;
-use crate::os::Os;
+use bookshop_admin::chaos::{Faults, FaultyLink};
+use bookshop_config::duration;
+use bookshop_os::Os;
 use clap::Args;
 use std::time::Duration;
 
@@ -87,8 +87,8 @@ fn or_nothing(text: Option<String>) -> Cell {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::admin::chaos::Missing;
-    use crate::transport::chaos::Percent;
+    use bookshop_admin::chaos::Missing;
+    use bookshop_transport::chaos::Percent;
     use expect_test::expect;
 
     fn link(from: &str, to: &str) -> FaultyLink {

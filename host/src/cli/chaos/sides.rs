@@ -1,8 +1,8 @@
 //! Parses the two sides of a set of links, such as `alpha beta,gamma`.
 
-use crate::admin::chaos::Link;
 use crate::cli::failure::Failure;
-use crate::config::{HostName, InvalidValue};
+use bookshop_admin::chaos::Link;
+use bookshop_config::{HostName, InvalidValue};
 use std::str::FromStr;
 
 /// The hosts on one side: at least one, without duplicates.

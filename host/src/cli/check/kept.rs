@@ -2,9 +2,9 @@
 //! stop a host from starting.
 
 use crate::cli::storage;
-use crate::config::Config;
-use crate::os::Os;
-use crate::replica::keyspace::Meta;
+use bookshop_config::Config;
+use bookshop_os::Os;
+use bookshop_replica::keyspace::Meta;
 use std::collections::BTreeMap;
 
 /// Returns the conflicts by service name.

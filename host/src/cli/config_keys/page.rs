@@ -1,7 +1,7 @@
 //! Generates `docs/configuration.md` from the `config-keys` reference, with one section per table
 //! of a cluster file.
 
-use crate::config::{Absent, Config, KeyDoc, Kind, reference};
+use bookshop_config::{Absent, Config, KeyDoc, Kind, reference};
 use expect_test::expect_file;
 use std::path::Path;
 

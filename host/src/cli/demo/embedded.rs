@@ -1,26 +1,16 @@
-//! Applications embedded in the binary by `host/build.rs` when the `demo` feature is enabled:
+//! Applications embedded in the binary by `host/crates/embedded/build.rs` when the `demo` feature is enabled:
 //! cluster files and components.
 
 use crate::cli::pack::{Application, Parts, packed, part};
-use crate::config::Config;
+use bookshop_config::Config;
+use bookshop_embedded::demos;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-#[cfg(feature = "demo")]
-mod built {
-    include!(concat!(env!("OUT_DIR"), "/demos.rs"));
-}
-
-#[cfg(not(feature = "demo"))]
-mod built {
-    pub const CLUSTERS: &[(&str, &str)] = &[];
-    pub const COMPONENTS: &[(&str, &[u8])] = &[];
-}
-
 /// Returns the application of `config/NAME.toml`, or `None` if it is not embedded.
 pub fn application(name: &str) -> Option<Application> {
-    let (_, text) = built::CLUSTERS.iter().find(|it| it.0 == name)?;
+    let (_, text) = demos::CLUSTERS.iter().find(|it| it.0 == name)?;
     let config = Config::parse(Path::new(name), text).expect("embedded cluster files are tested");
     let (mut files, mut parts) = (BTreeMap::new(), BTreeMap::new());
     for service in config.own_services() {
@@ -38,7 +28,7 @@ pub fn application(name: &str) -> Option<Application> {
 
 /// Returns a component by file name, or `None` if it is not embedded.
 pub fn component(file: impl AsRef<Path>) -> Option<Bytes> {
-    let found = built::COMPONENTS
+    let found = demos::COMPONENTS
         .iter()
         .find(|it| Path::new(it.0) == file.as_ref());
     found.map(|it| Bytes::from_static(it.1))
@@ -50,7 +40,7 @@ mod tests {
 
     #[test]
     fn each_is_whole() {
-        for (name, _) in built::CLUSTERS {
+        for (name, _) in demos::CLUSTERS {
             let application = application(name).expect(name);
             let config = application.config(Path::new(name), Path::new("data"));
             let config = config.expect(name);

@@ -1,7 +1,7 @@
 //! Port selection for the demo's hosts.
 
 use crate::cli::pack::{Application, addressed};
-use crate::os::Os;
+use bookshop_os::Os;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// Number of hosts in the shop, and the address keys of each host.

@@ -4,11 +4,11 @@ use super::recover::lock;
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::storage::{self, Place};
-use crate::config::builtin::CONTROL;
-use crate::config::{GroupName, HostName};
-use crate::control::host_revision;
-use crate::groups::offline;
-use crate::os::Os;
+use bookshop_config::builtin::CONTROL;
+use bookshop_config::{GroupName, HostName};
+use bookshop_control::host_revision;
+use bookshop_groups::offline;
+use bookshop_os::Os;
 use clap::Args;
 use serde_json::json;
 

@@ -1,15 +1,15 @@
 //! `bookshop-host group`: manages the replicas, leadership and membership of a service.
 
-use crate::admin::groups::GroupPart;
-use crate::admin::groups::snapshots::Snapshots;
 use crate::cli::admin::Admin;
 use crate::cli::backup;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::component::short_digest;
-use crate::config::{GroupName, HostName};
-use crate::os::Os;
+use bookshop_admin::groups::GroupPart;
+use bookshop_admin::groups::snapshots::Snapshots;
+use bookshop_config::{GroupName, HostName};
+use bookshop_os::Os;
+use bookshop_runtime::short_digest;
 use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
 use crate::cli::pack::Image;
 use crate::cli::table::Table;
-use crate::component::{Digest, digest, short_digest};
+use bookshop_runtime::{Digest, digest, short_digest};
 use bytes::Bytes;
 use serde::Serialize;
 use std::path::Path;

@@ -1,9 +1,9 @@
 //! Decodes a component's interfaces, functions and requirements, without compiling or running it.
 
-use crate::component::imports::offered::{self, Given, Requirement};
-use crate::component::linker;
-use crate::component::{self, Digest};
-use crate::values::interface;
+use bookshop_runtime::imports::offered::{self, Given, Requirement};
+use bookshop_runtime::linker;
+use bookshop_runtime::{self as component, Digest};
+use bookshop_types::interface;
 use serde::Serialize;
 use std::path::Path;
 use wit_component::{DecodedWasm, WitPrinter};

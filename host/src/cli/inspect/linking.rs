@@ -2,8 +2,8 @@
 //! compiled, not the code after them.
 
 use super::describe::{Description, Provider};
-use crate::component::engine;
-use crate::component::linker::ServiceLinker;
+use bookshop_runtime::engine;
+use bookshop_runtime::linker::ServiceLinker;
 use wasmtime::component::Component;
 
 /// Magic number and version.

@@ -3,8 +3,8 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::{output, pack};
-use crate::component;
-use crate::os::{Os, console};
+use bookshop_os::{Os, console};
+use bookshop_runtime as component;
 use bytes::Bytes;
 use clap::Args;
 use std::path::PathBuf;

@@ -1,19 +1,19 @@
 //! Runs all hosts of the cluster file as child processes.
 
-use crate::admin::parent::{FromParent, HostRequest, HostStatus};
 use crate::cli::admin::Admin;
 use crate::cli::apply::edited;
 use crate::cli::launcher::keeper::{KILL_AFTER, Keeping, Order, Report, keep};
 use crate::cli::launcher::readiness::until_up;
 use crate::cli::launcher::{Options, RunError};
 use crate::cli::output;
-use crate::config::{self, Config};
-use crate::control::host_revision::{RevisionFile, effective};
-use crate::os::process::{self, Program};
-use crate::os::service_manager::{self, State};
-use crate::os::signal::StopSignals;
-use crate::os::task::{self, Task};
-use crate::os::{Os, console, structured};
+use bookshop_admin::parent::{FromParent, HostRequest, HostStatus};
+use bookshop_config::{self as config, Config};
+use bookshop_control::host_revision::{RevisionFile, effective};
+use bookshop_os::process::{self, Program};
+use bookshop_os::service_manager::{self, State};
+use bookshop_os::signal::StopSignals;
+use bookshop_os::task::{self, Task};
+use bookshop_os::{Os, console, structured};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::sync::Arc;

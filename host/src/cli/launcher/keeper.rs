@@ -1,11 +1,11 @@
 //! Supervises one host process: starts it, reads its output, restarts it when it dies, and stops it
 //! on request.
 
-use crate::admin::parent::{FromParent, HostRequest, ToParent, send};
-use crate::os::clock::timeout;
-use crate::os::process::{Child, ChildInput, Program};
-use crate::os::task::{self, Task};
-use crate::os::{Os, console, structured};
+use bookshop_admin::parent::{FromParent, HostRequest, ToParent, send};
+use bookshop_os::clock::timeout;
+use bookshop_os::process::{Child, ChildInput, Program};
+use bookshop_os::task::{self, Task};
+use bookshop_os::{Os, console, structured};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::sync::{mpsc, oneshot};
@@ -41,7 +41,7 @@ pub enum Order {
 pub enum Report {
     /// The host's state changed.
     State {
-        /// One of the states of [`crate::admin::parent::HostStatus`].
+        /// One of the states of [`bookshop_admin::parent::HostStatus`].
         state: &'static str,
         /// Process ID, if there is a process.
         pid: Option<u32>,

@@ -1,13 +1,13 @@
 //! Waits until a new cluster is up: its hosts run their services, its replicated services accept
 //! writes, and its control state has a revision.
 
-use crate::admin::registry::ControlPart;
-use crate::admin::status::HostPart;
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::config::{Config, Host};
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
+use bookshop_admin::registry::ControlPart;
+use bookshop_admin::status::HostPart;
+use bookshop_config::{Config, Host};
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Log filter options and their conversion to a request query.
 
 use crate::cli::failure::Failure;
-use crate::config::{ServiceName, duration};
-use crate::os::Os;
+use bookshop_config::{ServiceName, duration};
+use bookshop_os::Os;
 use clap::Args;
 use std::fmt::Write;
 use std::time::Duration;
@@ -114,7 +114,7 @@ fn moment(text: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::timestamp;
+    use bookshop_telemetry::timestamp;
 
     #[test]
     fn a_time_ago_and_the_moment_of_a_line_are_understood() {

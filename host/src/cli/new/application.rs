@@ -1,8 +1,8 @@
 //! An application: a directory with a cluster file, to which services are added.
 
 use crate::cli::failure::Failure;
-use crate::config::{Build, Config, ServiceConfig};
-use crate::os::Disk;
+use bookshop_config::{Build, Config, ServiceConfig};
+use bookshop_os::Disk;
 use std::path::{Path, PathBuf};
 
 /// Path of the cluster file within the application. All commands use it by default.

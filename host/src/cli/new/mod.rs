@@ -7,9 +7,9 @@
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::wit::packages;
-use crate::config::{InterfaceName, ServiceName};
-use crate::os::{Disk, Os, console};
 use application::{Application, FILE};
+use bookshop_config::{InterfaceName, ServiceName};
+use bookshop_os::{Disk, Os, console};
 use clap::{Args, ValueEnum};
 use language::Language;
 use service::{Imported, Interface, Offers, Plan, find};
@@ -152,7 +152,7 @@ fn make(
     };
     let cluster = CLUSTER.replace("{{name}}", name.as_str());
     let cluster = format!("{cluster}\n{}", plan.section(&format!("../{service}")));
-    let config = crate::config::Config::parse(Path::new(FILE), &cluster)?;
+    let config = bookshop_config::Config::parse(Path::new(FILE), &cluster)?;
     let host = config.hosts.first().expect("the template has a host");
     let example = plan.example(host.http);
     let readme = README

@@ -3,7 +3,7 @@
 use crate::cli::new::language::{Language, Recipe};
 use crate::cli::new::names::in_wit;
 use crate::cli::wit::packages::{Form, Worlds, files};
-use crate::config::ServiceName;
+use bookshop_config::ServiceName;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;

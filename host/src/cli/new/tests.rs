@@ -1,6 +1,6 @@
 use super::*;
 use crate::cli::build::tests::folder;
-use crate::os::disk::RealDisk;
+use bookshop_os::disk::RealDisk;
 use clap::Parser;
 use expect_test::{Expect, expect};
 

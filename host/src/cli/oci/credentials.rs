@@ -5,9 +5,9 @@
 //! entry.
 
 use super::registry::DOCKER_HUB;
-use crate::config::Artifact;
-use crate::os::http::excerpt;
-use crate::os::{Disk, process};
+use bookshop_config::Artifact;
+use bookshop_os::http::excerpt;
+use bookshop_os::{Disk, process};
 use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential_from_reader};
 use serde_json::Value;
 use std::io;

@@ -1,8 +1,8 @@
 //! Registry errors, classified by whether a retry can help.
 
-use crate::os::http::excerpt;
-use crate::os::trust;
-use crate::values::error_chain::chain;
+use bookshop_os::http::excerpt;
+use bookshop_os::trust;
+use bookshop_types::error_chain::chain;
 use http::StatusCode;
 use oci_client::errors::{OciDistributionError, OciErrorCode};
 use serde_json::Value;

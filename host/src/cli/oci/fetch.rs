@@ -5,10 +5,10 @@ use super::registry::Registry;
 use super::{component, wasm};
 use crate::cli::failure::Failure;
 use crate::cli::pack::image::{Manifest, digest};
-use crate::config::{Artifact, Config, Pulled, ServiceName};
-use crate::os::disk::Entry;
-use crate::os::process::{self, Program};
-use crate::os::{Os, console, listeners, trust};
+use bookshop_config::{Artifact, Config, Pulled, ServiceName};
+use bookshop_os::disk::Entry;
+use bookshop_os::process::{self, Program};
+use bookshop_os::{Os, console, listeners, trust};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 

@@ -5,9 +5,9 @@
 
 use super::credentials;
 use super::error::Fault;
-use crate::config::Artifact;
-use crate::os::http::{Client, Options, Proxies, retry_after};
-use crate::os::{Os, task};
+use bookshop_config::Artifact;
+use bookshop_os::http::{Client, Options, Proxies, retry_after};
+use bookshop_os::{Os, task};
 use bytes::Bytes;
 use docker_credential::DockerCredential::{self, IdentityToken, UsernamePassword};
 use http::{HeaderValue, Request, Response, StatusCode, header};

@@ -6,9 +6,9 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::pack::{self, Destination, Image, Unusable, image};
-use crate::component::depot::COMPONENT_BYTES_MAX;
-use crate::config::Artifact;
-use crate::os::{Os, console, trust};
+use bookshop_config::Artifact;
+use bookshop_os::{Os, console, trust};
+use bookshop_runtime::depot::COMPONENT_BYTES_MAX;
 use bytes::Bytes;
 use clap::Args;
 use error::RegistryError;

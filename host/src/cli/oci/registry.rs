@@ -7,10 +7,10 @@
 use super::error::{Fault, RegistryError};
 use super::login::{Login, log_in};
 use crate::cli::pack::image::{Descriptor, MANIFEST, digest};
-use crate::config::Artifact;
-use crate::os::clock::{sleep, timeout};
-use crate::os::http::{Proxies, USER_AGENT, excerpt, is_loopback};
-use crate::os::{Os, trust, usage};
+use bookshop_config::Artifact;
+use bookshop_os::clock::{sleep, timeout};
+use bookshop_os::http::{Proxies, USER_AGENT, excerpt, is_loopback};
+use bookshop_os::{Os, trust, usage};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use http::HeaderValue;

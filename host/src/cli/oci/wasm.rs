@@ -4,7 +4,7 @@
 use crate::cli::inspect::describe::{Interface, describe};
 use crate::cli::pack::Unusable;
 use crate::cli::pack::image::{Descriptor, Image, Manifest};
-use crate::os::http::excerpt;
+use bookshop_os::http::excerpt;
 use bytes::Bytes;
 use serde_json::json;
 use std::collections::BTreeSet;

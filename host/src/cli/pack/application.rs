@@ -2,9 +2,9 @@
 //! references.
 
 use super::Unusable;
-use crate::config::{ClusterName, Config, ConfigError};
-use crate::os::Disk;
-use crate::os::disk::bulk::{Durability, write_files};
+use bookshop_config::{ClusterName, Config, ConfigError};
+use bookshop_os::Disk;
+use bookshop_os::disk::bulk::{Durability, write_files};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::io;

@@ -3,8 +3,8 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::os::disk::resolved;
-use crate::os::{Os, console, stream};
+use bookshop_os::disk::resolved;
+use bookshop_os::{Os, console, stream};
 use serde::Serialize;
 use std::io::Write;
 use std::path::Path;

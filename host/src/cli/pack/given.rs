@@ -5,11 +5,11 @@
 
 use super::{Application, CLUSTER_FILE, Image};
 use crate::cli::check;
-use crate::config::{Config, ConfigError};
-use crate::os::Os;
-use crate::os::disk::Entry;
-use crate::os::disk::bulk::Durability;
-use crate::os::temporary::TemporaryFolder;
+use bookshop_config::{Config, ConfigError};
+use bookshop_os::Os;
+use bookshop_os::disk::Entry;
+use bookshop_os::disk::bulk::Durability;
+use bookshop_os::temporary::TemporaryFolder;
 use bytes::Bytes;
 use std::io;
 use std::path::{Path, PathBuf};

@@ -7,7 +7,7 @@
 
 use super::bundle::{self, BUNDLE};
 use super::{Application, CLUSTER_FILE, Unusable, archive};
-use crate::component;
+use bookshop_runtime as component;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -7,8 +7,8 @@
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
 use crate::cli::{build, output};
-use crate::config::Config;
-use crate::os::Os;
+use bookshop_config::Config;
+use bookshop_os::Os;
 use clap::Args;
 use given::Opened;
 use serde::Serialize;

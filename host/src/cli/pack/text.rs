@@ -186,7 +186,8 @@ mod tests {
     fn further_machines_serve_and_replicas_stay_where_they_are() {
         let machines: Vec<String> = (0..5).map(|pod| format!("shop-{pod}.shop")).collect();
         let text = placed(include_str!("../../../../config/cluster.toml"), &machines);
-        let config = crate::config::Config::parse("shop.toml".as_ref(), &text.expect("valid TOML"));
+        let config =
+            bookshop_config::Config::parse("shop.toml".as_ref(), &text.expect("valid TOML"));
         let config = config.expect("a valid cluster file");
         let hosts = |service| config.service(service).expect(service).hosts.len();
         assert_eq!(["frontend", "orders", "suggestions"].map(hosts), [5, 3, 2]);

@@ -2,7 +2,7 @@
 //! restore starts.
 
 use crate::cli::failure::Failure;
-use crate::os::{Os, stream};
+use bookshop_os::{Os, stream};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 

@@ -5,11 +5,11 @@ use super::{Place, folder, host};
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
 use crate::cli::table::Table;
-use crate::config::HostName;
-use crate::os::Os;
-use crate::replica::keyspace::{DATA, MESSAGE, SESSION, TIMER};
-use crate::storage::state::View;
-use crate::values::error_chain::chain;
+use bookshop_config::HostName;
+use bookshop_os::Os;
+use bookshop_replica::keyspace::{DATA, MESSAGE, SESSION, TIMER};
+use bookshop_storage::state::View;
+use bookshop_types::error_chain::chain;
 use clap::Args;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -193,7 +193,7 @@ fn pairs(view: &View, prefix: u8) -> Result<(u64, u64), String> {
     for pair in view.scan(&[prefix], Some(&[prefix + 1]), false) {
         let (key, value) = pair.map_err(|error| chain(&error))?;
         keys += 1;
-        bytes += crate::replica::work::pair_bytes(&key, &value);
+        bytes += bookshop_replica::work::pair_bytes(&key, &value);
     }
     Ok((keys, bytes))
 }

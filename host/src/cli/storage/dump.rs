@@ -5,16 +5,18 @@ use super::readable::{Readable, moment};
 use super::{Place, folder, host};
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
-use crate::config::{GroupName, HostName};
-use crate::os::Os;
-use crate::replica::bytes::Unreadable;
-use crate::replica::entry::{Entry, Kind};
-use crate::replica::keyspace::{self, DATA, MESSAGE, META, MessageId, Meta, SESSION, TIMER_ORDER};
-use crate::replica::sessions::{self, Kept};
-use crate::replica::wit::EntryKind;
-use crate::replica::{member, messages, timers};
-use crate::storage::state::View;
-use crate::values::error_chain::chain;
+use bookshop_config::{GroupName, HostName};
+use bookshop_os::Os;
+use bookshop_replica::bytes::Unreadable;
+use bookshop_replica::entry::{Entry, Kind};
+use bookshop_replica::keyspace::{
+    self, DATA, MESSAGE, META, MessageId, Meta, SESSION, TIMER_ORDER,
+};
+use bookshop_replica::sessions::{self, Kept};
+use bookshop_replica::wit::EntryKind;
+use bookshop_replica::{member, messages, timers};
+use bookshop_storage::state::View;
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use clap::Args;
 use serde::Serialize;

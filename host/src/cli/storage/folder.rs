@@ -1,18 +1,18 @@
 //! Reads a stopped host's state store and log, merges them as at startup, and reports any problems.
 
 use crate::cli::failure::Failure;
-use crate::config::HostName;
-use crate::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
-use crate::os::Os;
-use crate::os::disk::FolderLock;
-use crate::replica::group::{self, Group};
-use crate::replica::identity::Identity;
-use crate::replica::member;
-use crate::replica::sessions::Bounds;
-use crate::replica::wit::EntryKind;
-use crate::storage::state::{self, OpenError, Store, View};
-use crate::storage::wal::{self, Dumped, Stored};
-use crate::values::error_chain::chain;
+use bookshop_config::HostName;
+use bookshop_groups::recovery::{LOG_FOLDER, STATE_FOLDER};
+use bookshop_os::Os;
+use bookshop_os::disk::FolderLock;
+use bookshop_replica::group::{self, Group};
+use bookshop_replica::identity::Identity;
+use bookshop_replica::member;
+use bookshop_replica::sessions::Bounds;
+use bookshop_replica::wit::EntryKind;
+use bookshop_storage::state::{self, OpenError, Store, View};
+use bookshop_storage::wal::{self, Dumped, Stored};
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

@@ -5,7 +5,7 @@
 //! store's export, is refused.
 
 use super::json;
-use crate::admin::stores::Entry;
+use bookshop_admin::stores::Entry;
 use std::collections::BTreeMap;
 
 /// Maximum bytes and keys per request.

@@ -1,11 +1,11 @@
 //! `bookshop-host store`: lets an operator read and change the keys of a store.
 
-use crate::admin::stores::{Changed, Entries, Entry, Found, List, Listed, Named, Wanted};
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::config::ServiceName;
-use crate::os::{Os, console, stream};
+use bookshop_admin::stores::{Changed, Entries, Entry, Found, List, Listed, Named, Wanted};
+use bookshop_config::ServiceName;
+use bookshop_os::{Os, console, stream};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use std::io::{Read, Write};

@@ -4,10 +4,10 @@ use super::{How, of, rollout};
 use crate::cli::apply::Proposal;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::component::{Digest, short_digest};
-use crate::control::difference::Losses;
-use crate::control::registry::{Component, Value};
-use crate::os::Os;
+use bookshop_control::difference::Losses;
+use bookshop_control::registry::{Component, Value};
+use bookshop_os::Os;
+use bookshop_runtime::{Digest, short_digest};
 use serde::Serialize;
 use std::path::PathBuf;
 

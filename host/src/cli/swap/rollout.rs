@@ -1,15 +1,15 @@
 //! Follows a canary through its steps.
 
 use super::How;
-use crate::admin::registry::ControlPart;
-use crate::admin::status::CanaryPart;
 use crate::cli::cluster_state::WITHIN;
 use crate::cli::failure::Failure;
-use crate::component::short_digest;
-use crate::config::Config;
-use crate::control::registry::Canary;
-use crate::os::clock::sleep;
-use crate::os::{Os, console};
+use bookshop_admin::registry::ControlPart;
+use bookshop_admin::status::CanaryPart;
+use bookshop_config::Config;
+use bookshop_control::registry::Canary;
+use bookshop_os::clock::sleep;
+use bookshop_os::{Os, console};
+use bookshop_runtime::short_digest;
 use serde::Deserialize;
 use std::time::Duration;
 

@@ -1,14 +1,14 @@
 //! A service's current and previous components.
 
-use crate::admin::registry::ControlPart;
 use crate::cli::admin::Admin;
 use crate::cli::cluster_state::WITHIN;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::component::short_digest;
-use crate::control::registry::{Component, Outcome, RevisionEntry, Standing, Value};
-use crate::os::Os;
+use bookshop_admin::registry::ControlPart;
+use bookshop_control::registry::{Component, Outcome, RevisionEntry, Standing, Value};
+use bookshop_os::Os;
+use bookshop_runtime::short_digest;
 use serde::Serialize;
 
 /// A component that a service used in one or more revisions.
@@ -168,7 +168,7 @@ pub fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::registry::Canary;
+    use bookshop_control::registry::Canary;
     use expect_test::{Expect, expect};
     use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! The cluster's latest status and its rates. Counters are cumulative, so a rate needs two samples.
 
-use crate::admin::groups::GroupPart;
-use crate::admin::status::Problem;
-use crate::telemetry::CountersSnapshot;
+use bookshop_admin::groups::GroupPart;
+use bookshop_admin::status::Problem;
+use bookshop_telemetry::CountersSnapshot;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::time::Duration;

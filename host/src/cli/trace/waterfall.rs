@@ -4,10 +4,10 @@
 //! The gap between a request and its follow-up work can be much longer than either, so each part
 //! has its own timeline.
 
-use crate::admin::traces::way::{Call, Way};
 use crate::cli::output::{self, Paint, Style};
 use crate::cli::table::{Cell, Table};
-use crate::telemetry::timestamp;
+use bookshop_admin::traces::way::{Call, Way};
+use bookshop_telemetry::timestamp;
 use std::collections::BTreeSet;
 
 /// Width of a bar that spans its whole part, in characters.
@@ -127,7 +127,7 @@ fn remark(call: &Call) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::traces::{Name, SpanId, TraceId};
+    use bookshop_telemetry::traces::{Name, SpanId, TraceId};
     use expect_test::expect;
 
     fn call(depth: u32, service: &str, start_us: u64, took_us: u64) -> Call {

@@ -7,7 +7,7 @@
 use super::packages;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::os::{Disk, Os};
+use bookshop_os::{Disk, Os};
 use clap::{Args, ValueEnum};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -4,7 +4,7 @@
 use super::packages;
 use crate::cli::failure::Failure;
 use crate::cli::pack::Destination;
-use crate::os::Os;
+use bookshop_os::Os;
 use clap::Args;
 use std::path::PathBuf;
 use wasi_preview1_component_adapter_provider::{

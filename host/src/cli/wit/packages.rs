@@ -4,7 +4,7 @@
 //! that any toolchain can read.
 
 use crate::cli::wit_sync::sync_view;
-use crate::os::Disk;
+use bookshop_os::Disk;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;

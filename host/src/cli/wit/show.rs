@@ -4,7 +4,7 @@
 use super::packages::{self, Form, Worlds};
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use crate::os::Os;
+use bookshop_os::Os;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use wit_parser::{PackageId, PackageName, Resolve};
@@ -155,13 +155,13 @@ mod tests {
             let has_async = files.values().any(|text| text.contains("async func"));
             assert_eq!(has_async, form == Form::Async);
             let folder = crate::cli::build::tests::folder(&format!("wit-{form:?}"));
-            let disk = crate::os::disk::RealDisk;
+            let disk = bookshop_os::disk::RealDisk;
             for (name, text) in &files {
-                use crate::os::Disk;
+                use bookshop_os::Disk;
                 disk.write_atomic(&folder.join("deps").join(name), text.as_bytes())
                     .expect("written");
             }
-            use crate::os::Disk;
+            use bookshop_os::Disk;
             let world = b"package a:b; world w { import bookshop:platform/storage@0.1.0; export wasi:http/incoming-handler@0.2.12; }";
             disk.write_atomic(&folder.join("w.wit"), world)
                 .expect("written");

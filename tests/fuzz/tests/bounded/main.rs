@@ -4,9 +4,9 @@
 mod random;
 mod values;
 
-use bookshop_host::replica::message;
-use bookshop_host::replica::wit::{Entry, EntryKind, Members, Message, MessageKind, Snapshot};
-use bookshop_host::values::payload::values_bytes;
+use bookshop_replica::message;
+use bookshop_replica::wit::{Entry, EntryKind, Members, Message, MessageKind, Snapshot};
+use bookshop_values::payload::values_bytes;
 use fuzz::message::{TYPE_BYTES, of_input};
 use random::Random;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Random values of a type.
 
 use crate::random::Random;
-use bookshop_host::values::codec::{MessageType, Shape};
+use bookshop_values::codec::{MessageType, Shape};
 use wasmtime::component::Val;
 
 /// Maximum list length, which keeps values with nested lists small.

@@ -4,9 +4,9 @@ use crate::sandbox::hostile_host::{assert_parts, neighbour};
 use crate::support::outside::with_users;
 use crate::support::paths::{data, guest, unique};
 use crate::support::test_host::{TestHost, cluster_file};
-use bookshop_host::admin::client::{TOKEN_FILE, hand_over, read_token, request_with};
-use bookshop_host::os::Os;
-use bookshop_host::os::network::TcpStream;
+use bookshop_admin::client::{TOKEN_FILE, hand_over, read_token, request_with};
+use bookshop_os::Os;
+use bookshop_os::network::TcpStream;
 use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
@@ -120,7 +120,7 @@ async fn stand_still(address: SocketAddr, count: usize, bytes: &str) -> Vec<TcpS
 async fn crowds_of_strangers_take_no_operators_place() {
     let strangers: Arc<Mutex<BTreeSet<SocketAddr>>> = Arc::default();
     let known = Arc::clone(&strangers);
-    let own = bookshop_host::os::process::user();
+    let own = bookshop_os::process::user();
     let user = move |theirs| {
         let is_stranger = known.lock().expect("lock poisoned").contains(&theirs);
         Ok(Some(if is_stranger { SOMEBODY } else { own }))

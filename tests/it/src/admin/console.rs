@@ -6,8 +6,8 @@ use crate::support::cluster::until;
 use crate::support::outside::with_users;
 use crate::support::paths::{data, unique};
 use crate::support::test_host::{TestHost, cluster_file};
-use bookshop_host::admin::client::{TOKEN_FILE, read_token};
-use bookshop_host::os::network::TcpStream;
+use bookshop_admin::client::{TOKEN_FILE, read_token};
+use bookshop_os::network::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Maximum number of concurrent consoles per host.

@@ -125,8 +125,7 @@ async fn no_trace_says_anything_about_customers() {
     ] {
         let address = cluster.host("alpha").http;
         let patience = std::time::Duration::from_secs(30);
-        let asked =
-            bookshop_host::admin::client::request(&cluster.os, address, path, None, patience);
+        let asked = bookshop_admin::client::request(&cluster.os, address, path, None, patience);
         drop(asked.await);
     }
     way(&cluster, "alpha", &approved).await;

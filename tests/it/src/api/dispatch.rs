@@ -3,13 +3,13 @@
 
 use crate::sandbox::hostile_host::neighbour;
 use crate::support::test_host::TestHost;
-use bookshop_host::call::call_error::CallError;
-use bookshop_host::call::dispatch::{Answer, Dispatch, Invocation};
-use bookshop_host::call::envelope::Envelope;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::envelope::Envelope;
+use bookshop_config::Config;
 use bookshop_host::client::{CallOptions, Client, ClientError, Val};
-use bookshop_host::config::Config;
-use bookshop_host::serve::api::{Api, Caller};
-use bookshop_host::values::payload::Payload;
+use bookshop_ingress::api::{Api, Caller};
+use bookshop_values::payload::Payload;
 use serde_json::json;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -76,7 +76,7 @@ async fn failing(host: &TestHost, caller: Caller) -> FailingApi {
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let server = tokio::spawn(async move {
         let (stream, _) = listener.accept().await.expect("client should connect");
-        bookshop_host::serve::api::server::connection(Arc::new(api), stream, caller, stopped).await;
+        bookshop_ingress::api::server::connection(Arc::new(api), stream, caller, stopped).await;
     });
     FailingApi {
         dispatch,

@@ -3,11 +3,11 @@
 use crate::sandbox::hostile_host::{assert_neighbour_serves, assert_parts, hostile, neighbour};
 use crate::support::paths::guest;
 use crate::support::test_host::{Reply, TestHost, service};
+use bookshop_certificates::{self as certificates, Credentials, Identity, Registrar};
+use bookshop_config::HostName;
 use bookshop_host::client::{CallOptions, Client};
-use bookshop_host::config::HostName;
-use bookshop_host::os::Os;
-use bookshop_host::os::network::TcpStream;
-use bookshop_host::transport::certificates::{self, Credentials, Identity, Registrar};
+use bookshop_os::Os;
+use bookshop_os::network::TcpStream;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use tokio::io::AsyncWriteExt;

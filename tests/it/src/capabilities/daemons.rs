@@ -6,7 +6,7 @@ use crate::support::cluster::until;
 use crate::support::paths::guest;
 use crate::support::test_host::{TestHost, service};
 use bookshop_host::client::CallOptions;
-use bookshop_host::telemetry::Log;
+use bookshop_telemetry::Log;
 use serde_json::{Value, json};
 use std::time::Duration;
 

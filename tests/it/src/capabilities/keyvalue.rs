@@ -5,7 +5,7 @@ use crate::peers::cluster::{AT_ONCE, call_with, placed, start, timed, until_unde
 use crate::support::cluster::Cluster;
 use crate::support::paths::guest;
 use crate::support::test_host::{TestHost, service};
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::future::poll_fn;

@@ -9,7 +9,7 @@ use crate::support::cluster::{Cluster, PATIENCE, until};
 use crate::support::paths::guest;
 use crate::support::postgres_server::{PASSWORD, Postgres, Route};
 use crate::support::test_host::{TestHost, service};
-use bookshop_host::admin::client;
+use bookshop_admin::client;
 use serde_json::json;
 use std::time::Duration;
 

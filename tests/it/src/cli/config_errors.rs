@@ -4,7 +4,7 @@
 use crate::sandbox::hostile_host::{assert_neighbour_serves, assert_parts, neighbour};
 use crate::support::paths::{data, program, unique};
 use crate::support::test_host::{TestHost, cluster_file};
-use bookshop_host::values::error_chain::chain;
+use bookshop_types::error_chain::chain;
 use std::path::Path;
 use std::process::{Command, Output};
 

@@ -7,7 +7,7 @@
 use crate::peers::cluster::{call_with, command};
 use crate::support::cluster::{Addresses, Cluster, share_compiled};
 use crate::support::paths;
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 

@@ -4,10 +4,10 @@
 use crate::replication::cluster::{HOSTS, Trio};
 use crate::replication::group_fixture::{operate, run};
 use crate::support::cluster::{PATIENCE, until};
-use bookshop_host::admin::client;
-use bookshop_host::component;
-use bookshop_host::config::Config;
-use bookshop_host::control::components::digests;
+use bookshop_admin::client;
+use bookshop_config::Config;
+use bookshop_control::components::digests;
+use bookshop_runtime as component;
 use serde_json::{Value, json};
 use std::path::Path;
 use tokio::task::JoinSet;

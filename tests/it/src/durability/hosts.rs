@@ -5,12 +5,12 @@ use crate::support::cluster::{
     Addresses, LINES_SHOWN, PATIENCE, kill, until_within, write_config_with,
 };
 use crate::support::paths;
-use bookshop_host::admin;
-use bookshop_host::call::call_error::CallError;
+use bookshop_admin as admin;
+use bookshop_call::call_error::CallError;
+use bookshop_certificates as certificates;
+use bookshop_config::Config;
 use bookshop_host::client::{CallOptions, Client, ClientError};
-use bookshop_host::config::Config;
-use bookshop_host::os::Os;
-use bookshop_host::transport::certificates;
+use bookshop_os::Os;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs::File;

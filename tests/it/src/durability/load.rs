@@ -4,7 +4,7 @@ use crate::control::processes::good_order;
 use crate::durability::hosts::with_key;
 use crate::support::cluster::{PATIENCE, until};
 use bookshop_host::client::{CallOptions, Client, ClientError};
-use bookshop_host::os::Os;
+use bookshop_os::Os;
 use serde_json::{Value, json};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;

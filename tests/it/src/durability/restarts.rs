@@ -5,8 +5,8 @@ use crate::durability::hosts::{Hosts, with_key};
 use crate::durability::load::{exchange, post};
 use crate::support::cluster::{order_queue, orders, replicated, until};
 use crate::support::paths;
-use bookshop_host::call::call_error::CallError;
-use bookshop_host::os::clock::{Clock, RealClock};
+use bookshop_call::call_error::CallError;
+use bookshop_os::clock::{Clock, RealClock};
 use serde_json::{Value, json};
 
 /// Returns the config of the counter service, on alpha.

@@ -7,7 +7,7 @@ use crate::replication::group_fixture::HOSTS;
 use crate::sandbox::hostile_host::assert_failure;
 use crate::support::paths::guest;
 use crate::support::test_host::{TestHost, service};
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError};
 use serde_json::json;
 use std::time::Duration;

@@ -6,7 +6,7 @@ use crate::sandbox::hostile_host::{
 use crate::support::cluster::until;
 use crate::support::paths::guest;
 use crate::support::test_host::{Reply, TestHost, service};
-use bookshop_host::os::network::TcpStream;
+use bookshop_os::network::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The host's limit on the request line and headers combined.

@@ -6,8 +6,8 @@ use crate::sandbox::hostile_host::assert_parts;
 use crate::support::cluster::{Cluster, until, write_config};
 use crate::support::paths::guest;
 use crate::support::test_host::{Reply, TestHost, service};
-use bookshop_host::os::network::TcpStream;
-use bookshop_host::os::process::raise_open_files;
+use bookshop_os::network::TcpStream;
+use bookshop_os::process::raise_open_files;
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -149,7 +149,7 @@ fn answer(asked: &Asked, kept: &Kept) -> Answer {
                 .rsplit_once("digest=")
                 .map_or(last, |(_, digest)| digest);
             kept.insert(key.to_owned(), asked.body.clone());
-            let digest = format!("sha256:{}", bookshop_host::component::digest(&asked.body));
+            let digest = format!("sha256:{}", bookshop_runtime::digest(&asked.body));
             kept.insert(digest, asked.body.clone());
             (201, none(), Vec::new())
         }
@@ -224,7 +224,7 @@ async fn an_application_goes_through_a_registry_and_damage_is_noticed() {
         .await;
     assert!(piped.expect("failed to run the binary").stdout == bytes(&packed));
 
-    let digest = format!("sha256:{}", bookshop_host::component::digest(&bytes(&wasm)));
+    let digest = format!("sha256:{}", bookshop_runtime::digest(&bytes(&wasm)));
     let evil = bytes(&paths::guest("payment"));
     let before = registry
         .kept
@@ -274,7 +274,7 @@ async fn an_archive_with_private_files_is_not_pushed() {
             .expect("index should contain a digest")
             .1[..64];
         let manifest = read(&format!("blobs/sha256/{before}")).replace("placeholder", private);
-        let after = bookshop_host::component::digest(manifest.as_bytes());
+        let after = bookshop_runtime::digest(manifest.as_bytes());
         std::fs::write(layout.join("blobs/sha256").join(&after), manifest).expect("written");
         std::fs::write(layout.join("index.json"), index.replace(before, &after)).expect("written");
         tar(&["cf", &archive, "."]).await;

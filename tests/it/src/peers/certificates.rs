@@ -9,7 +9,7 @@ use crate::peers::impostor::{
     Papers, certificates, other_authority, shake_hands, shown, sign, until_closed,
 };
 use crate::support::cluster::{Cluster, until, write_config};
-use bookshop_host::transport::certificates::Role;
+use bookshop_certificates::Role;
 use serde_json::json;
 use std::cell::Cell;
 use std::time::Duration;

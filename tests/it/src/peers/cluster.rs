@@ -3,7 +3,7 @@
 
 use crate::support::cluster::{Cluster, kill, shop, until, write_config_with};
 use crate::support::paths;
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::{CallOptions, ClientError};
 use serde_json::Value;
 use std::process::Output;

@@ -4,7 +4,7 @@ use crate::peers::cluster::{
     AT_ONCE, assert_says, call, command, placed, start, timed, until_connected, until_under_way,
 };
 use crate::support::cluster::{Cluster, until, write_config};
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! A fake peer that connects to the peer port with any certificate and sends any bytes.
 
+use bookshop_certificates::{Identity, Registrar, Role};
 use bookshop_host::client::RemoteFunction;
-use bookshop_host::os::Os;
-use bookshop_host::transport::certificates::{Identity, Registrar, Role};
+use bookshop_os::Os;
 use bytes::Bytes;
 use h2::client::SendRequest;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, StatusCode};

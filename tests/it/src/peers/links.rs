@@ -6,7 +6,7 @@ use crate::peers::cluster::{
     start, start_with, timed, until_connected, until_link,
 };
 use crate::support::cluster::Cluster;
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use serde_json::{Value, json};
 use std::cell::Cell;
 use std::time::Duration;

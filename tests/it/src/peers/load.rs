@@ -5,7 +5,7 @@ use crate::peers::cluster::{
 };
 use crate::peers::impostor::{Papers, Visitor, call_request, certificates, types_hash};
 use crate::support::cluster::{Cluster, PATIENCE};
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::{CallOptions, ClientError};
 use bytes::Bytes;
 use http::{Request, StatusCode};

@@ -5,7 +5,7 @@ use crate::durability::hosts::{Hosts, with_key};
 use crate::peers::cluster::command;
 use crate::support::cluster::{kill, until};
 use crate::support::paths;
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::{CallOptions, Client, ClientError};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

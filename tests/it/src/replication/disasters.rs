@@ -6,9 +6,9 @@ use crate::replication::group_fixture::{
 };
 use crate::support::cluster::until;
 use crate::support::paths;
-use bookshop_host::groups::recovery::STATE_FOLDER;
-use bookshop_host::os::Os;
-use bookshop_host::storage::state::{Base, Fold, Store, View};
+use bookshop_groups::recovery::STATE_FOLDER;
+use bookshop_os::Os;
+use bookshop_storage::state::{Base, Fold, Store, View};
 use serde_json::Value;
 use std::cell::Cell;
 

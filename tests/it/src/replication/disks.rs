@@ -6,10 +6,10 @@ use crate::sandbox::hostile_host::report;
 use crate::support::cluster::until;
 use crate::support::faulty_disk::FaultyDisk;
 use crate::support::paths;
-use bookshop_host::admin::parent::Parent;
-use bookshop_host::config::Config;
-use bookshop_host::host::{self, Host};
-use bookshop_host::os::Os;
+use bookshop_admin::parent::Parent;
+use bookshop_config::Config;
+use bookshop_node::{self as host, Host};
+use bookshop_os::Os;
 use serde_json::json;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ async fn lead(trio: &Trio, host: &str) {
         let body = json!({ "to": host });
         let path = "/v1/groups/database/transfer";
         let wait = Duration::from_secs(10);
-        let asked = bookshop_host::admin::client::request(&trio.os, admin, path, Some(&body), wait);
+        let asked = bookshop_admin::client::request(&trio.os, admin, path, Some(&body), wait);
         let _ = asked.await;
         None
     })

@@ -5,7 +5,7 @@ use crate::replication::cluster::{AT_ONCE, HOSTS, Trio, within};
 use crate::replication::load::Load;
 use crate::sandbox::hostile_host::report;
 use crate::support::cluster::until;
-use bookshop_host::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
 use std::time::{Duration, Instant};

@@ -12,7 +12,7 @@ use crate::replication::cluster::{HOSTS, Trio, scan, within};
 use crate::replication::registers::Shared;
 use crate::support::cluster::{PATIENCE, until};
 use bookshop_host::client::{CallOptions, Client, ClientError};
-use bookshop_host::os::Os;
+use bookshop_os::Os;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

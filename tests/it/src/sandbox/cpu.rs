@@ -85,7 +85,7 @@ async fn a_neighbour_on_the_same_thread_answers_in_time_while_guests_loop() {
     host.stop().await;
 }
 
-type Client = bookshop_host::os::network::TcpStream;
+type Client = bookshop_os::network::TcpStream;
 
 /// Sends requests that never complete, until `running` calls to `looping` are in flight.
 async fn spin(host: &TestHost, running: usize) -> Vec<Client> {

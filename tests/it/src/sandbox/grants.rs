@@ -187,7 +187,7 @@ async fn what_a_guest_is_refused_is_in_its_log_with_the_grant() {
 
 /// Starts a host with the hostile guest and its neighbour, using the test's DNS resolver. In
 /// `grants`, `ADMIN` stands for the host's admin port.
-async fn with_resolver(os: bookshop_host::os::Os, grants: &str) -> TestHost {
+async fn with_resolver(os: bookshop_os::Os, grants: &str) -> TestHost {
     let (name, admin) = (unique("host"), free_ports(1)[0].to_string());
     let grants = format!("grants = [{grants}]").replace("ADMIN", &admin);
     let services = service("hostile", &guest("fixture-hostile"), &grants)

@@ -7,7 +7,7 @@ mod shipped;
 
 use crate::control::processes::good_order;
 use crate::support::cluster::{Cluster, shop};
-use bookshop_host::admin::client;
+use bookshop_admin::client;
 use bookshop_host::client::CallOptions;
 use serde_json::{Value, json};
 use std::time::Duration;

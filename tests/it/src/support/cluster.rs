@@ -1,10 +1,10 @@
 //! Runs the binary as a user would: a cluster of child processes on free ports.
 
 use crate::support::{paths, ports};
-use bookshop_host::admin::client;
+use bookshop_admin::client;
 use bookshop_host::client::Client;
-use bookshop_host::host::COMPILED_FOLDER;
-use bookshop_host::os::Os;
+use bookshop_node::COMPILED_FOLDER;
+use bookshop_os::Os;
 use serde_json::Value;
 use std::fmt::Write as _;
 use std::net::SocketAddr;

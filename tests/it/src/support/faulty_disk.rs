@@ -1,7 +1,7 @@
 //! A disk that tests can make full or slow.
 
-use bookshop_host::os::block::RealBlockDisk;
-use bookshop_host::os::{BlockDisk, BlockFile};
+use bookshop_os::block::RealBlockDisk;
+use bookshop_os::{BlockDisk, BlockFile};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! A network with test-defined DNS names and connection owners. Its connections are real ones on
 //! loopback.
 
-use bookshop_host::os::Os;
-use bookshop_host::os::network::{Connecting, Network, Resolving, TcpListener};
+use bookshop_os::Os;
+use bookshop_os::network::{Connecting, Network, Resolving, TcpListener};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

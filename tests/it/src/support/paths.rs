@@ -1,7 +1,7 @@
 //! Paths of the build artifacts that the tests run.
 
-use bookshop_host::component::depot;
-use bookshop_host::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
+use bookshop_groups::recovery::{LOG_FOLDER, STATE_FOLDER};
+use bookshop_runtime::depot;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 

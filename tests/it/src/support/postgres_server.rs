@@ -228,7 +228,7 @@ fn command(name: &str, folder: &Path) -> Command {
 }
 
 fn is_root() -> bool {
-    bookshop_host::os::process::user() == 0
+    bookshop_os::process::user() == 0
 }
 
 /// Writes a file that only the server's user can read.

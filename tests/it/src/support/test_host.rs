@@ -2,14 +2,14 @@
 
 use crate::support::cluster::until;
 use crate::support::paths;
-use bookshop_host::admin;
-use bookshop_host::admin::parent::Parent;
+use bookshop_admin as admin;
+use bookshop_admin::parent::Parent;
+use bookshop_certificates as certificates;
+use bookshop_config::Config;
 use bookshop_host::client::{CallOptions, Client, ClientError};
-use bookshop_host::config::Config;
-use bookshop_host::host::{self, Host, StartError};
-use bookshop_host::os::Os;
-use bookshop_host::os::network::TcpStream;
-use bookshop_host::transport::certificates;
+use bookshop_node::{self as host, Host, StartError};
+use bookshop_os::Os;
+use bookshop_os::network::TcpStream;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

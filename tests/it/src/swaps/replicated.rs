@@ -11,7 +11,7 @@ use crate::support::cluster::{Cluster, kill, until};
 use crate::support::paths;
 use crate::swaps::stateless::{command, start_with};
 use bookshop_host::client::CallOptions;
-use bookshop_host::component;
+use bookshop_runtime as component;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::sync::Arc;

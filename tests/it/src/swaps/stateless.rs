@@ -10,7 +10,7 @@ use crate::replication::group_fixture::run;
 use crate::sandbox::hostile_host::report;
 use crate::support::cluster::{Cluster, shop, until, write_config_with};
 use crate::support::paths;
-use bookshop_host::component;
+use bookshop_runtime as component;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;

@@ -4,7 +4,7 @@
 use super::control_files::File;
 use super::control_model::{Caller, ControlModel};
 use super::{request, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::{Value, json};
 
 const SERVICE: &str = "control";

@@ -1,7 +1,7 @@
 //! Cluster files for clients of the registry to apply. The registry does not parse them, so a
 //! number in a comment is enough.
 
-use bookshop_host::simulation::Random;
+use bookshop_simulator::Random;
 use serde_json::{Value, json};
 
 /// One file in this many is too large to be stored inline with its key.

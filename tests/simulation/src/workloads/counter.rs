@@ -2,7 +2,7 @@
 //! optionally while they are being upgraded.
 
 use super::{choose, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -6,7 +6,7 @@
 
 use super::database_model::DatabaseModel;
 use super::{choose, request, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use linearizability::register::{Begun, Registers};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

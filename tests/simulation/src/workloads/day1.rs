@@ -2,7 +2,7 @@
 //! its nodes. The demo's output must be the same every time, whatever happens to the hosts.
 
 use super::same;
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use day1_demo::play::SEED_7;
 use day1_demo::steps::{Step, Steps};
 use serde_json::{Value, json};

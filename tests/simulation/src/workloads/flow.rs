@@ -17,7 +17,7 @@ pub use mutant::Mutant;
 use super::database_model::DatabaseModel;
 use super::queue_model::QueueModel;
 use super::{choose, request, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use ledger::Ledger;
 use order_execution::{
     Call, Cancellation, Cancelled, Entry, Execution, KEY_PREFIX, Lease, Order, Step, Work,

@@ -2,7 +2,7 @@
 //! sends messages. The model is unaware of partitions.
 
 use super::{choose, request, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

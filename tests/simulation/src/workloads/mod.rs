@@ -20,7 +20,7 @@ mod store;
 
 pub use flow::Mutant;
 
-use bookshop_host::simulation::{Random, Request, Workload};
+use bookshop_simulator::{Random, Request, Workload};
 use clap::ValueEnum;
 use serde_json::Value;
 

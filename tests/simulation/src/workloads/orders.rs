@@ -2,7 +2,7 @@
 
 use super::orders_model::OrdersModel;
 use super::{choose, request, same};
-use bookshop_host::simulation::{Committed, Look, Looked, Random, Request};
+use bookshop_simulator::{Committed, Look, Looked, Random, Request};
 use serde_json::{Value, json};
 
 /// The service's name.

@@ -3,7 +3,7 @@
 
 use super::queue_model::QueueModel;
 use super::{choose, request, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::{Value, json};
 
 /// The service and its interface.

@@ -3,7 +3,7 @@
 
 use super::orders::{self, Deciders};
 use super::queue;
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::Value;
 
 /// The queue's capacity, as in `shop.toml`.

@@ -3,7 +3,7 @@
 //! expires, whether or not the timer has removed it.
 
 use super::{choose, same};
-use bookshop_host::simulation::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -4,19 +4,18 @@
 use super::program::Program;
 use super::{copy, empty};
 use crate::command::{cargo, succeeds};
-use crate::workspace::PROGRAM;
+use crate::workspace::Workspace;
 use anyhow::{Result, bail};
 use std::path::PathBuf;
-
-/// The binary's unpublished library dependencies, and the binary itself.
-const PACKAGES: [&str; 3] = ["bookshop-wasi", "shop-load", PROGRAM];
 
 /// Builds the crates.
 ///
 /// # Errors
 /// Cargo cannot be run, or rejects the packages.
 pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
-    let folder = empty(built.root.join("host/built"))?;
+    let workspace = Workspace::read(&built.root)?;
+    let packages = workspace.published();
+    let folder = empty(built.root.join("host/crates/embedded/built"))?;
     for entry in std::fs::read_dir(&built.components)? {
         let path = entry?.path();
         let is_wanted = path
@@ -28,7 +27,7 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     }
     // Skip verification, which would compile wasmtime again. Installing the crate compiles it.
     let mut arguments = vec!["package", "--allow-dirty", "--no-verify"];
-    arguments.extend(PACKAGES.iter().flat_map(|name| ["--package", name]));
+    arguments.extend(packages.iter().flat_map(|name| ["--package", name]));
     let is_packed = succeeds(cargo(&built.root, &arguments));
     // In a clone, the copies would only go stale.
     std::fs::remove_dir_all(folder)?;
@@ -37,5 +36,5 @@ pub fn make(built: &Program) -> Result<Vec<PathBuf>> {
     }
     let packed = built.folder.with_file_name("package");
     let file = |name: &str| packed.join(format!("{name}-{}.crate", built.version));
-    Ok(PACKAGES.map(file).into())
+    Ok(packages.into_iter().map(file).collect())
 }

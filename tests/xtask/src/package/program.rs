@@ -53,11 +53,11 @@ impl Program {
             .lines()
             .filter_map(|line| serde_json::from_str(line).ok());
         let messages: Vec<Value> = messages.collect();
-        let value = |reason: &str, key: &str| {
+        let value = |package: &str, reason: &str, key: &str| {
             let mut values = messages.iter().filter(|it| it["reason"] == reason);
             let of_program = |it: &&Value| {
                 let id = it["package_id"].as_str().unwrap_or_default();
-                id.contains("/host#") && it[key].is_string()
+                id.contains(package) && it[key].is_string()
             };
             let found = values.find(of_program);
             let text = found.and_then(|it| it[key].as_str());
@@ -65,7 +65,7 @@ impl Program {
                 .with_context(|| format!("cargo did not report the {key}"))
         };
         let file = empty(folder.clone())?.join(PROGRAM);
-        let executable = value("compiler-artifact", "executable")?
+        let executable = value("/host#", "compiler-artifact", "executable")?
             .display()
             .to_string();
         let stripped = file.display().to_string();
@@ -73,7 +73,7 @@ impl Program {
             bail!("cannot strip {executable}; install binutils");
         }
         Ok(Some(Self {
-            components: value("build-script-executed", "out_dir")?,
+            components: value("/host/crates/embedded#", "build-script-executed", "out_dir")?,
             version: workspace.version(PROGRAM)?.to_owned(),
             root: root.to_owned(),
             folder,

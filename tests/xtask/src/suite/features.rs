@@ -8,40 +8,49 @@ use anyhow::{Context, Result};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// Prints the dependencies whose features differ in the tests of `packages`. Returns `true` if
-/// there are none.
+/// Returns whether the tests of each selection of packages use the binary's features. Prints each
+/// dependency that differs.
 ///
 /// # Errors
 /// `cargo tree` fails.
-pub fn are_equal(root: &Path, packages: &[&str]) -> Result<bool> {
-    let [program, tests] =
-        [("normal", &[PROGRAM][..]), ("normal,dev", packages)].map(|(edges, packages)| {
-            let packages = packages.iter().flat_map(|name| ["--package", name]);
-            let form = [
-                "--edges",
-                edges,
-                "--prefix",
-                "none",
-                "--format",
-                "{p} [{f}]",
-            ];
-            let arguments: Vec<&str> = ["tree"].into_iter().chain(form).chain(packages).collect();
-            output(cargo(root, &arguments)).context("cargo tree failed")
-        });
-    let (program, tests) = (program?, tests?);
-    let others = missing(&program, &tests);
-    for package in &others {
-        eprintln!(
-            "{package}: has different features in tests than in the binary; it and its dependents would be compiled twice"
-        );
+///
+/// # Errors
+/// `cargo tree` fails.
+pub fn are_equal(root: &Path, selections: &[Vec<&str>]) -> Result<bool> {
+    let program = tree(root, "normal", &[PROGRAM])?;
+    let mut are_equal = true;
+    for packages in selections {
+        let tests = tree(root, "normal,dev", packages)?;
+        for package in missing(&program, &tests) {
+            eprintln!(
+                "{package}: the tests of {} select other features than the binary, so cargo would compile it twice",
+                packages.join(", ")
+            );
+            are_equal = false;
+        }
     }
-    Ok(others.is_empty())
+    Ok(are_equal)
 }
 
-/// Returns the lines of the tree `of` that `other` lacks. Ignores cargo's marker on repeated lines.
+fn tree(root: &Path, edges: &str, packages: &[&str]) -> Result<String> {
+    let mut arguments = vec![
+        "tree",
+        "--edges",
+        edges,
+        "--prefix",
+        "none",
+        "--format",
+        "{p} [{f}]",
+    ];
+    arguments.extend(packages.iter().flat_map(|name| ["--package", name]));
+    output(cargo(root, &arguments)).context("cargo tree failed")
+}
+
+/// Returns the third-party packages of one tree that the other tree lacks.
 fn missing<'a>(of: &'a str, other: &'a str) -> BTreeSet<&'a str> {
     let lines = |tree: &'a str| -> BTreeSet<&'a str> {
         tree.lines()
+            .filter(|line| !line.contains(" (/"))
             .map(|line| line.trim_end_matches(" (*)"))
             .collect()
     };

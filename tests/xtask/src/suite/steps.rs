@@ -1,6 +1,6 @@
 //! The steps of `cargo xtask test`.
 
-use super::{Extent, features};
+use super::{Extent, Profile, features};
 use crate::command::{Stream, cargo, output, succeeds, watch};
 use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
@@ -8,15 +8,8 @@ use crate::{browser, deploy, guests, metrics, released, scripts, simulate, tidy}
 use anyhow::Result;
 use std::path::Path;
 
-/// The unit tests compile the binary's crate a second time, so they use less optimisation and
-/// incremental compilation.
-const UNITS: [&str; 5] = [
-    "--package",
-    PROGRAM,
-    "--lib",
-    "--config=profile.release.package.bookshop-host.opt-level=1",
-    "--config=profile.release.package.bookshop-host.incremental=true",
-];
+/// Crates of the host that have no unit tests.
+const WITHOUT_TESTS: [&str; 2] = ["bookshop-embedded", "bookshop-features"];
 /// Component tests take far longer to optimise than to run.
 const COMPONENTS: [&str; 1] = ["--config=profile.release.opt-level=1"];
 
@@ -108,52 +101,69 @@ impl Step {
         ALL.map(Self::name).join(", ")
     }
 
+    /// Returns whether the step needs programs other than the Rust toolchain.
+    pub fn needs_tools(self) -> bool {
+        matches!(
+            self,
+            Self::Scripts
+                | Self::Hosts
+                | Self::Page
+                | Self::Metrics
+                | Self::Released
+                | Self::Deploy
+        )
+    }
+
     /// Runs the step.
     ///
     /// # Errors
     /// The step cannot be run.
     pub fn run(self, root: &Path, workspace: &Workspace, extent: Extent) -> Result<Totals> {
         let [engine, rest] = workspace.groups();
+        let profile = Profile::write(root, workspace, extent)?;
+        let crates = workspace.host_crates();
         let hosts: Vec<&str> = engine
             .iter()
             .copied()
-            .filter(|package| *package != PROGRAM)
+            .filter(|package| !crates.contains(package))
             .collect();
         match self {
             Self::Format => check(succeeds(cargo(root, &["fmt", "--all", "--check"]))?),
             Self::Tidy => check(tidy::run(root, tidy::Format::Text)?),
             Self::Guests => check(guests::build(root)?),
-            Self::Program => check(succeeds(cargo(
-                root,
-                &["build", "--release", "--package", PROGRAM],
-            ))?),
+            Self::Program => check(succeeds(
+                profile.cargo(&["build", "--release"], &[PROGRAM]),
+            )?),
             Self::Lints => {
                 let mut is_clean = true;
                 for packages in [engine, rest] {
-                    let mut arguments = of(&["clippy", "--release", "--all-targets"], &packages);
-                    arguments.extend(["--", "--deny", "warnings"]);
-                    is_clean &= succeeds(cargo(root, &arguments))?;
+                    let mut clippy =
+                        profile.cargo(&["clippy", "--release", "--all-targets"], &packages);
+                    clippy.args(["--", "--deny", "warnings"]);
+                    is_clean &= succeeds(clippy)?;
                 }
                 check(is_clean)
             }
             Self::Build => {
-                let is_compiled_once = features::are_equal(root, &engine)?;
-                let tests = succeeds(cargo(root, &of(&["test", "--release", "--no-run"], &hosts)))?;
+                let with_tests = crates.iter().filter(|name| !WITHOUT_TESTS.contains(name));
+                let mut selections: Vec<_> = with_tests.map(|name| vec![*name]).collect();
+                selections.push(engine.clone());
+                let is_compiled_once = features::are_equal(root, &selections)?;
+                let tests = succeeds(profile.cargo(&["test", "--release", "--no-run"], &hosts))?;
                 // Later steps run the binaries among these packages.
-                let are_built =
-                    tests && succeeds(cargo(root, &of(&["build", "--release"], &engine)))?;
+                let are_built = tests && succeeds(profile.cargo(&["build", "--release"], &engine))?;
                 check(is_compiled_once && are_built)
             }
-            Self::Units => tests(root, &UNITS, 1, extent),
+            Self::Units => tests(root, &profile, &["--lib"], &crates, 1, extent),
             // Two tests per core, because most of them wait for elections, deadlines and restarts.
-            Self::Hosts => tests(root, &of(&[], &hosts), 2, extent),
-            Self::Components => tests(root, &of(&COMPONENTS, &rest), 1, extent),
+            Self::Hosts => tests(root, &profile, &[], &hosts, 2, extent),
+            Self::Components => tests(root, &profile, &COMPONENTS, &rest, 1, extent),
             Self::Scripts => check(scripts::run(root)?),
             Self::Deploy => check(deploy::run(root)?),
             Self::Page => browser::run(root),
             Self::Metrics => check(metrics::run(root)?),
             Self::Released => released::run(root),
-            Self::Simulation => simulate::test(root, extent),
+            Self::Simulation => simulate::test(root, &profile, extent),
         }
     }
 }
@@ -172,9 +182,16 @@ fn check(is_ok: bool) -> Result<Totals> {
 
 /// Runs the selected tests, `for_each_core` at a time per core. Uses cargo-nextest if it is
 /// installed, and cargo's own runner otherwise.
-fn tests(root: &Path, selection: &[&str], for_each_core: usize, extent: Extent) -> Result<Totals> {
-    let cargo = |root: &Path, arguments: &[&str]| {
-        let mut command = cargo(root, arguments);
+pub fn tests(
+    root: &Path,
+    profile: &Profile,
+    selection: &[&str],
+    packages: &[&str],
+    for_each_core: usize,
+    extent: Extent,
+) -> Result<Totals> {
+    let runner = |arguments: &[&str]| {
+        let mut command = profile.cargo(&[arguments, selection].concat(), packages);
         if extent == Extent::All {
             command.env(ALL_VARIABLE, "1");
         }
@@ -198,14 +215,12 @@ fn tests(root: &Path, selection: &[&str], for_each_core: usize, extent: Extent) 
             "--test-threads",
             &threads,
         ];
-        watch(
-            cargo(root, &[&run, selection].concat()),
-            Stream::Error,
-            |line| add(Totals::of_nextest(line)),
-        )?
+        watch(runner(&run), Stream::Error, |line| {
+            add(Totals::of_nextest(line))
+        })?
     } else {
         let run = ["test", "--release", "--no-fail-fast", "--color", "never"];
-        let mut command = cargo(root, &[&run, selection].concat());
+        let mut command = runner(&run);
         command.env("RUST_TEST_THREADS", threads);
         watch(command, Stream::Output, |line| {
             add(Totals::of_cargo_test(line))
@@ -216,10 +231,4 @@ fn tests(root: &Path, selection: &[&str], for_each_core: usize, extent: Extent) 
         totals.failed = 1;
     }
     Ok(totals)
-}
-
-/// Builds the arguments of a cargo command for these packages.
-fn of<'text>(command: &[&'text str], packages: &[&'text str]) -> Vec<&'text str> {
-    let packages = packages.iter().flat_map(|package| ["--package", package]);
-    command.iter().copied().chain(packages).collect()
 }

@@ -1,4 +1,4 @@
-//! Only host/src/os may access the outside world, so that a simulation can replace all such access.
+//! Only host/crates/os/src may access the outside world, so that a simulation can replace all such access.
 //!
 //! Clippy bans the functions by name (clippy.toml). This rule checks their modules, so it also
 //! catches functions missing from that list.
@@ -40,7 +40,11 @@ pub fn check(tree: &Tree) -> Vec<Problem> {
     let mut problems = Vec::new();
     let rust = tree
         .below("host/src/")
-        .filter(|file| file.extension() == "rs" && !file.path.starts_with("host/src/os/"));
+        .chain(
+            tree.below("host/crates/")
+                .filter(|file| file.path.contains("/src/")),
+        )
+        .filter(|file| file.extension() == "rs" && !file.path.starts_with("host/crates/os/"));
     for file in rust.filter(|file| !is_test(&file.path)) {
         let source = Source::of(&file.text);
         for (line, code) in source.lines_before_tests() {
@@ -86,7 +90,7 @@ mod tests {
 
     #[test]
     fn only_os_leads_outside() {
-        check("host/src/os/disk.rs", "use std::fs;", &[]);
+        check("host/crates/os/src/disk.rs", "use std::fs;", &[]);
         check(
             "host/src/pool.rs",
             "use std::fs;",
@@ -120,6 +124,6 @@ mod tests {
             "#[cfg(test)]\nmod tests {\n    use std::fs;\n}",
             &[],
         );
-        check("host/src/config/tests.rs", "use std::fs;", &[]);
+        check("host/crates/config/src/tests.rs", "use std::fs;", &[]);
     }
 }

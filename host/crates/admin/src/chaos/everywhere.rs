@@ -3,11 +3,11 @@
 //! Requests go concurrently to the hosts' admin addresses, which injected faults never affect.
 
 use super::{Done, Faults, Healing, Injection, Link, Missing, Place, Plan, plan};
-use crate::admin::client::{self, ClientError};
-use crate::admin::control::{self, Change};
-use crate::admin::{Admin, AdminError};
-use crate::os::task;
-use crate::services::supervisor::SupervisorError;
+use crate::client::{self, ClientError};
+use crate::control::{self, Change};
+use crate::{Admin, AdminError};
+use bookshop_os::task;
+use bookshop_services::supervisor::SupervisorError;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -2,9 +2,9 @@
 //! host.
 
 use super::everywhere::name;
-use crate::admin::{Admin, AdminError, client};
-use crate::os::clock::{Clock, sleep};
-use crate::os::{process, task};
+use crate::{Admin, AdminError, client};
+use bookshop_os::clock::{Clock, sleep};
+use bookshop_os::{process, task};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;

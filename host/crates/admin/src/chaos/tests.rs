@@ -1,18 +1,18 @@
 //! Tests the chaos admin API with two running hosts and one that is down.
 
 use super::*;
-use crate::admin::parent::Parent;
-use crate::admin::{client, server};
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Answer, Dispatch, Invocation};
-use crate::component::compile::Compiler;
-use crate::component::engine::{self, Room};
-use crate::os::Os;
-use crate::os::task::{self, Task};
-use crate::services::Services;
-use crate::services::supervisor::{self, Supervisor};
-use crate::telemetry::Log;
-use crate::transport::peers::Peers;
+use crate::parent::Parent;
+use crate::{client, server};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_os::Os;
+use bookshop_os::task::{self, Task};
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::engine::{self, Room};
+use bookshop_services::Services;
+use bookshop_services::supervisor::{self, Supervisor};
+use bookshop_telemetry::Log;
+use bookshop_transport::peers::Peers;
 use expect_test::{Expect, expect};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -43,7 +43,7 @@ impl Cluster {
         let any_port = "127.0.0.1:0".parse().expect("an address");
         let listeners =
             ["alpha", "beta", "gamma"].map(|_| os.network.listen(any_port).expect("a port"));
-        let address = |listener: &crate::os::network::TcpListener| {
+        let address = |listener: &bookshop_os::network::TcpListener| {
             listener.local_addr().expect("it is bound")
         };
         let addresses: Vec<SocketAddr> = listeners.iter().map(address).collect();
@@ -123,14 +123,18 @@ impl Dispatch for NoCalls {
     clippy::disallowed_methods,
     reason = "the directory is removed before any simulation could access it"
 )]
-async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) -> (Admin, Task<()>) {
+async fn admin(
+    config: &Arc<Config>,
+    host: &bookshop_config::HostName,
+    os: &Os,
+) -> (Admin, Task<()>) {
     let log = Log::new(host.as_str(), Arc::clone(&os.clock));
     let services = Arc::new(Services::new(Vec::new()));
     let (supervisor, supervising) = supervisor(config, host, &services, &log, os).await;
     // The token is read only once, so the directory can be removed immediately.
     let folder = format!("bookshop-door-{:016x}", os.entropy.next());
     let folder = std::env::temp_dir().join(folder);
-    let door = crate::admin::Door::of(&folder, &config.cluster, os).expect("a token");
+    let door = crate::Door::of(&folder, &config.cluster, os).expect("a token");
     std::fs::remove_dir_all(folder).expect("the directory exists");
     let admin = Admin {
         config: Arc::clone(config),
@@ -140,14 +144,14 @@ async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) ->
         spread: None,
         supervisor,
         parent: Parent::none(),
-        restart: crate::host::Restart::refused(),
+        restart: crate::restart_request::Restart::refused(),
         peers: Arc::new(Peers::new(config, host, log.clone(), os.clone())),
-        chaos: crate::transport::chaos::Chaos::new(config, host, log.clone(), os.clone()),
-        replicas: crate::groups::discovery::Registry::new(Arc::clone(config), 0, true),
-        pins: crate::groups::snapshots::Pins::new(os.clone()),
+        chaos: bookshop_transport::chaos::Chaos::new(config, host, log.clone(), os.clone()),
+        replicas: bookshop_groups::discovery::Registry::new(Arc::clone(config), 0, true),
+        pins: bookshop_groups::snapshots::Pins::new(os.clone()),
         log_counters: Arc::default(),
-        traces: crate::telemetry::traces::Traces::nothing(Arc::clone(&os.clock)),
-        console: crate::admin::console::Console::default(),
+        traces: bookshop_telemetry::traces::Traces::nothing(Arc::clone(&os.clock)),
+        console: crate::console::Console::default(),
         door,
         log,
         credentials: None,
@@ -162,7 +166,7 @@ async fn admin(config: &Arc<Config>, host: &crate::config::HostName, os: &Os) ->
 
 async fn supervisor(
     config: &Arc<Config>,
-    host: &crate::config::HostName,
+    host: &bookshop_config::HostName,
     services: &Arc<Services>,
     log: &Log,
     os: &Os,

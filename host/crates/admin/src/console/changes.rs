@@ -2,10 +2,10 @@
 //! compared with their stable versions.
 
 use super::share::Share;
-use crate::admin::status::CanaryPart;
-use crate::admin::{Admin, registry};
-use crate::control::registry::{Canary, Component, Outcome};
-use crate::telemetry::histogram::Snapshot;
+use crate::status::CanaryPart;
+use crate::{Admin, registry};
+use bookshop_control::registry::{Canary, Component, Outcome};
+use bookshop_telemetry::histogram::Snapshot;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -4,11 +4,11 @@
 use super::share::{self, Share};
 use super::window::{Counted, Window};
 use super::{changes, groups, hosts, news, queue, services};
-use crate::admin::Admin;
-use crate::admin::status::problems;
-use crate::os::clock::{Elapsed, sleep, timeout_at};
-use crate::os::task::{self, Task};
-use crate::telemetry::FiguresSnapshot;
+use crate::Admin;
+use crate::status::problems;
+use bookshop_os::clock::{Elapsed, sleep, timeout_at};
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::FiguresSnapshot;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;

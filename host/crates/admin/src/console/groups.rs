@@ -3,7 +3,7 @@
 use super::record::Step;
 use super::share::Share;
 use super::window::{Counted, Window};
-use crate::admin::{Admin, groups};
+use crate::{Admin, groups};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,10 +2,10 @@
 
 use super::share::Share;
 use super::window::{Counted, Window, rounded};
-use crate::admin::Admin;
-use crate::admin::chaos::FaultyLink;
-use crate::admin::status::{self, Problem};
-use crate::transport::peers::{Health, Peers};
+use crate::Admin;
+use crate::chaos::FaultyLink;
+use crate::status::{self, Problem};
+use bookshop_transport::peers::{Health, Peers};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ pub type Before = BTreeMap<String, (&'static str, u64, Option<(u64, u64)>)>;
 
 /// Returns the state of all hosts, in cluster file order.
 pub fn see(admin: &Admin, shares: &[&Share], before: &mut Before, now_ms: u64) -> Vec<Seen> {
-    let see = |host: &crate::config::Host| {
+    let see = |host: &bookshop_config::Host| {
         let name = host.name.as_str();
         let share = shares.iter().find(|share| share.part.host.name == name);
         let own = share.map(|share| share.part.host.clone());
@@ -134,7 +134,7 @@ fn links(shares: &[&Share], now_ms: u64) -> Vec<Value> {
 /// If a link has both a drop fault and a delay fault, the drop fault is shown.
 fn fault(fault: &FaultyLink, now_ms: u64) -> Value {
     let (kind, amount, lasts_ms) = match (fault.drop_percent, fault.delay_ms) {
-        (Some(share), _) if share == crate::transport::chaos::Percent::ALL => {
+        (Some(share), _) if share == bookshop_transport::chaos::Percent::ALL => {
             ("cut", json!(100), fault.drop_for_ms)
         }
         (Some(share), _) => ("drop", json!(share), fault.drop_for_ms),

@@ -4,8 +4,8 @@
 //! streams it, and [`share`] is each host's report. Console actions use the same admin requests as
 //! the CLI.
 
-use crate::admin::{Admin, AdminError};
-use crate::os::task::{self, Task};
+use crate::{Admin, AdminError};
+use bookshop_os::task::{self, Task};
 use record::Record;
 use std::sync::Arc;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};

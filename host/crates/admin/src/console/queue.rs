@@ -5,15 +5,15 @@
 //! [`FUNCTIONS`]. `docs/services.md` describes their signatures. They are called as an operator's
 //! API client would call them, so the service's `callers` setting applies.
 
-use crate::admin::{Admin, AdminError};
-use crate::call::dispatch::{Invocation, Reach};
-use crate::call::envelope::{Envelope, Recording};
-use crate::services::group::GroupHandle;
-use crate::services::types::FunctionType;
-use crate::services::{Slot, address};
-use crate::values::interface::FunctionName;
-use crate::values::json::to_json;
-use crate::values::payload::Payload;
+use crate::{Admin, AdminError};
+use bookshop_call::dispatch::{Invocation, Reach};
+use bookshop_call::envelope::{Envelope, Recording};
+use bookshop_services::group::GroupHandle;
+use bookshop_services::types::FunctionType;
+use bookshop_services::{Slot, address};
+use bookshop_types::interface::FunctionName;
+use bookshop_values::json::to_json;
+use bookshop_values::payload::Payload;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};

@@ -2,10 +2,10 @@
 //!
 //! Each host records its own replicas from startup. An election is too short to observe by polling.
 
-use crate::admin::Admin;
-use crate::os::Os;
-use crate::os::task::{self, Task};
-use crate::replica::standing::Standing;
+use crate::Admin;
+use bookshop_os::Os;
+use bookshop_os::task::{self, Task};
+use bookshop_replica::standing::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};

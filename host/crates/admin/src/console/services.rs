@@ -2,8 +2,8 @@
 
 use super::share::Share;
 use super::window::{Counted, Window};
-use crate::admin::Admin;
-use crate::admin::status::{CanaryPart, ServicePart};
+use crate::Admin;
+use crate::status::{CanaryPart, ServicePart};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

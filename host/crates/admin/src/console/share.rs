@@ -1,16 +1,16 @@
 //! `GET /v1/console?scope=host`: one host's complete console report in a single response.
 
 use super::record::Step;
-use crate::admin::chaos::{self, FaultyLink};
-use crate::admin::client::Place;
-use crate::admin::status::{self, HostPart};
-use crate::admin::{Admin, AdminError, client, logs};
-use crate::os::clock::timeout;
-use crate::os::usage::{self, Usage};
-use crate::services::canary::Canary;
-use crate::telemetry::FiguresSnapshot;
-use crate::telemetry::histogram::Snapshot;
-use crate::telemetry::log_ring::LogRecord;
+use crate::chaos::{self, FaultyLink};
+use crate::client::Place;
+use crate::status::{self, HostPart};
+use crate::{Admin, AdminError, client, logs};
+use bookshop_os::clock::timeout;
+use bookshop_os::usage::{self, Usage};
+use bookshop_services::canary::Canary;
+use bookshop_telemetry::FiguresSnapshot;
+use bookshop_telemetry::histogram::Snapshot;
+use bookshop_telemetry::log_ring::LogRecord;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -126,7 +126,7 @@ async fn logged(admin: &Admin) -> BTreeMap<String, u64> {
 
 /// Returns statistics for calls that originated on this host, by caller and callee.
 pub fn calls(admin: &Admin) -> Vec<Calls> {
-    let of = |slot: &crate::services::Slot| {
+    let of = |slot: &bookshop_services::Slot| {
         let to = slot.service.name.to_string();
         let calls = slot.service.callers.snapshot().into_iter();
         calls.map(move |(from, figures)| Calls {
@@ -139,7 +139,7 @@ pub fn calls(admin: &Admin) -> Vec<Calls> {
 }
 
 fn trials(admin: &Admin) -> Vec<Trial> {
-    let trial = |slot: &crate::services::Slot| {
+    let trial = |slot: &bookshop_services::Slot| {
         let canary = slot.canary().filter(|canary| !canary.is_former)?;
         let Canary { version, sides, .. } = &*canary;
         Some(Trial {
@@ -153,7 +153,7 @@ fn trials(admin: &Admin) -> Vec<Trial> {
 }
 
 /// Fetches a peer's report. Returns `None` if no valid report arrives in time.
-pub async fn ask(os: &crate::os::Os, place: Place, name: &str, after: u64) -> Option<Share> {
+pub async fn ask(os: &bookshop_os::Os, place: Place, name: &str, after: u64) -> Option<Share> {
     let path = format!("/v1/console?scope=host&after={after}");
     let answered = client::request(os, place, &path, None, WITHIN).await;
     let (status, value) = answered.ok()?;

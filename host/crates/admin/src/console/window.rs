@@ -1,6 +1,6 @@
 //! Sliding-window rates and percentiles, computed from the hosts' cumulative counters.
 
-use crate::telemetry::FiguresSnapshot;
+use bookshop_telemetry::FiguresSnapshot;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -106,7 +106,7 @@ pub fn rounded(value: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::figures;
+    use bookshop_telemetry::figures;
 
     fn on(host: &str) -> Counted {
         Counted::Service {

@@ -2,10 +2,10 @@
 //! forwards them to the leader.
 
 use super::{Transfer, ask, group_here, leader_of, members, replicated, transfer};
-use crate::admin::{Admin, AdminError};
-use crate::config::HostName;
-use crate::os::clock::sleep;
-use crate::replica::member::Change;
+use crate::{Admin, AdminError};
+use bookshop_config::HostName;
+use bookshop_os::clock::sleep;
+use bookshop_replica::member::Change;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -2,7 +2,7 @@
 //! with one of three copies is one disk failure away from data loss.
 
 use super::{GroupPart, Replica};
-use crate::groups::replica_task::BEHIND_MAX;
+use bookshop_groups::replica_task::BEHIND_MAX;
 
 impl GroupPart {
     /// Counts the up-to-date copies.
@@ -81,7 +81,7 @@ impl Replica {
 }
 
 /// Formats transfer progress, such as `: 43 % of 1000.0 MiB`.
-fn amount(fetching: &crate::services::group::fetching::Fetching) -> String {
+fn amount(fetching: &bookshop_services::group::fetching::Fetching) -> String {
     match (fetching.percent(), fetching.total_bytes) {
         (Some(percent), Some(total)) => format!(": {percent} % of {}", mebibytes(total)),
         (_, _) => format!(": {} so far", mebibytes(fetching.bytes)),

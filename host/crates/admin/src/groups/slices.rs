@@ -1,9 +1,9 @@
 //! Progress of distributing a service's slices among its partitions.
 
 use super::GroupPart;
-use crate::config::{GroupName, ServiceConfig};
-use crate::services::group::GroupStatus;
-use crate::values::partition::{SLICES, Slice};
+use bookshop_config::{GroupName, ServiceConfig};
+use bookshop_services::group::GroupStatus;
+use bookshop_types::slice::{SLICES, Slice};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

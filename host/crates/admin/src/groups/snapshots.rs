@@ -2,11 +2,11 @@
 //! immediately. `…/backup` and `…/chunk` pin and read a state for a backup.
 
 use super::{ask, group_here, leader_of, members, replicated};
-use crate::admin::{Admin, AdminError};
-use crate::os::clock::timeout;
-use crate::replica::published::Snapshot;
-use crate::services::group::Positions;
-use crate::storage::state::View;
+use crate::{Admin, AdminError};
+use bookshop_os::clock::timeout;
+use bookshop_replica::published::Snapshot;
+use bookshop_services::group::Positions;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

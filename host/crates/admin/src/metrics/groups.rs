@@ -1,9 +1,9 @@
 //! Metrics for this host's replicas: leadership, progress and state size.
 
-use crate::admin::Admin;
-use crate::admin::groups::ReplicaPart;
-use crate::os::clock::timeout_at;
-use crate::telemetry::exposition::Page;
+use crate::Admin;
+use crate::groups::ReplicaPart;
+use bookshop_os::clock::timeout_at;
+use bookshop_telemetry::exposition::Page;
 use std::time::Duration;
 
 /// Total time limit for reading the memberships of all groups, each of which executes one command

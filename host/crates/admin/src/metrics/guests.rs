@@ -1,8 +1,8 @@
 //! Metrics that services record through `bookshop:platform/telemetry`.
 
-use crate::telemetry::exposition::Page;
-use crate::telemetry::metrics::{Kind, MetricError, MetricSnapshot, Value};
-use crate::telemetry::{Metrics, ServiceLog};
+use bookshop_telemetry::exposition::Page;
+use bookshop_telemetry::metrics::{Kind, MetricError, MetricSnapshot, Value};
+use bookshop_telemetry::{Metrics, ServiceLog};
 use std::collections::BTreeMap;
 
 /// Prefix for guest metric names, which prevents collisions with host metrics.
@@ -60,9 +60,9 @@ pub fn own<'a>(page: &mut Page, services: impl Iterator<Item = Service<'a>>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::os::Os;
-    use crate::telemetry::Log;
-    use crate::telemetry::metrics::Change;
+    use bookshop_os::Os;
+    use bookshop_telemetry::Log;
+    use bookshop_telemetry::metrics::Change;
     use expect_test::expect;
     use std::sync::Arc;
 

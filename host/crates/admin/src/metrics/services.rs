@@ -1,10 +1,10 @@
 //! Metrics for the results and resource usage of service calls.
 
-use crate::admin::Admin;
-use crate::admin::console::share::Calls;
-use crate::admin::status::ServicePart;
-use crate::telemetry::exposition::Page;
-use crate::telemetry::{CountersSnapshot, FiguresSnapshot};
+use crate::Admin;
+use crate::console::share::Calls;
+use crate::status::ServicePart;
+use bookshop_telemetry::exposition::Page;
+use bookshop_telemetry::{CountersSnapshot, FiguresSnapshot};
 use std::time::Duration;
 
 /// Metric families, each with its name, help text and accessor.

@@ -5,15 +5,15 @@
 //! application.
 
 use super::{Answer, STRANGERS_HEADER_TIMEOUT, text};
-use crate::admin::health::Probe;
-use crate::admin::seats::{Seat, Seats};
-use crate::admin::{Admin, metrics};
-use crate::os::clock::timeout;
-use crate::os::network::TcpStream;
-use crate::os::process;
-use crate::os::task::{self, Task};
-use crate::serve::accepting::Accepting;
-use crate::telemetry::exposition;
+use crate::health::Probe;
+use crate::seats::{Seat, Seats};
+use crate::{Admin, metrics};
+use bookshop_ingress::accepting::Accepting;
+use bookshop_os::clock::timeout;
+use bookshop_os::network::TcpStream;
+use bookshop_os::process;
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::exposition;
 use http::{Method, Request, StatusCode};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;

@@ -1,7 +1,7 @@
 //! Merges the per-host reports of each service.
 
 use super::{CanaryPart, DaemonPart, HostPart, ServicePart};
-use crate::telemetry::{CountersSnapshot, FiguresSnapshot};
+use bookshop_telemetry::{CountersSnapshot, FiguresSnapshot};
 use serde_json::json;
 use std::collections::BTreeMap;
 

@@ -2,10 +2,10 @@
 //! `bookshop_problems` metric.
 
 use super::{HostPart, host_status};
-use crate::admin::Admin;
-use crate::admin::console::queue;
-use crate::admin::groups::GroupPart;
-use crate::admin::parent::HostStatus;
+use crate::Admin;
+use crate::console::queue;
+use crate::groups::GroupPart;
+use crate::parent::HostStatus;
 use serde::{Deserialize, Serialize};
 
 mod groups;
@@ -132,7 +132,7 @@ pub async fn of(admin: &Admin, parts: Vec<&HostPart>) -> Vec<Problem> {
     let replicas = parts.iter().flat_map(|part| &part.groups);
     let facts = Facts {
         hosts: hosts.collect(),
-        groups: crate::admin::groups::all(&config.services, replicas),
+        groups: crate::groups::all(&config.services, replicas),
         placements: placements.collect(),
         parts,
         dead,

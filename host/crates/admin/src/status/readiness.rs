@@ -5,13 +5,13 @@
 //! that has never served does not count against a host that serves others. Otherwise every host
 //! would become unready simultaneously, and a load balancer would drop the whole application.
 
-use crate::admin::Admin;
-use crate::config::GroupName;
-use crate::replica::standing::Role;
-use crate::services::group::GroupHandle;
-use crate::services::{Slot, State};
-use crate::transport::peers::Health;
-use crate::values::partition::Slice;
+use crate::Admin;
+use bookshop_config::GroupName;
+use bookshop_replica::standing::Role;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::{Slot, State};
+use bookshop_transport::peers::Health;
+use bookshop_types::slice::Slice;
 use std::sync::atomic::Ordering;
 
 /// Returns the reasons why this host is not ready. Empty if it is ready.

@@ -4,7 +4,7 @@
 //! A remote call is recorded by both hosts but shown once. To correct for clock skew, it is shifted
 //! by the smallest amount that places it within the time its caller waited.
 
-use crate::telemetry::traces::{Entry, Name, Span, SpanId, TraceId};
+use bookshop_telemetry::traces::{Entry, Name, Span, SpanId, TraceId};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

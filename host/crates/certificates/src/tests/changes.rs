@@ -1,7 +1,7 @@
 //! Tests of files that change while a host is running.
 
 use super::*;
-use crate::telemetry::Log;
+use bookshop_telemetry::Log;
 use expect_test::{Expect, expect};
 
 async fn know_each_other(one: &Credentials, other: &Credentials, names: [&str; 2]) {

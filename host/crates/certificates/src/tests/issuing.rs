@@ -1,7 +1,7 @@
 //! Tests of the files that the `certs` commands write.
 
 use super::*;
-use crate::config::Config;
+use bookshop_config::Config;
 use expect_test::{Expect, expect};
 use rustls::RootCertStore;
 use rustls::client::WebPkiServerVerifier;

@@ -1,7 +1,7 @@
 //! Tests of automatically created certificates.
 
 use super::*;
-use crate::config::Config;
+use bookshop_config::Config;
 use expect_test::{Expect, expect};
 
 /// Returns a configuration with these hosts on `address` and the scene's certificate directory.

@@ -4,7 +4,7 @@ use expect_test::{Expect, expect};
 
 use super::super::{duration, size};
 use super::*;
-use crate::config::Absent;
+use crate::Absent;
 
 #[test]
 fn keys_are_unique_and_their_tables_come_first() {

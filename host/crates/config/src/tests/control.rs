@@ -26,7 +26,7 @@ fn a_cluster_that_keeps_its_own_state_has_one_service_more() {
     assert_eq!(control.hosts, [config.hosts[0].name.clone()]);
     let replicated = control.replicated.as_ref().expect("it is replicated");
     assert_eq!(replicated.replicas, 1);
-    let name = |function: &str| crate::values::interface::FunctionName {
+    let name = |function: &str| bookshop_types::interface::FunctionName {
         interface: builtin::INTERFACE.into(),
         function: function.into(),
     };

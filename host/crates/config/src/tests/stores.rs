@@ -22,7 +22,7 @@ fn a_store_is_a_replicated_service_for_those_who_name_it() {
     assert_eq!(store.config["ttl-ms"], "86400000");
     assert_eq!(store.callers.refusal("sessions", "shop"), None);
     assert!(store.callers.refusal("sessions", "zoo").is_some());
-    let name = |function: &str| crate::values::interface::FunctionName {
+    let name = |function: &str| bookshop_types::interface::FunctionName {
         interface: builtin::STORE_INTERFACE.into(),
         function: function.into(),
     };

@@ -2,11 +2,11 @@
 //! equal lists.
 
 use super::Side;
-use crate::component::short_digest;
-use crate::config::{
+use bookshop_config::{
     Build, Config, Host, HostName, InstanceMode, Limits, ServiceConfig, StorageMode,
 };
-use crate::config::{duration, size};
+use bookshop_config::{duration, size};
+use bookshop_runtime::short_digest;
 use std::fmt::Display;
 
 /// Pseudo-key for the component's digest, which is not in the cluster file.

@@ -2,9 +2,9 @@
 //! file.
 
 use super::StoredService;
-use crate::config::builtin::CONTROL;
-use crate::config::{Config, Problem, ServiceConfig};
-use crate::os::disk::resolved;
+use bookshop_config::builtin::CONTROL;
+use bookshop_config::{Config, Problem, ServiceConfig};
+use bookshop_os::disk::resolved;
 use std::path::Path;
 use toml::de::{DeTable, DeValue};
 

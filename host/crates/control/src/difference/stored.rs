@@ -1,7 +1,7 @@
 //! The replicated state that hosts actually have. A new cluster file is compared with this, because
 //! the previous file may never have run on any host.
 
-use crate::config::{Config, ServiceConfig};
+use bookshop_config::{Config, ServiceConfig};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

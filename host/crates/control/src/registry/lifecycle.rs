@@ -5,7 +5,7 @@
 //! can run therefore deletes nothing.
 
 use super::{Outcome, Registry, RegistryError};
-use crate::config::{Config, HostName, ServiceConfig};
+use bookshop_config::{Config, HostName, ServiceConfig};
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};

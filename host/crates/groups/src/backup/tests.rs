@@ -3,7 +3,7 @@
     reason = "backups can be at any path, and these tests create and corrupt them directly"
 )]
 use super::*;
-use crate::os::block::RealBlockDisk;
+use bookshop_os::block::RealBlockDisk;
 
 fn pair(key: &str, value: &str) -> (Bytes, Bytes) {
     let bytes = |text: &str| Bytes::copy_from_slice(text.as_bytes());

@@ -1,11 +1,8 @@
-//! The Raft component. `host/build.rs` compiles the core module, and this module wraps it as a
+//! The Raft component. `host/crates/embedded/build.rs` compiles the core module, and this module wraps it as a
 //! component.
 
 use std::sync::OnceLock;
 use wit_component::ComponentEncoder;
-
-/// The core module built by `host/build.rs`.
-const CORE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/raft_engine.wasm"));
 
 /// Returns the bytes of the component.
 ///
@@ -14,7 +11,9 @@ const CORE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/raft_engine.wasm")
 pub fn component_bytes() -> wasmtime::Result<&'static [u8]> {
     static BYTES: OnceLock<Result<Vec<u8>, String>> = OnceLock::new();
     let encode = || {
-        let encoder = ComponentEncoder::default().validate(false).module(CORE);
+        let encoder = ComponentEncoder::default()
+            .validate(false)
+            .module(bookshop_embedded::RAFT);
         let bytes = encoder.and_then(|mut encoder| encoder.encode());
         bytes.map_err(|error| format!("{error:#}"))
     };

@@ -1,9 +1,9 @@
 //! One replica: an instance of the Raft component, with the part of the group's log that it reads.
 
 use super::Engines;
-use crate::replica::consensus::{Consensus, EngineError};
-use crate::replica::window::Window;
-use crate::replica::wit;
+use bookshop_replica::consensus::{Consensus, EngineError};
+use bookshop_replica::window::Window;
+use bookshop_replica::wit;
 use std::mem;
 use wasmtime::{Store, StoreLimits, StoreLimitsBuilder};
 

@@ -1,7 +1,7 @@
 //! The built-in Raft implementation: `components/platform/raft`, compiled once, with one long-lived instance
 //! for each group on a host.
 //!
-//! Replicas use it through [`Consensus`](crate::replica::consensus::Consensus), both in production
+//! Replicas use it through [`Consensus`](bookshop_replica::consensus::Consensus), both in production
 //! and in simulations. An instance has no clock, randomness or other external input, so its steps
 //! are deterministic.
 
@@ -11,11 +11,11 @@ mod instance;
 pub use bytes::component_bytes;
 pub use instance::Instance;
 
-use crate::component;
-use crate::component::compile::Compiler;
-use crate::replica::consensus::EngineError;
-use crate::replica::window::Window;
-use crate::replica::wit::{self, EnginePre};
+use bookshop_replica::consensus::EngineError;
+use bookshop_replica::window::Window;
+use bookshop_replica::wit::{self, EnginePre};
+use bookshop_runtime as component;
+use bookshop_runtime::compile::Compiler;
 use instance::State;
 use std::sync::OnceLock;
 use wasmtime::component::{Component, HasSelf, Linker};

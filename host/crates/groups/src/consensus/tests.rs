@@ -1,12 +1,12 @@
 //! Tests of the Raft component as the host runs it.
 
 mod bench;
-#[path = "../../../../components/platform/raft/tests/cluster/mod.rs"]
+#[path = "../../../../../components/platform/raft/tests/cluster/mod.rs"]
 mod cluster;
 mod engine;
 
 use super::*;
-use crate::replica::consensus::Consensus;
+use bookshop_replica::consensus::Consensus;
 use wit::{Action, Boot, Event, HardState, Members, Proposal, Role, Snapshot};
 
 fn members(voters: &[u64]) -> Members {

@@ -3,11 +3,11 @@
 
 use super::RecoveryError;
 use super::opening::Found;
-use crate::config::Config;
-use crate::replica::keyspace::META;
-use crate::replica::member;
-use crate::replica::wit::EntryKind;
-use crate::storage::state::{Store, View};
+use bookshop_config::Config;
+use bookshop_replica::keyspace::META;
+use bookshop_replica::member;
+use bookshop_replica::wit::EntryKind;
+use bookshop_storage::state::{Store, View};
 
 /// Compares the stored groups with the configuration, ignoring groups that never wrote.
 pub(super) fn check(config: &Config, kept: &[Found], store: &Store) -> Result<(), RecoveryError> {

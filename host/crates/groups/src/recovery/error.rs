@@ -1,8 +1,8 @@
 //! Recovery errors.
 
-use crate::replica::group::GroupError;
-use crate::storage::state;
-use crate::storage::wal;
+use bookshop_replica::group::GroupError;
+use bookshop_storage::state;
+use bookshop_storage::wal;
 use std::error::Error;
 use std::io;
 use std::path::PathBuf;
@@ -84,7 +84,7 @@ pub enum RecoveryError {
         service: String,
         /// The underlying error.
         #[source]
-        source: Box<crate::replica::member::MemberError>,
+        source: Box<bookshop_replica::member::MemberError>,
     },
     /// A service's partitioning does not match its stored data.
     #[error("{0}")]

@@ -1,18 +1,18 @@
 //! Opens the log and the state store of a host, and checks that they match.
 
 use super::RecoveryError;
-use crate::os::BlockDisk;
-use crate::replica::identity::{self, Birth, Identity, Position};
-use crate::replica::member::{Record, decode_record};
-use crate::storage::state::{self, GroupId, Store};
-use crate::storage::wal::{self, Cut, Log};
+use bookshop_os::BlockDisk;
+use bookshop_replica::identity::{self, Birth, Identity, Position};
+use bookshop_replica::member::{Record, decode_record};
+use bookshop_storage::state::{self, GroupId, Store};
+use bookshop_storage::wal::{self, Cut, Log};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// The locations of a host's log and state store.
-pub(crate) struct Files<'a> {
+pub struct Files<'a> {
     pub blocks: &'a Arc<dyn BlockDisk>,
     pub log: PathBuf,
     pub state: PathBuf,
@@ -20,7 +20,7 @@ pub(crate) struct Files<'a> {
 }
 
 /// The opened log and state store, with their groups.
-pub(crate) struct Opened {
+pub struct Opened {
     pub store: Store,
     pub log: Log,
     pub groups: Vec<Found>,
@@ -28,7 +28,7 @@ pub(crate) struct Opened {
 }
 
 /// A group as found on disk.
-pub(crate) struct Found {
+pub struct Found {
     pub id: GroupId,
     pub name: String,
     /// The replica's identity record, or `None` if this host has no replica of the group.

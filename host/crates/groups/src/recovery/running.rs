@@ -1,20 +1,20 @@
 //! Starts the groups of a host, each on its thread.
 
 use super::{Found, Recovered, RecoveryError};
-use crate::call::dispatch::Dispatch;
-use crate::groups::checkpoint::{self, Checkpoints};
-use crate::groups::delivery::Courier;
-use crate::groups::discovery;
-use crate::groups::journal::{Journal, Progress};
-use crate::groups::replica_task::{self, Parts};
-use crate::groups::threads::Others;
-use crate::os::executor::Tasks;
-use crate::os::task::{self, Lane};
-use crate::replica::consensus::StartEngine;
-use crate::replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
-use crate::services::Services;
-use crate::services::group::GroupHandle;
-use crate::storage::state::Store;
+use crate::checkpoint::{self, Checkpoints};
+use crate::delivery::Courier;
+use crate::discovery;
+use crate::journal::{Journal, Progress};
+use crate::replica_task::{self, Parts};
+use crate::threads::Others;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_os::executor::Tasks;
+use bookshop_os::task::{self, Lane};
+use bookshop_replica::consensus::StartEngine;
+use bookshop_replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
+use bookshop_services::Services;
+use bookshop_services::group::GroupHandle;
+use bookshop_storage::state::Store;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::JoinHandle;

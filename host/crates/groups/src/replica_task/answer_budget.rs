@@ -3,7 +3,7 @@
 //! Such a command has released its permit, so `limits.concurrency` no longer bounds it. This budget
 //! bounds the results in bytes. A command that does not fit keeps its permit until it responds.
 
-use crate::values::payload::values_bytes;
+use bookshop_values::payload::values_bytes;
 use wasmtime::component::Val;
 
 /// The budget of one group. Equals its limit for uncommitted entries.

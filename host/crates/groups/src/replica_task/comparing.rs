@@ -5,9 +5,9 @@
 //! single other replica cannot declare it wrong.
 
 use super::ReplicaTask;
-use crate::config::HostName;
-use crate::groups::bootstrap::note_conflict;
-use crate::replica::discovery::ReplicaReport;
+use crate::bootstrap::note_conflict;
+use bookshop_config::HostName;
+use bookshop_replica::discovery::ReplicaReport;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

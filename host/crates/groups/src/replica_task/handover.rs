@@ -1,7 +1,7 @@
 //! A leadership transfer in progress, and the caller that waits for it.
 
 use super::Reply;
-use crate::config::HostName;
+use bookshop_config::HostName;
 use std::time::Duration;
 
 /// How long another replica has to take over.

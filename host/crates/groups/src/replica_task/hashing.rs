@@ -2,7 +2,7 @@
 //! for the newest entry while the group is idle and for marked entries that all replicas hash.
 
 use super::ReplicaTask;
-use crate::storage::state::ViewHash;
+use bookshop_storage::state::ViewHash;
 use std::time::Duration;
 
 /// How long the state must be unchanged before hashing it is worthwhile.

@@ -1,9 +1,9 @@
 //! An incoming snapshot from another replica: being fetched, or staged for installation.
 
-use crate::groups::snapshots::{self, Fetch, Staged};
-use crate::os::task::{self, Task};
-use crate::replica::identity::Position;
-use crate::storage::state::Staging;
+use crate::snapshots::{self, Fetch, Staged};
+use bookshop_os::task::{self, Task};
+use bookshop_replica::identity::Position;
+use bookshop_storage::state::Staging;
 use std::time::Duration;
 use tokio::sync::mpsc;
 

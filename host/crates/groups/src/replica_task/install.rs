@@ -1,14 +1,14 @@
 //! Fetches a snapshot from another replica and installs it.
 
 use super::{Ended, ReplicaTask};
-use crate::config::HostName;
-use crate::groups::journal::Order;
-use crate::groups::snapshots::{Fetch, Staged};
-use crate::os::task;
-use crate::replica::identity::Position;
-use crate::replica::member::{Input, Wanted};
-use crate::storage::state::{Base, Staging, StoreError, View};
-use crate::values::error_chain::chain;
+use crate::journal::Order;
+use crate::snapshots::{Fetch, Staged};
+use bookshop_config::HostName;
+use bookshop_os::task;
+use bookshop_replica::identity::Position;
+use bookshop_replica::member::{Input, Wanted};
+use bookshop_storage::state::{Base, Staging, StoreError, View};
+use bookshop_types::error_chain::chain;
 use tokio::sync::oneshot;
 
 impl ReplicaTask {

@@ -2,7 +2,7 @@
 //! heartbeats on time.
 
 use super::{Ended, ReplicaTask};
-use crate::replica::network::Incoming;
+use bookshop_replica::network::Incoming;
 use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::mpsc;

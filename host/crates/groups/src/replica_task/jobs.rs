@@ -1,20 +1,20 @@
 //! Runs a group's commands and handlers, and sends results to their callers.
 
 use super::{Ran, ReplicaTask, Waiting, refuse};
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::groups::run::{self, Call};
-use crate::os::clock::timeout_at;
-use crate::replica::event::{Answer, CommandId, Event, Job, Outcome, Refusal};
-use crate::replica::keyspace::Meta;
-use crate::replica::member::{Input, MemberError};
-use crate::replica::sessions::Recorded;
-use crate::replica::work::{Access, Work};
-use crate::services::group::Command;
-use crate::services::waits::RETRY_AFTER;
-use crate::services::{Slot, not_running};
-use crate::storage::state::View;
-use crate::telemetry::Counters;
+use crate::run::{self, Call};
+use bookshop_call::call_error::CallError;
+use bookshop_call::envelope::Envelope;
+use bookshop_os::clock::timeout_at;
+use bookshop_replica::event::{Answer, CommandId, Event, Job, Outcome, Refusal};
+use bookshop_replica::keyspace::Meta;
+use bookshop_replica::member::{Input, MemberError};
+use bookshop_replica::sessions::Recorded;
+use bookshop_replica::work::{Access, Work};
+use bookshop_services::group::Command;
+use bookshop_services::waits::RETRY_AFTER;
+use bookshop_services::{Slot, not_running};
+use bookshop_storage::state::View;
+use bookshop_telemetry::Counters;
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;

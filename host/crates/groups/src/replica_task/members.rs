@@ -1,12 +1,12 @@
 //! Group membership: requested changes, and those that the leader makes automatically.
 
 use super::ReplicaTask;
-use crate::config::HostName;
-use crate::replica::founding::{Founding, number};
-use crate::replica::member::{Change, ChangeError, Input, MemberError};
-use crate::replica::roster::Roster;
-use crate::replica::wit;
-use crate::services::group::{MemberPart, Membership, Positions};
+use bookshop_config::HostName;
+use bookshop_replica::founding::{Founding, number};
+use bookshop_replica::member::{Change, ChangeError, Input, MemberError};
+use bookshop_replica::roster::Roster;
+use bookshop_replica::wit;
+use bookshop_services::group::{MemberPart, Membership, Positions};
 use std::time::Duration;
 use tokio::sync::oneshot;
 

@@ -1,23 +1,23 @@
 //! Dependencies of a replica's task.
 
-use crate::call::dispatch::{Dispatch, ServiceId};
-use crate::config::HostName;
-use crate::groups::bootstrap;
-use crate::groups::delivery::Courier;
-use crate::groups::journal::{Journal, Progress};
-use crate::groups::snapshots::Pins;
-use crate::os::Os;
-use crate::replica::consensus::StartEngine;
-use crate::replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
-use crate::replica::published::Published;
-use crate::replica::standing::Standing;
-use crate::services::Services;
-use crate::services::group::fatal::Fatal;
-use crate::services::group::fetching::Fetching;
-use crate::services::group::read_barrier::Readers;
-use crate::services::group::{CheckpointAsked, Compared, Request};
-use crate::storage::state::{GroupId, Store};
-use crate::telemetry::Log;
+use crate::bootstrap;
+use crate::delivery::Courier;
+use crate::journal::{Journal, Progress};
+use crate::snapshots::Pins;
+use bookshop_call::dispatch::{Dispatch, ServiceId};
+use bookshop_config::HostName;
+use bookshop_os::Os;
+use bookshop_replica::consensus::StartEngine;
+use bookshop_replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
+use bookshop_replica::published::Published;
+use bookshop_replica::standing::Standing;
+use bookshop_services::Services;
+use bookshop_services::group::fatal::Fatal;
+use bookshop_services::group::fetching::Fetching;
+use bookshop_services::group::read_barrier::Readers;
+use bookshop_services::group::{CheckpointAsked, Compared, Request};
+use bookshop_storage::state::{GroupId, Store};
+use bookshop_telemetry::Log;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 /// The channels and resources that a group's task uses.
@@ -57,7 +57,7 @@ pub struct Parts {
     /// Snapshots that other hosts may fetch.
     pub pins: Pins,
     /// Reports this replica to other hosts.
-    pub discovery: crate::groups::discovery::Registry,
+    pub discovery: crate::discovery::Registry,
     /// Publishes the committed state.
     pub published: Published,
     /// Publishes the replica's role in the group.

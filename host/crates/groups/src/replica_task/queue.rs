@@ -4,7 +4,7 @@
 //! before its deadline, so all of them time out. This queue therefore tracks waiting times, and the
 //! task rejects commands that would be late as `overloaded` before they run.
 
-use crate::replica::event::CommandId;
+use bookshop_replica::event::CommandId;
 use std::collections::VecDeque;
 use std::time::Duration;
 

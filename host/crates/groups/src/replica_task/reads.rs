@@ -1,7 +1,7 @@
 //! Queries waiting for the leader's read index. Queries that arrive together share one numbered
 //! request.
 
-use crate::services::group::read_barrier::Reader;
+use bookshop_services::group::read_barrier::Reader;
 use std::collections::BTreeMap;
 
 /// The pending read index requests of one replica.

@@ -2,12 +2,12 @@
 //! or has diverged. It keeps its data until the group adds it again.
 
 use super::{Ended, ReplicaTask};
-use crate::call::call_error::CallError;
-use crate::groups::journal::Order;
-use crate::replica::founding;
-use crate::replica::identity::{Birth, Identity};
-use crate::replica::member::MemberError;
-use crate::services::group::Request;
+use crate::journal::Order;
+use bookshop_call::call_error::CallError;
+use bookshop_replica::founding;
+use bookshop_replica::identity::{Birth, Identity};
+use bookshop_replica::member::MemberError;
+use bookshop_services::group::Request;
 use tokio::sync::oneshot;
 
 impl ReplicaTask {

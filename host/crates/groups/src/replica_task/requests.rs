@@ -1,14 +1,14 @@
 //! Handles local requests and peer messages for a replica's task, and sends its outgoing messages.
 
 use super::ReplicaTask;
-use crate::config::HostName;
-use crate::replica::event::{Delivery, Event};
-use crate::replica::member::{Input, MemberError};
-use crate::replica::message;
-use crate::replica::network::{Frame, Incoming};
-use crate::replica::wit::Message;
-use crate::services::group::Request;
-use crate::telemetry::Counters;
+use bookshop_config::HostName;
+use bookshop_replica::event::{Delivery, Event};
+use bookshop_replica::member::{Input, MemberError};
+use bookshop_replica::message;
+use bookshop_replica::network::{Frame, Incoming};
+use bookshop_replica::wit::Message;
+use bookshop_services::group::Request;
+use bookshop_telemetry::Counters;
 use std::sync::Arc;
 
 impl ReplicaTask {

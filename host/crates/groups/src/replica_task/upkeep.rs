@@ -2,11 +2,11 @@
 
 use super::handover::Handover;
 use super::{Ended, ReplicaTask};
-use crate::config::HostName;
-use crate::groups::journal::Order;
-use crate::replica::member::{Input, Kept, MemberError};
-use crate::storage::state::Base;
-use crate::telemetry::Counters;
+use crate::journal::Order;
+use bookshop_config::HostName;
+use bookshop_replica::member::{Input, Kept, MemberError};
+use bookshop_storage::state::Base;
+use bookshop_telemetry::Counters;
 use std::time::Duration;
 use tokio::sync::oneshot;
 

@@ -1,17 +1,17 @@
 //! Fetches a snapshot from another host. Each chunk is staged alongside the live state while the
 //! next is in flight. The replica then installs the snapshot.
 
-use crate::config::HostName;
-use crate::os::Os;
-use crate::os::clock::sleep;
-use crate::os::task;
-use crate::replica::identity::Position;
-use crate::replica::network::{ChunkRequest, FetchError, ReplicaRequests};
-use crate::replica::part::{self, PART_BYTES};
-use crate::replica::work::pair_bytes;
-use crate::services::group::fetching::Fetching;
-use crate::storage::state::{Chunk, GroupId, Staging, Store};
-use crate::values::error_chain::chain;
+use bookshop_config::HostName;
+use bookshop_os::Os;
+use bookshop_os::clock::sleep;
+use bookshop_os::task;
+use bookshop_replica::identity::Position;
+use bookshop_replica::network::{ChunkRequest, FetchError, ReplicaRequests};
+use bookshop_replica::part::{self, PART_BYTES};
+use bookshop_replica::work::pair_bytes;
+use bookshop_services::group::fetching::Fetching;
+use bookshop_storage::state::{Chunk, GroupId, Staging, Store};
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Reads request bodies within the callee's size limit and the host's total memory budget.
 
 use super::error::ApiError;
-use crate::call::call_error::CallError;
+use bookshop_call::call_error::CallError;
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use std::ops::Deref;
@@ -191,7 +191,7 @@ mod tests {
     #[track_caller]
     fn check(chunks: &[&'static str], expected: Result<&str, ApiError>) {
         let room = Room::default();
-        let runtime = crate::os::task::runtime().unwrap();
+        let runtime = bookshop_os::task::runtime().unwrap();
         let read = runtime.block_on(read(Chunks::new(chunks), LIMIT, &room, "orders"));
         let text = read.as_ref().map(|read| std::str::from_utf8(read).unwrap());
         assert_eq!(text, expected.as_ref().copied());

@@ -1,9 +1,9 @@
 //! Describes the endpoint and the callable functions.
 
 use super::find::Found;
-use crate::config::{API, Config, HostName};
-use crate::services::{FunctionType, Services, Slot};
-use crate::values::codec::MessageType;
+use bookshop_config::{API, Config, HostName};
+use bookshop_services::{FunctionType, Services, Slot};
+use bookshop_values::codec::MessageType;
 use serde_json::{Value, json};
 
 /// Describes the endpoint, for a user who opens its address.

@@ -1,7 +1,7 @@
 //! API errors and their HTTP responses.
 
-use crate::call::call_error::{CallError, wire};
-use crate::serve::origin::OriginError;
+use crate::origin::OriginError;
+use bookshop_call::call_error::{CallError, wire};
 use bytes::Bytes;
 use http::{HeaderValue, Response, StatusCode, header};
 use http_body_util::Full;

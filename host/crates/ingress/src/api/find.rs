@@ -1,9 +1,9 @@
 //! Resolves a path to a service and a function.
 
 use super::error::ApiError;
-use crate::call::call_error::CallError;
-use crate::services::{FunctionType, Services, Slot, not_running};
-use crate::values::interface;
+use bookshop_call::call_error::CallError;
+use bookshop_services::{FunctionType, Services, Slot, not_running};
+use bookshop_types::interface;
 use std::sync::Arc;
 
 /// A callable function.

@@ -2,16 +2,16 @@
 //!
 //! | `Content-Type` | arguments | results |
 //! |---|---|---|
-//! | any other, `application/json` | JSON array in order, or object by parameter name: [`crate::values::json`] | `{"result": …}` |
+//! | any other, `application/json` | JSON array in order, or object by parameter name: [`bookshop_values::json`] | `{"result": …}` |
 //! | [`WAVE`] | `{"arguments": ["WAVE text", …]}` | `{"results": [{"wave": …, "json": …}]}` |
-//! | [`VALUES`] | the component model's binary value format, with the header [`TYPE_HEADER`](crate::client::TYPE_HEADER) | the same |
+//! | [`VALUES`] | the component model's binary value format, with the header [`TYPE_HEADER`](bookshop_client::TYPE_HEADER) | the same |
 //!
 //! Errors are always JSON.
 
 use super::error::ApiError;
 use super::find::Found;
-use crate::client::{VALUES, WAVE};
-use crate::values::codec::Shape;
+use bookshop_client::{VALUES, WAVE};
+use bookshop_values::codec::Shape;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Response, header};
 use http_body_util::Full;
@@ -78,7 +78,7 @@ impl Form {
     ///
     /// # Errors
     /// [`ApiError::Malformed`] with the position, or
-    /// [`CallError::Incompatible`](crate::call::call_error::CallError::Incompatible) with the
+    /// [`CallError::Incompatible`](bookshop_call::call_error::CallError::Incompatible) with the
     /// parameter and its type.
     pub fn arguments(
         self,

@@ -1,8 +1,8 @@
 //! Call options in request headers.
 
 use super::error::ApiError;
-use crate::call::envelope::{CONSISTENCY_HEADER, IDEMPOTENCY_KEY_BYTES_MAX, STALE};
-use crate::client::{IDEMPOTENCY_KEY_HEADER, TIMEOUT_HEADER};
+use bookshop_call::envelope::{CONSISTENCY_HEADER, IDEMPOTENCY_KEY_BYTES_MAX, STALE};
+use bookshop_client::{IDEMPOTENCY_KEY_HEADER, TIMEOUT_HEADER};
 use http::HeaderMap;
 use std::sync::Arc;
 use std::time::Duration;

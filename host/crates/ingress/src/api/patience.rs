@@ -1,8 +1,8 @@
 //! Idle and write timeouts. A connection is closed if its client is silent with no request in
 //! flight, or does not read its responses.
 
-use crate::os::Clock;
-use crate::os::clock::Sleep;
+use bookshop_os::Clock;
+use bookshop_os::clock::Sleep;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -176,7 +176,7 @@ mod tests {
             let now = Arc::clone(&self.0);
             Box::pin(async move {
                 // Let ready tasks run before time advances.
-                crate::os::task::yield_now().await;
+                bookshop_os::task::yield_now().await;
                 let mut now = now.lock().unwrap();
                 *now = moment.max(*now);
             })
@@ -199,7 +199,7 @@ mod tests {
         tokio::pin!(read);
         let passes = async {
             while clock.monotonic() < SILENCE_MAX * 3 {
-                crate::os::task::yield_now().await;
+                bookshop_os::task::yield_now().await;
             }
         };
         tokio::select! {

@@ -5,11 +5,11 @@
 
 use super::patience::{Patient, UnderWay};
 use super::{Api, ApiError, Caller};
-use crate::call::call_error::CallError;
-use crate::os::clock::timeout;
-use crate::os::executor::Tasks;
-use crate::serve::arrival::Arrival;
-use crate::transport::unread::{Answer, Unread};
+use crate::arrival::Arrival;
+use bookshop_call::call_error::CallError;
+use bookshop_os::clock::timeout;
+use bookshop_os::executor::Tasks;
+use bookshop_transport::unread::{Answer, Unread};
 use bytes::Bytes;
 use http::{Request, Response};
 use http_body_util::{BodyExt, Collected, Full};

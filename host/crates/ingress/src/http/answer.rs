@@ -4,8 +4,8 @@
 //! reconnect automatically to a host that is still up.
 
 use super::Visitor;
-use crate::os::Clock;
-use crate::values::payload::Body;
+use bookshop_os::Clock;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, header};
 use http_body::{Frame, SizeHint};

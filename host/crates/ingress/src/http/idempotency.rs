@@ -1,8 +1,8 @@
 //! The idempotency key of an HTTP request's call, from which the keys of the handler's own calls
 //! derive.
 
-use crate::call::envelope::IDEMPOTENCY_KEY_BYTES_MAX;
-use crate::os::Entropy;
+use bookshop_call::envelope::IDEMPOTENCY_KEY_BYTES_MAX;
+use bookshop_os::Entropy;
 use http::{HeaderMap, Request};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;

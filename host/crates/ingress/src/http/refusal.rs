@@ -3,8 +3,8 @@
 //! The details of a failure inside a service are for its operator. The client gets the trace ID
 //! under which they are logged.
 
-use crate::call::call_error::CallError;
-use crate::values::payload::Body;
+use bookshop_call::call_error::CallError;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{HeaderValue, Response, StatusCode, header};
 use http_body_util::{BodyExt, Full};

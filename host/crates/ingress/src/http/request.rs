@@ -3,9 +3,9 @@
 
 use super::stream::Course;
 use super::uploads::Upload;
-use crate::os::Clock;
-use crate::os::clock::timeout;
-use crate::values::payload::Body;
+use bookshop_os::Clock;
+use bookshop_os::clock::timeout;
+use bookshop_values::payload::Body;
 use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, header};
 use http_body::{Body as _, Frame, SizeHint};

@@ -10,8 +10,8 @@
 //!   it, and the client loses the response. The remaining input is therefore read and discarded for
 //!   a while (RFC 9112, section 9.6).
 
-use crate::os::Clock;
-use crate::os::clock::Sleep;
+use bookshop_os::Clock;
+use bookshop_os::clock::Sleep;
 use std::io::{self, IoSlice};
 use std::mem::MaybeUninit;
 use std::pin::Pin;

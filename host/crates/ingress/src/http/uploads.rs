@@ -3,7 +3,7 @@
 //! Small requests are read before they take a slot, so this applies only to large ones. A load
 //! balancer has one address for many clients, and gets the same share as any other address: half.
 
-use crate::call::dispatch::ServiceId;
+use bookshop_call::dispatch::ServiceId;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
 //! Converts spans to OTLP, with a separate resource for each service.
 
 use super::settings::Settings;
-use crate::telemetry::traces::{Entry, Name, Span};
+use bookshop_telemetry::traces::{Entry, Name, Span};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, InstrumentationScope, KeyValue};
@@ -41,7 +41,7 @@ pub fn request(of: &Resource, settings: &Settings, spans: &[Span]) -> ExportTrac
         }),
         scope_spans: vec![ScopeSpans {
             scope: Some(InstrumentationScope {
-                name: env!("CARGO_PKG_NAME").to_owned(),
+                name: bookshop_types::PRODUCT.to_owned(),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 ..Default::default()
             }),
@@ -60,7 +60,7 @@ fn resource_attributes(of: &Resource, settings: &Settings, service: &str) -> Vec
     let mut attributes = BTreeMap::from([
         ("service.namespace", of.cluster.as_str()),
         ("service.instance.id", of.host.as_str()),
-        ("telemetry.sdk.name", env!("CARGO_PKG_NAME")),
+        ("telemetry.sdk.name", bookshop_types::PRODUCT),
         ("telemetry.sdk.language", "rust"),
         ("telemetry.sdk.version", env!("CARGO_PKG_VERSION")),
     ]);

@@ -2,9 +2,9 @@
 //! the OTLP specification.
 
 use super::settings::Settings;
-use crate::os::http::{Client, ConnectError, SendError, excerpt, retry_after};
-use crate::os::{Clock, trust};
-use crate::values::error_chain::chain;
+use bookshop_os::http::{Client, ConnectError, SendError, excerpt, retry_after};
+use bookshop_os::{Clock, trust};
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, header};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceResponse;

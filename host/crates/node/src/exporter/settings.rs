@@ -4,8 +4,8 @@
 //! An invalid variable is ignored with a warning. Warnings never repeat a header or an endpoint,
 //! since both may contain secrets.
 
-use crate::config::{Collector, Protocol};
-use crate::os::{Os, trust};
+use bookshop_config::{Collector, Protocol};
+use bookshop_os::{Os, trust};
 use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use percent_encoding::percent_decode_str;
 use rustls::ClientConfig;

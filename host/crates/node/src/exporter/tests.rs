@@ -1,12 +1,13 @@
 //! An exporter and a scripted collector on loopback. Time passes only when a test advances it.
 
 use super::*;
-use crate::os::Clock;
-use crate::os::clock::{ManualClock, Sleep};
-use crate::os::executor::Tasks;
-use crate::os::task::{self, Task};
-use crate::telemetry::traces::{self, Entry, Name, Recorder, Span, SpanId, TraceId};
-use crate::values::interface::FunctionName;
+use bookshop_os::Clock;
+use bookshop_os::clock::Sleep;
+use bookshop_os::executor::Tasks;
+use bookshop_os::fake::ManualClock;
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::traces::{self, Entry, Name, Recorder, Span, SpanId, TraceId};
+use bookshop_types::interface::FunctionName;
 use http::{HeaderMap, Request, Response};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;

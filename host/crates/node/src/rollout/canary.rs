@@ -8,10 +8,10 @@
 
 use super::comparison::Verdict;
 use super::{POLL, Progress, Rollout, RolloutError};
-use crate::component::short_digest;
-use crate::control::registry::{Application, ApplyError, BY_HOST, Component, Value, Withdrawal};
-use crate::os::clock::sleep;
-use crate::values::error_chain::chain;
+use bookshop_control::registry::{Application, ApplyError, BY_HOST, Component, Value, Withdrawal};
+use bookshop_os::clock::sleep;
+use bookshop_runtime::short_digest;
+use bookshop_types::error_chain::chain;
 use std::time::Duration;
 
 /// How often canaries are compared. Short, so that a bad one is withdrawn quickly.

@@ -5,9 +5,9 @@
 //! dominated by the few slowest calls, which are waiting for a CPU. The median alone is unstable on
 //! a busy machine, where it jumps between fast and slow calls when they are equally common.
 
-use crate::config::Swap;
-use crate::telemetry::FiguresSnapshot;
-use crate::telemetry::histogram::Snapshot;
+use bookshop_config::Swap;
+use bookshop_telemetry::FiguresSnapshot;
+use bookshop_telemetry::histogram::Snapshot;
 use std::time::Duration;
 
 /// Completed calls per version in a window: enough that the median does not reflect a single

@@ -1,12 +1,12 @@
 //! Rollout errors.
 
-use crate::control::components::ComponentsError;
-use crate::control::host_revision::RevisionError;
-use crate::control::registry::{ApplyError, RegistryError, TurnError};
-use crate::host::{RestartError, StartError};
-use crate::os::task::TaskError;
-use crate::services::supervisor::SupervisorError;
-use crate::transport::component_replication::SpreadError;
+use crate::{RestartError, StartError};
+use bookshop_control::components::ComponentsError;
+use bookshop_control::host_revision::RevisionError;
+use bookshop_control::registry::{ApplyError, RegistryError, TurnError};
+use bookshop_os::task::TaskError;
+use bookshop_services::supervisor::SupervisorError;
+use bookshop_transport::component_replication::SpreadError;
 
 /// A failure that currently keeps a host from following the active revision.
 #[derive(Debug, thiserror::Error)]

@@ -5,8 +5,8 @@
 //! partitions to it before they swap. `host/leaders` rebalances them afterwards.
 
 use super::Rollout;
-use crate::config::HostName;
-use crate::services::Slot;
+use bookshop_config::HostName;
+use bookshop_services::Slot;
 use std::time::Duration;
 
 /// How long a host tries to transfer its partitions. A transfer fails permanently if the target is

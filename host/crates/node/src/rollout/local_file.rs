@@ -1,10 +1,10 @@
 //! The file that this host was started with, which becomes the first revision.
 
 use super::{Rollout, RolloutError, with_service};
-use crate::control::components::{ComponentsError, digest};
-use crate::control::first_value;
-use crate::control::registry::Component;
-use crate::os::task;
+use bookshop_control::components::{ComponentsError, digest};
+use bookshop_control::first_value;
+use bookshop_control::registry::Component;
+use bookshop_os::task;
 use std::sync::Arc;
 
 impl Rollout {

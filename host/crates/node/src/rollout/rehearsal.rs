@@ -1,11 +1,11 @@
 //! A dry run that checks whether this host could run a revision before adopting it.
 
 use super::{Rollout, Unfit};
-use crate::config::{self, Config};
-use crate::host::{listening, parts};
-use crate::os::listeners::Listeners;
-use crate::services::supervisor;
-use crate::values::error_chain::chain;
+use crate::{listening, parts};
+use bookshop_config::{self as config, Config};
+use bookshop_os::listeners::Listeners;
+use bookshop_services::supervisor;
+use bookshop_types::error_chain::chain;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Cluster-wide rollback of a change that failed on a serving host.
 
 use super::{Rollout, RolloutError};
-use crate::control::registry::{Value, Withdrawal};
+use bookshop_control::registry::{Value, Withdrawal};
 
 impl Rollout {
     /// Reactivates this host's current configuration in place of `revision`, which failed here.

@@ -2,9 +2,9 @@
 //! then performed.
 
 use super::{Rollout, RolloutError, Unfit};
-use crate::component::Digest;
-use crate::config::{Config, Pinned};
-use crate::control::registry::Component;
+use bookshop_config::{Config, Pinned};
+use bookshop_control::registry::Component;
+use bookshop_runtime::Digest;
 use std::future::pending;
 
 /// The action that moves a host to a revision.

@@ -1,11 +1,11 @@
 //! The trial of a revision, which checks that the host can serve with it.
 
 use super::Rollout;
-use crate::control::host_revision::{Before, Trial};
-use crate::os::clock::sleep;
-use crate::services::group::GroupHandle;
-use crate::services::{Slot, State};
-use crate::values::error_chain::chain;
+use bookshop_control::host_revision::{Before, Trial};
+use bookshop_os::clock::sleep;
+use bookshop_services::group::GroupHandle;
+use bookshop_services::{Slot, State};
+use bookshop_types::error_chain::chain;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,10 +2,10 @@
 //! at a time.
 
 use super::{Rollout, RolloutError};
-use crate::config::HostName;
-use crate::control::registry::{Outcome, TurnError};
-use crate::os::clock::sleep;
-use crate::transport::peers::Health;
+use bookshop_config::HostName;
+use bookshop_control::registry::{Outcome, TurnError};
+use bookshop_os::clock::sleep;
+use bookshop_transport::peers::Health;
 use std::time::Duration;
 
 /// Polling interval while a host waits.

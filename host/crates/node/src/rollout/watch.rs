@@ -2,12 +2,12 @@
 
 use super::comparison::{CALLS_MIN, Comparison, Verdict};
 use super::{Rollout, Unfit};
-use crate::component::short_digest;
-use crate::config::{Pinned, Swap};
-use crate::os::clock::sleep;
-use crate::services::Slot;
-use crate::telemetry::figures::Recent;
-use crate::values::error_chain::chain;
+use bookshop_config::{Pinned, Swap};
+use bookshop_os::clock::sleep;
+use bookshop_runtime::short_digest;
+use bookshop_services::Slot;
+use bookshop_telemetry::figures::Recent;
+use bookshop_types::error_chain::chain;
 use std::time::Duration;
 
 /// How often the statistics are checked. Short, so that a bad component is withdrawn quickly.
@@ -146,7 +146,7 @@ fn answered_within(recent: &Recent, time: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::Figures;
+    use bookshop_telemetry::Figures;
 
     #[test]
     fn what_comes_while_it_is_watched_is_told_by_what_came() {

@@ -2,9 +2,9 @@
 
 use super::super::{StartError, listening, parts};
 use super::opened::Opened;
-use crate::os::listeners::Listeners;
-use crate::os::network::TcpListener;
-use crate::transport::certificates::Credentials;
+use bookshop_certificates::Credentials;
+use bookshop_os::listeners::Listeners;
+use bookshop_os::network::TcpListener;
 use std::net::SocketAddr;
 
 /// The bound addresses of a host, which is not accepting connections yet.

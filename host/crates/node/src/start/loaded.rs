@@ -3,13 +3,13 @@
 use super::super::{COMPILED_FOLDER, StartError, parts};
 use super::bound::Bound;
 use super::opened::Opened;
-use crate::component::compile::Compiler;
-use crate::component::engine::Ticker;
-use crate::groups;
-use crate::groups::recovery::Recovered;
-use crate::os::task::Task;
-use crate::services::Services;
-use crate::services::supervisor::{self, Supervisor};
+use bookshop_groups as groups;
+use bookshop_groups::recovery::Recovered;
+use bookshop_os::task::Task;
+use bookshop_runtime::compile::Compiler;
+use bookshop_runtime::engine::Ticker;
+use bookshop_services::Services;
+use bookshop_services::supervisor::{self, Supervisor};
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -1,16 +1,16 @@
 //! The first startup stage: locks the host's directory and determines its active configuration.
 
 use super::super::{parts, private, whose};
-use crate::admin::Door;
-use crate::admin::client::TOKEN_FILE;
-use crate::config::{Config, HostName};
-use crate::control::host_revision::{RevisionFile, effective};
-use crate::host::StartError;
-use crate::os::Os;
-use crate::os::clock::cluster::HostClock;
-use crate::os::disk::FolderLock;
-use crate::os::process;
-use crate::telemetry::Log;
+use crate::StartError;
+use bookshop_admin::Door;
+use bookshop_admin::client::TOKEN_FILE;
+use bookshop_config::{Config, HostName};
+use bookshop_control::host_revision::{RevisionFile, effective};
+use bookshop_os::Os;
+use bookshop_os::clock::cluster::HostClock;
+use bookshop_os::disk::FolderLock;
+use bookshop_os::process;
+use bookshop_telemetry::Log;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -21,8 +21,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::os::{BlockDisk, BlockFile};
-use crate::simulation::random::Random;
+use crate::fake::random::Random;
+use crate::{BlockDisk, BlockFile};
 
 mod content;
 mod faults;

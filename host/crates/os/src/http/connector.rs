@@ -1,10 +1,10 @@
 //! Opens the connections of a [`Client`](super::Client): TCP through
-//! [`Network`](crate::os::Network), then a proxy tunnel and TLS where needed.
+//! [`Network`](crate::Network), then a proxy tunnel and TLS where needed.
 
 use super::{Options, cause};
-use crate::os::connect::{NotConnected, addresses, connect, is_closed};
-use crate::os::network::end_if_silent;
-use crate::os::{Network, Os, trust};
+use crate::connect::{NotConnected, addresses, connect, is_closed};
+use crate::network::end_if_silent;
+use crate::{Network, Os, trust};
 use http::uri::Scheme;
 use http::{Extensions, Uri};
 use hyper_util::client::legacy::connect::proxy::Tunnel;

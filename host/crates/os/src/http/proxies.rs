@@ -1,7 +1,7 @@
 //! Proxy settings from `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY`, in upper or lower
 //! case. Loopback is always exempt.
 
-use crate::os::process;
+use crate::process;
 use hyper_util::client::proxy::matcher::Matcher;
 use std::net::IpAddr;
 

@@ -1,8 +1,8 @@
 //! Tests of the client against servers and proxies on loopback.
 
 use super::*;
-use crate::os::network::TcpListener;
-use crate::os::{task, trust};
+use crate::network::TcpListener;
+use crate::{task, trust};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::{RootCertStore, ServerConfig};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -144,7 +144,7 @@ async fn a_proxy_is_never_asked_to_echo_its_password() {
 
 #[test]
 fn retry_after_is_seconds_or_a_date() {
-    let clock = crate::os::clock::ManualClock::default();
+    let clock = crate::fake::ManualClock::default();
     clock.advance(Duration::from_secs(50));
     for (value, seconds) in [
         ("7", Some(7)),

@@ -6,8 +6,8 @@
 //! an existing group requests a new ID from the leader, because it may have lost its votes.
 
 use super::{Founding, Lineage};
-use crate::config::HostName;
-use crate::replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use crate::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use bookshop_config::HostName;
 
 /// The state of the group according to the `control` service.
 #[derive(Debug, Clone, PartialEq, Eq)]

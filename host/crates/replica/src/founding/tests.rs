@@ -1,7 +1,7 @@
 use super::decision::{Control, Decision, Peer, Situation};
 use super::*;
-use crate::config::HostName;
-use crate::replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use crate::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use bookshop_config::HostName;
 use proptest::prelude::*;
 
 const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];

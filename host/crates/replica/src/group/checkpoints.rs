@@ -2,7 +2,7 @@
 
 use super::super::mutant::Mutant;
 use super::Group;
-use crate::storage::state::{Base, Layer};
+use bookshop_storage::state::{Base, Layer};
 
 impl Group {
     /// Freezes the changes since the last checkpoint, which may be empty, so that they can be

@@ -48,7 +48,7 @@ impl Group {
     }
 
     /// For a deliberate bug: responds to waiting callers as if their entries were committed.
-    pub(in crate::replica) fn take_answers(&mut self) -> Vec<Action> {
+    pub(crate) fn take_answers(&mut self) -> Vec<Action> {
         let waiting = self
             .pending
             .iter_mut()

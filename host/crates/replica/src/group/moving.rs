@@ -11,8 +11,8 @@ use super::super::slices::moves::Siblings;
 use super::super::slices::{Record, Stage};
 use super::super::time::GroupTime;
 use super::{Cause, Group, GroupError, Waiting};
-use crate::storage::state::View;
-use crate::values::partition::Slice;
+use bookshop_storage::state::View;
+use bookshop_types::slice::Slice;
 use std::sync::Arc;
 
 impl Group {

@@ -1,12 +1,12 @@
 use super::*;
-use crate::os::clock::cluster::Confirmation;
-use crate::replica::entry::ENTRY_BYTES_MAX;
-use crate::replica::event::Outgoing;
-use crate::replica::event::{Delivery, Job, Outcome};
-use crate::replica::sessions::Recorded;
-use crate::replica::work::{Access, Alarm, Effects, Message, Work};
-use crate::simulation::disk::SimDisk;
-use crate::storage::state::Store;
+use crate::entry::ENTRY_BYTES_MAX;
+use crate::event::Outgoing;
+use crate::event::{Delivery, Job, Outcome};
+use crate::sessions::Recorded;
+use crate::work::{Access, Alarm, Effects, Message, Work};
+use bookshop_os::clock::cluster::Confirmation;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_storage::state::Store;
 use std::path::Path;
 
 mod leading;
@@ -66,7 +66,7 @@ impl Host {
         host
     }
 
-    fn id(&self) -> crate::storage::state::GroupId {
+    fn id(&self) -> bookshop_storage::state::GroupId {
         self.store.groups()[0].id
     }
 
@@ -429,7 +429,7 @@ fn a_checkpoint_may_be_made_while_commands_are_on_their_way() {
     });
     let group = host.id();
     host.store
-        .fold(&[crate::storage::state::Fold {
+        .fold(&[bookshop_storage::state::Fold {
             group,
             applied,
             layer,

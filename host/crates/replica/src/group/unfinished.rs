@@ -8,7 +8,7 @@ use super::super::messages;
 use super::super::mutant::Mutant;
 use super::super::time::Now;
 use super::{Group, GroupError, MESSAGES_BUSY_MAX, TIMERS_BUSY_MAX, Waiting};
-use crate::config::GroupName;
+use bookshop_config::GroupName;
 
 impl Group {
     /// Loads the pending timers and messages from the committed state.

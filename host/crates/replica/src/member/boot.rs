@@ -2,16 +2,16 @@
 
 use super::news::News;
 use super::{Asker, Member, MemberError, Output, Record, Saves, record};
-use crate::replica::consensus::{Consensus, EngineError};
-use crate::replica::group::{self, Group};
-use crate::replica::identity::Identity;
-use crate::replica::keyspace::ROSTER;
-use crate::replica::roster::Roster;
-use crate::replica::standing::Standing;
-use crate::replica::time::Now;
-use crate::replica::window::Window;
-use crate::replica::wit;
-use crate::storage::state::View;
+use crate::consensus::{Consensus, EngineError};
+use crate::group::{self, Group};
+use crate::identity::Identity;
+use crate::keyspace::ROSTER;
+use crate::roster::Roster;
+use crate::standing::Standing;
+use crate::time::Now;
+use crate::window::Window;
+use crate::wit;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::mem;

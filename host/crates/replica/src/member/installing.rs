@@ -2,14 +2,14 @@
 //! behind.
 
 use super::{Member, MemberError, Output, Save, boot};
-use crate::config::HostName;
-use crate::replica::consensus::Consensus;
-use crate::replica::event::Action;
-use crate::replica::identity::Position;
-use crate::replica::mutant::Mutant;
-use crate::replica::roster::{MEMBERS_MAX, Roster};
-use crate::replica::wit;
-use crate::storage::state::View;
+use crate::consensus::Consensus;
+use crate::event::Action;
+use crate::identity::Position;
+use crate::mutant::Mutant;
+use crate::roster::{MEMBERS_MAX, Roster};
+use crate::wit;
+use bookshop_config::HostName;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 
 /// The action to take with a fetched snapshot.

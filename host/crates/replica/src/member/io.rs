@@ -1,14 +1,14 @@
 //! A replica's inputs and outputs.
 
 use super::{Change, RecordError};
-use crate::config::HostName;
-use crate::replica::consensus::EngineError;
-use crate::replica::event::{Action, Event};
-use crate::replica::group::GroupError;
-use crate::replica::identity::Position;
-use crate::replica::standing::Standing;
-use crate::replica::wit;
-use crate::storage::state::View;
+use crate::consensus::EngineError;
+use crate::event::{Action, Event};
+use crate::group::GroupError;
+use crate::identity::Position;
+use crate::standing::Standing;
+use crate::wit;
+use bookshop_config::HostName;
+use bookshop_storage::state::View;
 use bytes::Bytes;
 
 /// An input to a replica.
@@ -98,10 +98,10 @@ pub enum MemberError {
     Group(#[from] GroupError),
     /// The roster cannot be decoded.
     #[error("the group's membership record cannot be decoded")]
-    Roster(#[from] crate::replica::bytes::Unreadable),
+    Roster(#[from] crate::bytes::Unreadable),
     /// The roster cannot be read.
     #[error(transparent)]
-    Read(#[from] crate::storage::state::ReadError),
+    Read(#[from] bookshop_storage::state::ReadError),
     /// A log entry cannot be decoded.
     #[error(transparent)]
     Record(#[from] RecordError),

@@ -1,13 +1,13 @@
 //! Membership changes and leadership transfer.
 
 use super::{Member, MemberError, Output};
-use crate::config::HostName;
-use crate::replica::consensus::Consensus;
-use crate::replica::founding::Founding;
-use crate::replica::keyspace::ROSTER;
-use crate::replica::roster;
-use crate::replica::time::Now;
-use crate::replica::wit::{self, ChangeKind, MemberChange};
+use crate::consensus::Consensus;
+use crate::founding::Founding;
+use crate::keyspace::ROSTER;
+use crate::roster;
+use crate::time::Now;
+use crate::wit::{self, ChangeKind, MemberChange};
+use bookshop_config::HostName;
 use bytes::Bytes;
 
 /// A membership change.

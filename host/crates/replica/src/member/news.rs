@@ -1,6 +1,6 @@
 //! Batches events for Raft, because a step costs more than handling most events.
 
-use crate::replica::wit::Event;
+use crate::wit::Event;
 
 /// The events since the last Raft step.
 #[derive(Default)]

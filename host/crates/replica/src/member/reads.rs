@@ -1,11 +1,11 @@
 //! Read index requests. One request to the other replicas serves all waiting readers.
 
 use super::{Member, Output};
-use crate::replica::consensus::Consensus;
-use crate::replica::event::{Action, Answer, CommandId, Refusal};
-use crate::replica::mutant::Mutant;
-use crate::replica::time::Now;
-use crate::replica::wit;
+use crate::consensus::Consensus;
+use crate::event::{Action, Answer, CommandId, Refusal};
+use crate::mutant::Mutant;
+use crate::time::Now;
+use crate::wit;
 use std::mem;
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! The log encoding of a Raft entry: kind and term, followed by the data.
 
-use crate::replica::bytes::{Reader, Unreadable, Writer};
-use crate::replica::window::Entry;
-use crate::replica::wit::{self, EntryKind};
+use crate::bytes::{Reader, Unreadable, Writer};
+use crate::window::Entry;
+use crate::wit::{self, EntryKind};
 use bytes::Bytes;
 
 /// A log record is not a valid entry.

@@ -1,10 +1,10 @@
 //! A replica's persistence: saves requested by Raft, and log compaction.
 
 use super::{Member, Output, Save, record};
-use crate::replica::consensus::Consensus;
-use crate::replica::identity::Position;
-use crate::replica::mutant::Mutant;
-use crate::replica::wit;
+use crate::consensus::Consensus;
+use crate::identity::Position;
+use crate::mutant::Mutant;
+use crate::wit;
 use bytes::Bytes;
 use std::collections::VecDeque;
 

@@ -6,8 +6,8 @@ use super::super::draft::{Draft, DraftError};
 use super::super::keyspace::{DATA, MESSAGE, MIGRATED, MessageId, SESSION, TIMER};
 use super::super::work::pair_bytes;
 use super::super::{messages, sessions, timers};
-use crate::storage::state::View;
-use crate::values::partition::Slice;
+use bookshop_storage::state::View;
+use bookshop_types::slice::Slice;
 use bytes::Bytes;
 
 /// A sorted set of key prefixes.

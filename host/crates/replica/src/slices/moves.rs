@@ -14,8 +14,8 @@ use super::super::mutant::Mutant;
 use super::super::published::Snapshot;
 use super::mirror::{self, Budget, Mirror};
 use super::{Record, Stage};
-use crate::storage::state::View;
-use crate::values::partition::Slice;
+use bookshop_storage::state::View;
+use bookshop_types::slice::Slice;
 use std::sync::Arc;
 
 /// All partitions of a service, as published by the replicas on one host.
@@ -81,7 +81,7 @@ impl Siblings {
 
     /// Drafts the next entry of `partition`, whose newest state is `view`. Returns false if there
     /// is nothing to do.
-    pub(in crate::replica) fn step(
+    pub(crate) fn step(
         &self,
         (partition, view): (u32, &View),
         draft: &mut Draft<'_>,

@@ -1,6 +1,6 @@
 use super::*;
-use crate::simulation::disk::SimDisk;
-use crate::storage::state::Store;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_storage::state::Store;
 use std::path::Path;
 
 fn work(pairs: &[(&str, &str)], data_bytes_max: u64, access: Access) -> Work {

@@ -2,27 +2,27 @@
 //! hosts are unreachable.
 
 use super::*;
-use crate::call::dispatch::{Dispatch, ServiceId};
-use crate::component::Loaded;
-use crate::component::engine::{self, Room};
-use crate::component::linker::{Exporters, ServiceLinker};
-use crate::component::service::Service;
-use crate::config::{Config, HostName};
-use crate::os::{Os, task};
-use crate::replica::published::Published;
-use crate::services::group::fatal::Fatal;
-use crate::services::group::{Command, Ends, Request};
-use crate::services::version::Version;
-use crate::services::{ServiceTypes, Services, State};
-use crate::storage::scratch::Scratch;
-use crate::telemetry::traces::Traces;
-use crate::telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
-use crate::transport::certificates::{Credentials, DAYS_DEFAULT, Registrar};
-use crate::transport::chaos::Chaos;
-use crate::transport::outgoing::Outgoing;
-use crate::transport::peers::Peers;
-use crate::transport::wire::Wire;
-use crate::values::interface::FunctionName;
+use bookshop_call::dispatch::{Dispatch, ServiceId};
+use bookshop_certificates::{Credentials, DAYS_DEFAULT, Registrar};
+use bookshop_config::{Config, HostName};
+use bookshop_os::{Os, task};
+use bookshop_replica::published::Published;
+use bookshop_runtime::Loaded;
+use bookshop_runtime::engine::{self, Room};
+use bookshop_runtime::linker::{Exporters, ServiceLinker};
+use bookshop_runtime::service::Service;
+use bookshop_services::group::fatal::Fatal;
+use bookshop_services::group::{Command, Ends, Request};
+use bookshop_services::version::Version;
+use bookshop_services::{ServiceTypes, Services, State};
+use bookshop_storage::scratch::Scratch;
+use bookshop_telemetry::traces::Traces;
+use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
+use bookshop_transport::chaos::Chaos;
+use bookshop_transport::outgoing::Outgoing;
+use bookshop_transport::peers::Peers;
+use bookshop_transport::wire::Wire;
+use bookshop_types::interface::FunctionName;
 use std::collections::BTreeMap;
 use std::path::Path;
 use tokio::sync::watch;
@@ -70,7 +70,7 @@ struct Scene {
     router: Arc<Router>,
     standing: watch::Sender<Standing>,
     requests: tokio::sync::mpsc::Receiver<Request>,
-    readers: crate::services::group::read_barrier::Readers,
+    readers: bookshop_services::group::read_barrier::Readers,
     os: Os,
 }
 
@@ -133,7 +133,7 @@ impl Scene {
         )]
         let folder = std::env::temp_dir().join(format!(
             "bookshop-leading-{name}-{}",
-            crate::os::process::id()
+            bookshop_os::process::id()
         ));
         Registrar::create(&folder, &config.cluster.name, &os)
             .and_then(|registrar| registrar.init(&[host("alpha")], DAYS_DEFAULT))
@@ -186,7 +186,7 @@ impl Scene {
         within: Duration,
         reach: Reach,
         key: Option<&str>,
-    ) -> crate::call::dispatch::Answer {
+    ) -> bookshop_call::dispatch::Answer {
         let deadline = self.os.clock.monotonic() + within;
         let mut envelope = Envelope::enter(self.os.entropy.as_ref(), &"test".into(), deadline, 4);
         envelope.idempotency_key = key.map(Into::into);

@@ -186,7 +186,7 @@ fn verdict(caller: &FunctionTypes, callee: &FunctionTypes) -> &'static str {
 
 #[test]
 fn each_kind_of_change_comes_to_what_the_table_says() {
-    let table = include_str!("../../../../wit/README.md");
+    let table = include_str!("../../../../../wit/README.md");
     for Row {
         change,
         before,
@@ -217,7 +217,7 @@ fn each_kind_of_change_comes_to_what_the_table_says() {
 
 #[test]
 fn each_row_of_the_table_is_tested() {
-    let table = include_str!("../../../../wit/README.md");
+    let table = include_str!("../../../../../wit/README.md");
     let documented = table
         .lines()
         .filter(|line| line.ends_with("| fits |") || line.ends_with("| refused |"));

@@ -13,9 +13,9 @@
 //! Corrupt data counts as a cache miss. wasmtime computes each key as a SHA-256 of everything that
 //! the code depends on.
 
-use crate::component;
-use crate::os::disk::Entry;
-use crate::os::{BlockFile, Os};
+use crate as component;
+use bookshop_os::disk::Entry;
+use bookshop_os::{BlockFile, Os};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -7,7 +7,7 @@
 //!
 //! wasmtime ignores the bytes after the code.
 
-use crate::os::BlockFile;
+use bookshop_os::BlockFile;
 use std::io;
 
 const MAGIC: &[u8; 8] = b"BSHCODE1";

@@ -1,9 +1,9 @@
 //! Async access to the depot, for tasks whose threads must not block on the disk.
 
 use super::{COMPONENT_BYTES_MAX, Depot, DepotError};
-use crate::component::Digest;
-use crate::os::Os;
-use crate::os::task;
+use crate::Digest;
+use bookshop_os::Os;
+use bookshop_os::task;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -5,10 +5,10 @@
 //! content. Names find the files of other clusters and of `run --data`. Content finds copies and
 //! hard links.
 
-use crate::config::postgres::Address;
-use crate::config::{Config, Databases, Secret, builtin};
-use crate::os::disk::{Entry, resolved};
-use crate::os::{Disk, process};
+use bookshop_config::postgres::Address;
+use bookshop_config::{Config, Databases, Secret, builtin};
+use bookshop_os::disk::{Entry, resolved};
+use bookshop_os::{Disk, process};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

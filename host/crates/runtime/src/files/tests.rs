@@ -6,7 +6,7 @@
 )]
 
 use super::*;
-use crate::os::disk::RealDisk;
+use bookshop_os::disk::RealDisk;
 use expect_test::{Expect, expect};
 use std::fs;
 use std::os::unix::fs::symlink;

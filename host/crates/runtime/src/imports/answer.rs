@@ -10,9 +10,9 @@
 //! handler did up to that point. For WASI 0.2, this module wraps three of wasmtime's
 //! `wasi:http/types` functions. For 0.3, `services::handler` triggers the commits.
 
-use crate::call::pace::Pace;
-use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
-use crate::storage::volatile::CommitError;
+use crate::imports::{CallState, HasCallState, Kept, StoreData};
+use bookshop_call::pace::Pace;
+use bookshop_storage::volatile::CommitError;
 use std::sync::Arc;
 use wasmtime::StoreContextMut;
 use wasmtime::component::{Linker, Resource};

@@ -1,8 +1,8 @@
 //! `bookshop:platform/changes`: waits for the state of a replicated service to change, on any host.
 
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Position, Wait};
-use crate::component::imports::{CallState, HasCallState, StoreData, lifecycle};
+use crate::imports::{CallState, HasCallState, StoreData, lifecycle};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Position, Wait};
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::types::ComponentFunc;

@@ -1,7 +1,7 @@
 //! `wasi:config/store`: the service's `config` table, plus the secrets that it refers to on this
 //! host.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
+use crate::imports::{CallState, HasCallState, StoreData};
 use wasmtime::StoreContextMut;
 use wasmtime::component::{HasSelf, Linker};
 

@@ -1,6 +1,6 @@
 //! `bookshop:platform/context`: information about the current call.
 
-use crate::component::imports::{CallState, HasCallState, Kept, StoreData};
+use crate::imports::{CallState, HasCallState, Kept, StoreData};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {

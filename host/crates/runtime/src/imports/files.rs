@@ -2,8 +2,8 @@
 //!
 //! All files are in memory, so no operation blocks or uses a file descriptor.
 
-use crate::component::files::{Folder, Node};
-use crate::component::imports::{CallState, HasCallState, StoreData};
+use crate::files::{Folder, Node};
+use crate::imports::{CallState, HasCallState, StoreData};
 use std::sync::Arc;
 use std::time::SystemTime;
 use wasmtime::component::{HasSelf, Linker, Resource};

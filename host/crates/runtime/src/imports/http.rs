@@ -1,10 +1,10 @@
 //! Outgoing HTTP, restricted to `http:HOST:PORT` grants.
 
-use crate::call::envelope::Envelope;
-use crate::call::envelope::trace::{self, TraceParent};
-use crate::component::imports::sockets::refused;
-use crate::component::service::Service;
-use crate::config::Grant;
+use crate::imports::sockets::refused;
+use crate::service::Service;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::envelope::trace::{self, TraceParent};
+use bookshop_config::Grant;
 use http::uri::Scheme;
 use http::{HeaderMap, HeaderValue};
 use std::sync::Arc;

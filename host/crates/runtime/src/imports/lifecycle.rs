@@ -1,6 +1,6 @@
 //! `bookshop:platform/lifecycle`: notifies a daemon that its host wants it to stop.
 
-use crate::component::imports::{HasCallState, StoreData};
+use crate::imports::{HasCallState, StoreData};
 use tokio::sync::watch;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance};

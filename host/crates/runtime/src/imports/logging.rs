@@ -1,10 +1,10 @@
 //! Sends a guest's `wasi:logging` calls, standard output and standard error to the service's log,
 //! which limits line length and rate.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
-use crate::component::service::Service;
-use crate::telemetry::output::Output;
-use crate::telemetry::{Call, Fields, Level};
+use crate::imports::{CallState, HasCallState, StoreData};
+use crate::service::Service;
+use bookshop_telemetry::output::Output;
+use bookshop_telemetry::{Call, Fields, Level};
 use bytes::Bytes;
 use std::io;
 use std::pin::Pin;

@@ -3,19 +3,19 @@
 //! Calls to other services always go through [`Dispatch`]. Each capability has one file, and
 //! [`offered`] defines which capabilities need a grant.
 
-use crate::call::dispatch::Dispatch;
-use crate::call::envelope::Envelope;
-use crate::component::imports::answer::Answering;
-use crate::component::imports::wasi::Wasi;
-use crate::component::limits::MemoryMeter;
-use crate::component::service::Service;
-use crate::os::clock::cluster;
-use crate::replica::published::Snapshot;
-use crate::replica::work::{Access, Effects, Work};
-use crate::storage::volatile::Transaction;
-use crate::telemetry::Call;
-use crate::values::interface::FunctionName;
-use crate::values::interface::without_version;
+use crate::imports::answer::Answering;
+use crate::imports::wasi::Wasi;
+use crate::limits::MemoryMeter;
+use crate::service::Service;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_call::envelope::Envelope;
+use bookshop_os::clock::cluster;
+use bookshop_replica::published::Snapshot;
+use bookshop_replica::work::{Access, Effects, Work};
+use bookshop_storage::volatile::Transaction;
+use bookshop_telemetry::Call;
+use bookshop_types::interface::FunctionName;
+use bookshop_types::interface::without_version;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -257,7 +257,7 @@ impl CallState {
     /// for a failed call.
     ///
     /// # Errors
-    /// [`CommitError`](crate::storage::volatile::CommitError), or a command did something that is
+    /// [`CommitError`](bookshop_storage::volatile::CommitError), or a command did something that is
     /// not allowed.
     pub fn commit(&mut self) -> wasmtime::Result<()> {
         match std::mem::replace(&mut self.kept, Kept::Untouched) {

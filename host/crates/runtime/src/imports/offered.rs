@@ -1,7 +1,7 @@
 //! The interfaces that the host provides, and the grants that they need.
 
-use crate::config::ServiceConfig;
-use crate::values::interface::{compatible, without_version};
+use bookshop_config::ServiceConfig;
+use bookshop_types::interface::{compatible, without_version};
 
 /// The configuration that a component needs in order to import a host interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

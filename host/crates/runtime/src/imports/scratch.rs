@@ -1,7 +1,7 @@
 //! `bookshop:platform/scratch`: expiring values shared by the calls of one service on this host.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
-use crate::storage::scratch::ScratchError;
+use crate::imports::{CallState, HasCallState, StoreData};
+use bookshop_storage::scratch::ScratchError;
 use std::time::Duration;
 use wasmtime::component::{HasSelf, Linker};
 

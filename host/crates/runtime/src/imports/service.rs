@@ -4,11 +4,11 @@
 //! to the host. An `async` import lets the caller continue. A synchronous import suspends the
 //! caller's store until the result arrives, which is fine because a store serves only one call.
 
-use crate::call::call_error::{CallError, ErrorPlace};
-use crate::call::dispatch::{Answer, Invocation, Reach, ServiceId};
-use crate::call::signature::Signature;
-use crate::component::imports::{CallState, HasCallState, StoreData};
-use crate::values::payload::Payload;
+use crate::imports::{CallState, HasCallState, StoreData};
+use bookshop_call::call_error::{CallError, ErrorPlace};
+use bookshop_call::dispatch::{Answer, Invocation, Reach, ServiceId};
+use bookshop_call::signature::Signature;
+use bookshop_values::payload::Payload;
 use std::sync::Arc;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance, Val};

@@ -1,10 +1,10 @@
 //! `wasi:sockets`: enforces the grants for addresses and name lookups. Each refusal is written to
 //! the service's log, with the grant that would allow it.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
-use crate::component::service::Service;
-use crate::config::Grant;
-use crate::os::task::{self, Task};
+use crate::imports::{CallState, HasCallState, StoreData};
+use crate::service::Service;
+use bookshop_config::Grant;
+use bookshop_os::task::{self, Task};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::Pin;

@@ -1,9 +1,9 @@
 //! `bookshop:platform/storage`: the service's ordered key-value state. A call's writes commit
 //! atomically when it succeeds.
 
-use crate::component::imports::{CallState, HasCallState, Kept, NoState, StoreData};
-use crate::replica::work::{Work, WorkError};
-use crate::storage::volatile::{Full, Transaction};
+use crate::imports::{CallState, HasCallState, Kept, NoState, StoreData};
+use bookshop_replica::work::{Work, WorkError};
+use bookshop_storage::volatile::{Full, Transaction};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {

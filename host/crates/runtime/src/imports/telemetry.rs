@@ -3,9 +3,9 @@
 //! A command of a replicated service runs once, on the leader, so it is counted there like any
 //! other call. A span costs nothing unless the call's trace is recorded.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
-use crate::telemetry::metrics::{Change, Labels};
-use crate::telemetry::traces::Part;
+use crate::imports::{CallState, HasCallState, StoreData};
+use bookshop_telemetry::metrics::{Change, Labels};
+use bookshop_telemetry::traces::Part;
 use std::collections::BTreeMap;
 use wasmtime::component::{HasSelf, Linker, Resource};
 
@@ -24,7 +24,7 @@ mod generated {
             "bookshop:platform/telemetry.[drop]span": trappable,
         },
         with: {
-            "bookshop:platform/telemetry.span": crate::component::imports::telemetry::Span,
+            "bookshop:platform/telemetry.span": crate::imports::telemetry::Span,
         },
     });
 }

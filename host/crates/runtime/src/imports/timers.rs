@@ -1,6 +1,6 @@
 //! `bookshop:platform/timers`: timers that are as durable as the service's state.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
+use crate::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {

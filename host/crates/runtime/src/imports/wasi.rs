@@ -1,12 +1,12 @@
 //! The WASI context of one call: the host's clocks and randomness, output to the log, no files, and
 //! only granted sockets.
 
-use crate::component::imports::logging::GuestOutput;
-use crate::component::imports::sockets;
-use crate::component::service::Service;
-use crate::config::Grant;
-use crate::os::{Clock, Entropy, process, stream};
-use crate::telemetry::{Call, Level};
+use crate::imports::logging::GuestOutput;
+use crate::imports::sockets;
+use crate::service::Service;
+use bookshop_config::Grant;
+use bookshop_os::{Clock, Entropy, process};
+use bookshop_telemetry::{Call, Level};
 use rand_core::TryRng;
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -47,7 +47,7 @@ impl Wasi {
     pub fn of_program(service: &Arc<Service>, called: &str) -> Self {
         Self {
             context: context(service, called, |builder| {
-                stream::attach(builder);
+                builder.inherit_stdio();
             }),
             outputs: None,
         }

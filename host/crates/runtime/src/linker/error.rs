@@ -1,10 +1,10 @@
 //! Link errors.
 
-use crate::component::compat::Mismatch;
-use crate::config::Query;
-use crate::values::interface;
-use crate::values::interface::FunctionName;
-use crate::values::partition::NoArgument;
+use crate::compat::Mismatch;
+use bookshop_config::Query;
+use bookshop_types::interface;
+use bookshop_types::interface::FunctionName;
+use bookshop_values::partition::NoArgument;
 
 /// A failure to link a component. Each message names the component, the import or export, and the
 /// fix.

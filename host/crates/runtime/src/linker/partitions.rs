@@ -2,11 +2,11 @@
 //! them.
 
 use super::LinkError;
-use crate::component::Functions;
-use crate::config::ServiceConfig;
-use crate::values::codec::FunctionTypes;
-use crate::values::interface;
-use crate::values::partition::{self, Argument};
+use crate::Functions;
+use bookshop_config::ServiceConfig;
+use bookshop_types::interface;
+use bookshop_values::codec::FunctionTypes;
+use bookshop_values::partition::{self, Argument};
 
 /// Rejects functions that would fail on their first call. Functions that the host calls, such as a
 /// timer handler, already have a partition.

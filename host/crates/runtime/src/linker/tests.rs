@@ -6,8 +6,8 @@ use expect_test::{Expect, expect};
 use wasmtime::component::Component;
 
 use super::*;
-use crate::component::engine;
-use crate::config::Config;
+use crate::engine;
+use bookshop_config::Config;
 
 /// Imports the timers interface.
 const TIMERS: &str = r#"

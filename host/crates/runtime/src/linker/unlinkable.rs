@@ -1,9 +1,9 @@
 //! Finds the imports of a component that cannot link under any grants. Used by `inspect`.
 
 use super::{ServiceLinker, check_offered, imported_functions, refused_import};
-use crate::component::compat;
-use crate::component::imports::{self, StoreData, offered};
-use crate::values::interface;
+use crate::compat;
+use crate::imports::{self, StoreData, offered};
+use bookshop_types::interface;
 use std::collections::BTreeMap;
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, Linker, ResourceType};

@@ -1,6 +1,6 @@
 //! The desired and actual state of a service's daemon.
 
-use crate::services::version::Version;
+use crate::version::Version;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;

@@ -4,10 +4,10 @@
 use super::backoff::Backoff;
 use super::handle::{Daemon, Phase, Run};
 use super::life;
-use crate::call::dispatch::Dispatch;
-use crate::os::Os;
-use crate::os::clock::{sleep, timeout};
-use crate::telemetry::Log;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_os::Os;
+use bookshop_os::clock::{sleep, timeout};
+use bookshop_telemetry::Log;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;

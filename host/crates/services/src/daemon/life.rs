@@ -1,12 +1,12 @@
 //! One run of a daemon in a dedicated store, from the call of `run` to its return.
 
-use crate::call::dispatch::Dispatch;
-use crate::call::envelope::Envelope;
-use crate::component::imports::HasCallState;
-use crate::component::limits::{CpuMeter, Metered};
-use crate::services::instance;
-use crate::services::program::{self, Ended};
-use crate::services::version::Version;
+use crate::instance;
+use crate::program::{self, Ended};
+use crate::version::Version;
+use bookshop_call::dispatch::Dispatch;
+use bookshop_call::envelope::Envelope;
+use bookshop_runtime::imports::HasCallState;
+use bookshop_runtime::limits::{CpuMeter, Metered};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;

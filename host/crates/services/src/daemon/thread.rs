@@ -1,11 +1,11 @@
 //! The thread that runs all of a host's daemons.
 
 use super::keeper::Keeper;
-use crate::call::dispatch::Dispatch;
-use crate::os::Os;
-use crate::os::task::{self, Task};
-use crate::services::{Services, Slot, State};
-use crate::telemetry::Log;
+use crate::{Services, Slot, State};
+use bookshop_call::dispatch::Dispatch;
+use bookshop_os::Os;
+use bookshop_os::task::{self, Task};
+use bookshop_telemetry::Log;
 use std::io;
 use std::sync::Arc;
 use std::thread::JoinHandle;

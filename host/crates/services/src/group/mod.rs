@@ -1,19 +1,19 @@
 //! The interface through which the rest of the host reaches a group.
 
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::call::signature::Signature;
-use crate::config::HostName;
-use crate::replica::discovery::ReplicaReport;
-use crate::replica::keyspace::{MessageId, Meta};
-use crate::replica::member::Change;
-use crate::replica::published::{Published, Snapshot};
-use crate::replica::slices::moves::Siblings;
-use crate::replica::standing::{Role, Standing};
-use crate::services::admission;
-use crate::storage::state::{Base, Layer};
-use crate::values::interface::FunctionName;
-use crate::values::partition::Slice;
+use crate::admission;
+use bookshop_call::call_error::CallError;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::signature::Signature;
+use bookshop_config::HostName;
+use bookshop_replica::discovery::ReplicaReport;
+use bookshop_replica::keyspace::{MessageId, Meta};
+use bookshop_replica::member::Change;
+use bookshop_replica::published::{Published, Snapshot};
+use bookshop_replica::slices::moves::Siblings;
+use bookshop_replica::standing::{Role, Standing};
+use bookshop_storage::state::{Base, Layer};
+use bookshop_types::interface::FunctionName;
+use bookshop_types::slice::Slice;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot, watch};

@@ -4,7 +4,7 @@
 //! The replica's task takes all waiting readers as one batch and makes a single read index request,
 //! so an extra reader costs almost nothing.
 
-use crate::os::task;
+use bookshop_os::task;
 use std::mem;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,6 +1,6 @@
 //! The body of a returned response, which the handler's tasks are still writing.
 
-use crate::values::payload::Body;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
 use std::pin::Pin;

@@ -1,8 +1,8 @@
 //! Runs a second component of a service alongside the active one.
 
 use super::{Command, Supervisor, SupervisorError, SupervisorTask};
-use crate::config::Pinned;
-use crate::services::canary::{Canary, Sides};
+use crate::canary::{Canary, Sides};
+use bookshop_config::Pinned;
 use std::sync::Arc;
 
 impl Supervisor {

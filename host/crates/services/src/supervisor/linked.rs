@@ -1,11 +1,11 @@
 //! Links services against the loaded components.
 
 use super::{SupervisorTask, chain};
-use crate::call::dispatch::ServiceId;
-use crate::component::Loaded;
-use crate::component::imports::StoreData;
-use crate::component::linker::{Exporter, Exporters};
-use crate::services::version::Version;
+use crate::version::Version;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_runtime::Loaded;
+use bookshop_runtime::imports::StoreData;
+use bookshop_runtime::linker::{Exporter, Exporters};
 use std::sync::Arc;
 use wasmtime::component::InstancePre;
 

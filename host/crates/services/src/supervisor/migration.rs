@@ -1,16 +1,16 @@
 //! Dry-runs a component's state migration on a copy of the state.
 
 use super::{SupervisorError, SupervisorTask};
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Answer, Dispatch, Invocation};
-use crate::call::envelope::Envelope;
-use crate::component::short_digest;
-use crate::config::Pinned;
-use crate::os::clock::timeout;
-use crate::replica::work::{Access, Work};
-use crate::services::Slot;
-use crate::services::pool;
-use crate::services::version::{MIGRATION_INTERFACE, Version};
+use crate::Slot;
+use crate::pool;
+use crate::version::{MIGRATION_INTERFACE, Version};
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::envelope::Envelope;
+use bookshop_config::Pinned;
+use bookshop_os::clock::timeout;
+use bookshop_replica::work::{Access, Work};
+use bookshop_runtime::short_digest;
 use std::sync::Arc;
 
 /// The caller name that the component sees.

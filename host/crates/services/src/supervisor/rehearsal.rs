@@ -1,8 +1,8 @@
 //! Finds services that cannot run, without running them.
 
 use super::{Command, Options, Supervisor, SupervisorError, SupervisorTask};
-use crate::call::dispatch::ServiceId;
-use crate::config::Pinned;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::Pinned;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;

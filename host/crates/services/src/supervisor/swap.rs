@@ -5,12 +5,12 @@
 //! In-flight calls finish on the old one, whose code is freed after the last of them.
 
 use super::{SupervisorError, SupervisorTask, prepared};
-use crate::call::dispatch::ServiceId;
-use crate::component::Loaded;
-use crate::config::Pinned;
-use crate::services::canary::Canary;
-use crate::services::version::Version;
-use crate::services::{ServiceTypes, State};
+use crate::canary::Canary;
+use crate::version::Version;
+use crate::{ServiceTypes, State};
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::Pinned;
+use bookshop_runtime::Loaded;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

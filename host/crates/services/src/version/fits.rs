@@ -1,7 +1,7 @@
 //! Caches conversions for callers that use different types for a function.
 
-use crate::component::compat::{self, Fit, Mismatch};
-use crate::values::codec::{FunctionTypes, TypeHash};
+use bookshop_runtime::compat::{self, Fit, Mismatch};
+use bookshop_values::codec::{FunctionTypes, TypeHash};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Maximum cached signatures per function: a few versions of each caller. The oldest is evicted

@@ -2,8 +2,8 @@
 //! counts as committed unless it is on a majority of disks, and no replica applies an entry that
 //! its own disk lacks.
 
-use crate::replica::wit::Members;
-use crate::storage::state::GroupId;
+use bookshop_replica::wit::Members;
+use bookshop_storage::state::GroupId;
 use std::collections::BTreeMap;
 
 /// The term at each index of a log.
@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn a_majority_is_more_than_half_of_each_kind() {
         let mut durable = Durable::default();
-        let mut members = crate::replica::roster::Roster::empty().members;
+        let mut members = bookshop_replica::roster::Roster::empty().members;
         members.voters = vec![1, 2, 3];
         durable.synced(&[change(1, &[(2, 1)])]);
         assert!(durable.commits(GROUP, &members, 2, 1).is_err());

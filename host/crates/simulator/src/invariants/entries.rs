@@ -2,9 +2,9 @@
 //! predecessor.
 
 use super::at;
-use crate::config::HostName;
-use crate::replica::wit::EntryKind;
-use crate::storage::state::GroupId;
+use bookshop_config::HostName;
+use bookshop_replica::wit::EntryKind;
+use bookshop_storage::state::GroupId;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! A term has at most one leader.
 
 use super::at;
-use crate::config::HostName;
-use crate::storage::state::GroupId;
+use bookshop_config::HostName;
+use bookshop_storage::state::GroupId;
 use std::collections::BTreeMap;
 
 /// The leader of each term.

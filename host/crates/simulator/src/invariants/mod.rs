@@ -8,8 +8,8 @@ pub mod promises;
 pub mod proportion;
 pub mod slices;
 
-use crate::config::HostName;
-use crate::storage::state::GroupId;
+use bookshop_config::HostName;
+use bookshop_storage::state::GroupId;
 
 /// The invariants that depend only on what replicas send and store.
 #[derive(Default)]

@@ -1,9 +1,9 @@
 //! A replica votes for at most one candidate per term.
 
 use super::at;
-use crate::config::HostName;
-use crate::replica::wit::{Message, MessageKind};
-use crate::storage::state::GroupId;
+use bookshop_config::HostName;
+use bookshop_replica::wit::{Message, MessageKind};
+use bookshop_storage::state::GroupId;
 use std::collections::BTreeMap;
 
 /// Votes, by group, replica and term.

@@ -1,6 +1,6 @@
 //! A host's disk usage is proportional to its live data, not to everything ever written.
 
-use crate::simulation::host::SimHost;
+use crate::host::SimHost;
 
 /// The log's allowance beyond the live data. It covers the entries retained for followers, and 64
 /// KiB segments: one being written, one that may be, two preallocated and one being retired.

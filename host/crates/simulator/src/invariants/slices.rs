@@ -1,13 +1,13 @@
 //! After slices have moved, a partition holds nothing from slices that it does not own, and its
 //! counters match its contents.
 
-use crate::replica::keyspace::{
+use bookshop_replica::keyspace::{
     DATA, EXPIRED_ORDER, MESSAGE, MIGRATED, SESSION, SESSION_ORDER, TIMER, TIMER_ORDER,
 };
-use crate::replica::published::Snapshot;
-use crate::replica::slices::Stage;
-use crate::replica::work::pair_bytes;
-use crate::values::partition::Slice;
+use bookshop_replica::published::Snapshot;
+use bookshop_replica::slices::Stage;
+use bookshop_replica::work::pair_bytes;
+use bookshop_types::slice::Slice;
 
 /// Checks a partition's state.
 ///

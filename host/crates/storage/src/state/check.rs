@@ -3,7 +3,7 @@
 use super::error::{Fault, OpenError, ReadError};
 use super::open::{Access, FILE, open_file};
 use super::store::{Group, Store};
-use crate::os::BlockDisk;
+use bookshop_os::BlockDisk;
 use std::path::Path;
 
 /// Maximum problems listed for individual values. One corrupt page can affect many.

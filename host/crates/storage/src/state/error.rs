@@ -1,7 +1,7 @@
 //! State store errors.
 
-use crate::os::BlockFile;
-use crate::os::block::is_passing;
+use bookshop_os::BlockFile;
+use bookshop_os::block::is_passing;
 use std::any::Any;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -6,7 +6,7 @@
 //! acknowledged.
 
 use super::error::{Fault, OpenError, sync};
-use crate::os::BlockFile;
+use bookshop_os::BlockFile;
 use std::path::Path;
 
 /// The offset at which redb's data starts.

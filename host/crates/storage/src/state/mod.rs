@@ -11,7 +11,7 @@
 //! group's table.
 //!
 //! The store is one file, `state.redb`: a header block (`identity`) followed by a redb database,
-//! accessed only through [`BlockFile`](crate::os::BlockFile) (`pages`). Each group has a separate
+//! accessed only through [`BlockFile`](bookshop_os::BlockFile) (`pages`). Each group has a separate
 //! table. Next to a group of 200,000 keys, a read from a group of 1,000 was measured at 0.16 µs,
 //! against 0.34 µs in one shared table with group-prefixed keys. The large group costs the same
 //! either way.

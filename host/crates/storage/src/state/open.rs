@@ -33,7 +33,7 @@ use super::identity;
 use super::pages::Pages;
 use super::staging::Unused;
 use super::store::{COMMITS, COUNT, GROUPS, Group, Store, read_group, write_count};
-use crate::os::BlockDisk;
+use bookshop_os::BlockDisk;
 use redb::{Database, ReadableDatabase, ReadableTable, TableHandle};
 use std::path::Path;
 

@@ -7,9 +7,9 @@
 use super::error::{Fault, sync};
 use super::identity::IDENTITY_BYTES;
 use super::stash::Stash;
-use crate::os::BlockFile;
-use crate::os::block::is_passing;
-use crate::values::error_chain::chain;
+use bookshop_os::BlockFile;
+use bookshop_os::block::is_passing;
+use bookshop_types::error_chain::chain;
 use std::fmt;
 use std::io;
 use std::ops::Range;

@@ -6,7 +6,7 @@ use super::pages::Pages;
 use super::staging::Unused;
 use super::value::{SEAL_BYTES, seal, unseal};
 use super::{Base, GroupId, Layer, identity};
-use crate::os::{BlockDisk, BlockFile};
+use bookshop_os::{BlockDisk, BlockFile};
 use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

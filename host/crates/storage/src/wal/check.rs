@@ -8,7 +8,7 @@ use super::record::Stored;
 use super::sector::SECTOR_BYTES;
 use super::walk::{Problem, Visit, walk};
 use super::{Cut, OpenError};
-use crate::os::BlockDisk;
+use bookshop_os::BlockDisk;
 
 /// A log's contents and problems.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

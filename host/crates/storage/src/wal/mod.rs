@@ -51,7 +51,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::os::BlockDisk;
+use bookshop_os::BlockDisk;
 
 mod append;
 mod batch;

@@ -13,7 +13,7 @@ use super::segment::{CUTTING, Segment, Spares};
 use super::walk::{Visit, Walked, walk};
 use super::{Log, Mutant, OpenError, Options, Record, batch};
 use super::{SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN};
-use crate::os::BlockDisk;
+use bookshop_os::BlockDisk;
 
 /// The result of opening a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

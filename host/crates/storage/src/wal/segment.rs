@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use super::sector::{PART_NONE, SECTOR_BYTES, Sector, body, classify, seal};
 use super::{Options, VERSION};
-use crate::os::block::is_passing;
-use crate::os::{BlockDisk, BlockFile};
+use bookshop_os::block::is_passing;
+use bookshop_os::{BlockDisk, BlockFile};
 
 /// Temporary name of a segment that is being allocated.
 const NEW: &str = "new.tmp";

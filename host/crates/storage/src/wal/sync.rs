@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::sector::SECTOR_BYTES;
 use super::segment::Segment;
 use super::{Log, Mutant, SyncError, append, batch, relocation};
-use crate::os::block::is_passing;
+use bookshop_os::block::is_passing;
 
 pub(super) fn sync(log: &mut Log) -> Result<(), SyncError> {
     if !log.maintained {

@@ -24,7 +24,7 @@ use super::record::{self, Stored};
 use super::sector::{SECTOR_BYTES, Sector, classify};
 use super::segment::{self, Header, Segment};
 use super::{Mutant, OpenError};
-use crate::os::{BlockDisk, BlockFile};
+use bookshop_os::{BlockDisk, BlockFile};
 
 /// An item encountered during a walk.
 pub(super) enum Visit<'a> {

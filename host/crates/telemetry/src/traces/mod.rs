@@ -8,7 +8,7 @@
 //! Spans contain names from the configuration and from interfaces, never client data. Guests choose
 //! only the names of call parts, which are sanitized like log lines.
 
-use crate::os::Clock;
+use bookshop_os::Clock;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -23,7 +23,7 @@ mod store;
 mod unsent;
 
 pub use budget::Budget;
-pub use identity::{Identities, identities, identity};
+pub use identity::{IDENTITIES_MAX, Identities, identity};
 pub use notes::{Notes, microseconds};
 pub use parts::{Part, Parts, Timed};
 pub use span::{Entry, Name, Span, SpanId, TraceId, request_name};

@@ -1,7 +1,7 @@
 //! Parts of a call: sub-spans that the service names and times itself.
 
 use super::Notes;
-use crate::telemetry::metrics::clean;
+use crate::metrics::clean;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 

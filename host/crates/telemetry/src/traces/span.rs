@@ -1,7 +1,7 @@
 //! A span: one call, as recorded by the host that made or executed it.
 
 use super::Identities;
-use crate::values::interface::FunctionName;
+use bookshop_types::interface::FunctionName;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::borrow::Cow;
 use std::fmt;

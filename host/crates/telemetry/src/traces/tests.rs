@@ -1,5 +1,5 @@
 use super::*;
-use crate::os::clock::RealClock;
+use bookshop_os::clock::RealClock;
 
 const SECOND_US: u64 = 1_000_000;
 /// Capacity for 400 recent and 400 retained spans.

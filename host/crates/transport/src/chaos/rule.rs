@@ -1,8 +1,8 @@
 //! The faults on one link, and their effect on each message.
 
 use super::{ChaosError, DELAY_MAX, Fate, LASTS_MAX, Percent};
-use crate::config::duration;
-use crate::os::Entropy;
+use bookshop_config::duration;
+use bookshop_os::Entropy;
 use std::fmt;
 use std::time::Duration;
 

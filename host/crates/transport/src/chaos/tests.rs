@@ -1,7 +1,7 @@
 use super::*;
-use crate::os::clock::ManualClock;
-use crate::os::entropy::SeededEntropy;
-use crate::os::task;
+use bookshop_os::fake::ManualClock;
+use bookshop_os::fake::SeededEntropy;
+use bookshop_os::task;
 use expect_test::{Expect, expect};
 use std::path::Path;
 
@@ -33,7 +33,7 @@ fn fixture(chaos: &str, seed: u64) -> Fixture {
     let config = config(chaos);
     let clock = Arc::new(ManualClock::default());
     let os = Os {
-        clock: Arc::clone(&clock) as Arc<dyn crate::os::Clock>,
+        clock: Arc::clone(&clock) as Arc<dyn bookshop_os::Clock>,
         entropy: Arc::new(SeededEntropy::new(seed)),
         ..Os::real()
     };

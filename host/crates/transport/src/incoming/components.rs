@@ -1,13 +1,13 @@
 //! Serves component downloads and uploads for other hosts.
 
 use super::{Incoming, malformed};
-use crate::call::call_error::CallError;
-use crate::component::depot::{COMPONENT_BYTES_MAX, DepotError, SharedDepot, is_digest};
-use crate::os::clock::{Elapsed, timeout};
-use crate::transport::components::{CARRY_TIMEOUT, COMPONENT_PATH};
-use crate::transport::message;
-use crate::transport::unread::Unread;
-use crate::values::payload::Body;
+use crate::components::{CARRY_TIMEOUT, COMPONENT_PATH};
+use crate::message;
+use crate::unread::Unread;
+use bookshop_call::call_error::CallError;
+use bookshop_os::clock::{Elapsed, timeout};
+use bookshop_runtime::depot::{COMPONENT_BYTES_MAX, DepotError, SharedDepot, is_digest};
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Limited};

@@ -1,11 +1,11 @@
 //! Receives the types with which other hosts call functions.
 
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
-use crate::call::call_error::CallError;
-use crate::os::clock::{Elapsed, timeout};
-use crate::services::remote_types::SentTypes;
-use crate::transport::message::{self, TYPES_PATH};
-use crate::values::payload::Body;
+use crate::message::{self, TYPES_PATH};
+use bookshop_call::call_error::CallError;
+use bookshop_os::clock::{Elapsed, timeout};
+use bookshop_services::remote_types::SentTypes;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{Request, Response};
 use http_body_util::{BodyExt, Limited};

@@ -1,13 +1,13 @@
 //! Serves other hosts' requests about this host's replicas.
 
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
-use crate::call::call_error::CallError;
-use crate::os::clock::{Elapsed, timeout};
-use crate::replica::network::{ChunkError, ChunkRequest};
-use crate::transport::message;
-use crate::transport::replicas::{REQUEST_BYTES_MAX, SNAPSHOT_PATH, seal};
-use crate::transport::unread::Unread;
-use crate::values::payload::Body;
+use crate::message;
+use crate::replicas::{REQUEST_BYTES_MAX, SNAPSHOT_PATH, seal};
+use crate::unread::Unread;
+use bookshop_call::call_error::CallError;
+use bookshop_os::clock::{Elapsed, timeout};
+use bookshop_replica::network::{ChunkError, ChunkRequest};
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{Request, Response, StatusCode};
 use http_body_util::{BodyExt, Limited};

@@ -1,17 +1,17 @@
 //! Forwards HTTP requests to handlers on other hosts. Requests and responses are streamed.
 
 use super::Outgoing;
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::call::pace::{Over, Pace};
-use crate::os::clock::{Elapsed, timeout_at};
-use crate::services::Slot;
-use crate::transport::head;
-use crate::transport::lane::Lane;
-use crate::transport::message::{self, ERROR};
-use crate::transport::pieces::Pieces;
-use crate::transport::wire::ExchangeError;
-use crate::values::payload::Body;
+use crate::head;
+use crate::lane::Lane;
+use crate::message::{self, ERROR};
+use crate::pieces::Pieces;
+use crate::wire::ExchangeError;
+use bookshop_call::call_error::CallError;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::pace::{Over, Pace};
+use bookshop_os::clock::{Elapsed, timeout_at};
+use bookshop_services::Slot;
+use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{Request, Response, StatusCode};
 use http_body_util::BodyExt;

@@ -4,15 +4,15 @@
 //! picks the host.
 
 use super::{Failed, Outgoing};
-use crate::call::call_error::CallError;
-use crate::call::envelope::Envelope;
-use crate::call::signature::Signature;
-use crate::os::clock::{Elapsed, sleep, timeout_at};
-use crate::replica::standing::{Role, Standing};
-use crate::services::Slot;
-use crate::services::group::GroupHandle;
-use crate::transport::peers::Peers;
-use crate::transport::peers::leads::Lead;
+use crate::peers::Peers;
+use crate::peers::leads::Lead;
+use bookshop_call::call_error::CallError;
+use bookshop_call::envelope::Envelope;
+use bookshop_call::signature::Signature;
+use bookshop_os::clock::{Elapsed, sleep, timeout_at};
+use bookshop_replica::standing::{Role, Standing};
+use bookshop_services::Slot;
+use bookshop_services::group::GroupHandle;
 use bytes::Bytes;
 use std::future::pending;
 use std::sync::Arc;
@@ -141,7 +141,7 @@ impl Watching<'_> {
             let leader = standing
                 .leader
                 .as_ref()
-                .map(crate::config::HostName::as_str);
+                .map(bookshop_config::HostName::as_str);
             let service = self.slot.service.id;
             self.peers
                 .learn(service, self.partition, standing.term, leader);

@@ -1,14 +1,14 @@
 //! Waits for changes to a service whose state is on another host.
 
 use super::Outgoing;
-use crate::call::call_error::CallError;
-use crate::call::dispatch::Wait;
-use crate::os::clock::{Elapsed, timeout_at};
-use crate::services::Slot;
-use crate::services::waits::{Place, RETRY_AFTER};
-use crate::transport::lane::Lane;
-use crate::transport::message::{self, WAIT_PATH, Waited, Waiting};
-use crate::transport::wire::ExchangeError;
+use crate::lane::Lane;
+use crate::message::{self, WAIT_PATH, Waited, Waiting};
+use crate::wire::ExchangeError;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::Wait;
+use bookshop_os::clock::{Elapsed, timeout_at};
+use bookshop_services::Slot;
+use bookshop_services::waits::{Place, RETRY_AFTER};
 use http::{HeaderValue, Request, Response, header};
 use hyper::body::Incoming;
 use serde_json::json;
@@ -103,7 +103,7 @@ impl Outgoing {
             header::CONTENT_TYPE,
             HeaderValue::from_static("application/json"),
         );
-        crate::transport::head::write(&wait.envelope, self.os.clock.monotonic(), headers);
+        crate::head::write(&wait.envelope, self.os.clock.monotonic(), headers);
         self.wire.exchange(index, Lane::Call, request).await
     }
 }

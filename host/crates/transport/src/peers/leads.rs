@@ -1,8 +1,8 @@
 //! The known leaders of replicated groups, learned from local replicas, from probes, and from
 //! non-leaders that refused a command.
 
-use crate::call::dispatch::ServiceId;
-use crate::replica::standing::Standing;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_replica::standing::Standing;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::sync::watch;

@@ -3,9 +3,9 @@
 
 use super::place::Place;
 use super::view::{Health, View};
-use crate::call::dispatch::ServiceId;
-use crate::config::{Host, HostName};
 use arc_swap::ArcSwap;
+use bookshop_call::dispatch::ServiceId;
+use bookshop_config::{Host, HostName};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! A peer's network location: a fixed address, or a DNS name resolved on each connection.
 
-use crate::config::Host;
-use crate::os::Os;
-use crate::os::clock::{Elapsed, timeout};
-use crate::os::network::{Resolving, TcpStream};
+use bookshop_config::Host;
+use bookshop_os::Os;
+use bookshop_os::clock::{Elapsed, timeout};
+use bookshop_os::network::{Resolving, TcpStream};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -117,9 +117,9 @@ impl Place {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
-    use crate::os::Network;
-    use crate::os::network::{Connecting, TcpListener};
+    use bookshop_config::Config;
+    use bookshop_os::Network;
+    use bookshop_os::network::{Connecting, TcpListener};
     use std::path::Path;
     use std::sync::Arc;
 

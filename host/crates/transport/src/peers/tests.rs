@@ -1,5 +1,5 @@
 use super::*;
-use crate::os::Os;
+use bookshop_os::Os;
 use std::path::Path;
 
 const FILE: &str = r#"

@@ -1,6 +1,6 @@
 //! A snapshot of one peer's state.
 
-use crate::call::dispatch::ServiceId;
+use bookshop_call::dispatch::ServiceId;
 use std::time::Duration;
 
 /// A peer's health.

@@ -11,8 +11,8 @@
 //! transit. The checksum detects corruption before encryption or after decryption, such as memory
 //! errors.
 
-use crate::replica::message::MESSAGE_BYTES_MAX;
-use crate::replica::network::ReplicaLane;
+use bookshop_replica::message::MESSAGE_BYTES_MAX;
+use bookshop_replica::network::ReplicaLane;
 use bytes::Bytes;
 
 /// The protocol version.

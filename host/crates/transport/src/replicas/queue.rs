@@ -1,7 +1,7 @@
 //! The send queue of one connection. It holds encoded frames and is bounded in bytes.
 
 use super::frame;
-use crate::replica::network::ReplicaLane;
+use bookshop_replica::network::ReplicaLane;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -6,15 +6,15 @@
 //! other status is an error.
 
 use super::Replicas;
-use crate::config::HostName;
-use crate::os::clock::timeout;
-use crate::replica::network::{
+use crate::lane::Lane;
+use crate::message;
+use crate::wire::ExchangeError;
+use bookshop_config::HostName;
+use bookshop_os::clock::timeout;
+use bookshop_replica::network::{
     CHUNK_BYTES_MAX, ChunkRequest, FetchError, Fetching, HELLO_BYTES_MAX, HelloSource,
     ReplicaRequests, SnapshotSource,
 };
-use crate::transport::lane::Lane;
-use crate::transport::message;
-use crate::transport::wire::ExchangeError;
 use bytes::{BufMut, Bytes, BytesMut};
 use http::{Request, StatusCode};
 use http_body_util::{BodyExt, Limited};

@@ -1,7 +1,7 @@
 //! Reads frames from a connection within a memory budget.
 
 use super::frame::{FrameError, HEADER_BYTES, Header};
-use crate::os::task;
+use bookshop_os::task;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -171,7 +171,7 @@ fn ended(read: std::io::Result<usize>) -> Result<(), StreamError> {
 mod tests {
     use super::super::frame;
     use super::*;
-    use crate::replica::network::ReplicaLane;
+    use bookshop_replica::network::ReplicaLane;
     use std::future::poll_fn;
     use std::pin::pin;
     use std::task::Poll;

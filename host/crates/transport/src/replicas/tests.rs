@@ -2,11 +2,11 @@
 //! of invalid peers.
 
 use super::*;
-use crate::replica::network::{
+use crate::chaos::{Delay, Fault, Percent};
+use bookshop_replica::network::{
     Answering, Chunk, ChunkError, ChunkRequest, FetchError, HelloSource, ReplicaRequests,
     SnapshotSource,
 };
-use crate::transport::chaos::{Delay, Fault, Percent};
 use bytes::Bytes;
 use scene::{Node, Scene};
 use std::time::Duration;
@@ -36,7 +36,7 @@ async fn messages_go_both_ways_on_both_lanes() {
 async fn the_largest_message_holds_up_no_heartbeat() {
     let scene = Scene::new("large");
     let (alpha, mut beta) = scene.pair().await;
-    let large = vec![7; crate::replica::message::MESSAGE_BYTES_MAX];
+    let large = vec![7; bookshop_replica::message::MESSAGE_BYTES_MAX];
     alpha.send("beta", ReplicaLane::Append, &large);
     alpha.send("beta", ReplicaLane::Control, b"heartbeat");
     assert_eq!(beta.message().await.1, b"heartbeat");
@@ -232,7 +232,7 @@ async fn parts_of_snapshots_and_introductions_are_asked_for() {
         .fetch_chunk(&beta, "orders", request(7, usize::MAX))
         .await
         .expect("the chunk is capped at the maximum size");
-    assert_eq!(large.len(), crate::replica::network::CHUNK_BYTES_MAX);
+    assert_eq!(large.len(), bookshop_replica::network::CHUNK_BYTES_MAX);
     let gone = replicas.fetch_chunk(&beta, "orders", request(8, 10)).await;
     assert_eq!(gone, Err(FetchError::Gone));
     let other = replicas.fetch_chunk(&beta, "queue", request(7, 10)).await;

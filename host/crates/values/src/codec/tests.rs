@@ -5,7 +5,7 @@ mod hashes;
 mod refusals;
 
 use super::*;
-use crate::values::payload::values_bytes;
+use crate::payload::values_bytes;
 use expect_test::{Expect, expect};
 use wasmtime::component::Component;
 use wasmtime::component::types::{ComponentItem, Type};

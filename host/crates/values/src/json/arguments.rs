@@ -6,7 +6,7 @@
 use super::JsonError;
 use super::read::Path;
 use super::reading::{Name, Place, Reading};
-use crate::values::codec::Shape;
+use crate::codec::Shape;
 use serde::de::{
     Deserialize, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
@@ -29,7 +29,7 @@ pub enum ArgumentsError {
     /// The argument at this index has the wrong type.
     Wrong(usize, JsonError),
     /// The arguments exceed the limit. Holds their size as counted by
-    /// [`value_bytes`](crate::values::payload::value_bytes).
+    /// [`value_bytes`](crate::payload::value_bytes).
     TooLarge(usize),
 }
 

@@ -1,6 +1,6 @@
 //! Removes obsolete fields from JSON that was written for an older version of a type.
 
-use crate::values::codec::Shape;
+use crate::codec::Shape;
 use serde_json::Value;
 
 /// Drops all record fields that `shape` does not have. Other mismatches are left in place, to be

@@ -2,7 +2,7 @@
 //! values use memory. Every error gives the location and the expected type.
 
 use super::reading::{Place, Reading};
-use crate::values::codec::Shape;
+use crate::codec::Shape;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
 use wasmtime::component::Val;

@@ -1,8 +1,8 @@
 //! The test types come from WAT components without code, so nothing is compiled.
 
 use super::*;
-use crate::values::codec::Shape;
-use crate::values::payload::values_bytes;
+use crate::codec::Shape;
+use crate::payload::values_bytes;
 use expect_test::{Expect, expect};
 use serde_json::{Value, json};
 use wasmtime::component::types::{ComponentItem, Type};

@@ -1,7 +1,7 @@
 //! Descriptions of found and expected JSON values, for error messages.
 
 use super::{INFINITY, NEGATIVE_INFINITY, NOT_A_NUMBER};
-use crate::values::codec::Shape;
+use crate::codec::Shape;
 use serde_json::Number;
 use std::fmt;
 

@@ -2,7 +2,7 @@
 //! builds a tree for further processing.
 
 use super::{EXACT_MAX, INFINITY, NEGATIVE_INFINITY, NOT_A_NUMBER};
-use crate::values::codec::Shape;
+use crate::codec::Shape;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::values::codec::MessageType;
+use crate::codec::MessageType;
 use expect_test::{Expect, expect};
 
 fn shape(json: &str) -> Shape {

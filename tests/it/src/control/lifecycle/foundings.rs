@@ -2,13 +2,13 @@
 
 use super::operator::{Layout, Operator, on, until};
 use crate::replication::group_fixture::{HOSTS, run};
-use bookshop_host::config::HostName;
-use bookshop_host::groups::recovery::{LOG_FOLDER, STATE_FOLDER};
-use bookshop_host::replica::founding::Founding;
-use bookshop_host::replica::identity::{Birth, Identity};
-use bookshop_host::replica::roster::Roster;
-use bookshop_host::storage::state::Store;
-use bookshop_host::storage::wal::{self, Log};
+use bookshop_config::HostName;
+use bookshop_groups::recovery::{LOG_FOLDER, STATE_FOLDER};
+use bookshop_replica::founding::Founding;
+use bookshop_replica::identity::{Birth, Identity};
+use bookshop_replica::roster::Roster;
+use bookshop_storage::state::Store;
+use bookshop_storage::wal::{self, Log};
 use std::sync::Arc;
 
 fn carts(hosts: &[&'static str]) -> Layout {

@@ -5,7 +5,7 @@ use crate::replication::group_fixture::{HOSTS, run};
 use crate::replication::partitions::booking;
 use crate::support::cluster::{self, PATIENCE};
 use crate::support::paths;
-use bookshop_host::admin::client;
+use bookshop_admin::client;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

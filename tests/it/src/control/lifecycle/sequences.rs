@@ -7,7 +7,7 @@
 use super::operator::{LEDGER, Layout, Operator, groups, on, until};
 use crate::replication::group_fixture::HOSTS;
 use crate::support::cluster::is_everything_tried;
-use bookshop_host::simulation::Random;
+use bookshop_simulator::Random;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! Tracks each order through the services' commits. No order is charged before it is decided or
 //! shipped before it is paid, and nothing happens twice.
 
-use bookshop_host::simulation::{Committed, Look, Request};
+use bookshop_simulator::{Committed, Look, Request};
 use order_execution::{KEY_PREFIX, Order, Record, State};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Random per-seed storage limits, small enough that a few orders fill them.
 
-use bookshop_host::simulation::Random;
+use bookshop_simulator::Random;
 use std::collections::BTreeMap;
 
 /// The smallest limit of each service: enough for two or three orders, plus the stock in the

@@ -4,7 +4,7 @@
 //! other in a simulation. Its own code needs bindings that would compile wasmtime a second time, so
 //! this module implements its interface with the same transactions.
 
-use bookshop_host::simulation::Heard;
+use bookshop_simulator::Heard;
 use order_execution::{Answer, Call, Order, key};
 use serde_json::{Value, json};
 

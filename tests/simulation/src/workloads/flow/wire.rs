@@ -1,6 +1,6 @@
 //! Converts the coordinator's calls to service calls, and their results back.
 
-use bookshop_host::simulation::Heard;
+use bookshop_simulator::Heard;
 use order_execution::{Answer, Call, Entry, Order, ShippingMethod, Standing, Status, key};
 use serde_json::{Value, json};
 

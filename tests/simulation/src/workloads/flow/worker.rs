@@ -5,7 +5,7 @@ use super::mutant::{Mistakes, Mutant, Twist};
 use super::stock::{self, StockCall};
 use super::wire::{Wired, answer, wired};
 use crate::workloads::choose;
-use bookshop_host::simulation::{Heard, Random};
+use bookshop_simulator::{Heard, Random};
 use order_execution::{Answer, Call, Execution, Step};
 use std::collections::VecDeque;
 

@@ -1,8 +1,8 @@
 //! Problems of replicated state: groups without a leader, and replicas that are missing or behind.
 
 use super::{Facts, Problem, critical, warning};
-use crate::admin::groups::{GroupPart, Replica, unsettled};
-use crate::groups::discovery::LocalReplica;
+use crate::groups::{GroupPart, Replica, unsettled};
+use bookshop_groups::discovery::LocalReplica;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum lag in entries before a replica is reported: about one second of writes for a busy

@@ -1,10 +1,10 @@
 //! Problems of hosts and of the links between them.
 
 use super::{Facts, Problem, critical, warning};
-use crate::admin::groups::ReplicaPart;
-use crate::admin::parent::HostStatus;
-use crate::admin::status::LinkPart;
-use crate::config::duration;
+use crate::groups::ReplicaPart;
+use crate::parent::HostStatus;
+use crate::status::LinkPart;
+use bookshop_config::duration;
 use std::time::Duration;
 
 /// Clock skew threshold. Beyond it, certificate dates and cross-host log comparisons become

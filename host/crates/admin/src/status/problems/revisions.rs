@@ -1,7 +1,7 @@
 //! Problems with the cluster file: a revision that hosts do not run, or no revision at all.
 
 use super::{Facts, Problem, warning};
-use crate::admin::status::HostPart;
+use crate::status::HostPart;
 
 /// Seconds that a host may take to switch to a revision before it is reported.
 const SWITCH_S_MAX: u64 = 30;

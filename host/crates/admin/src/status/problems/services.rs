@@ -1,7 +1,7 @@
 //! Problems of services: they do not run, their calls fail, or they run out of storage.
 
 use super::{Facts, Problem, critical, warning};
-use crate::admin::status::{CallCounts, ServicePart};
+use crate::status::{CallCounts, ServicePart};
 
 /// Reporting threshold, as a percentage of `limits.storage`. Services that evict old data fill most
 /// of their limit on purpose and stay below this.

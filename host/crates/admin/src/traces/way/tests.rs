@@ -1,5 +1,5 @@
 use super::*;
-use crate::telemetry::traces::Identities;
+use bookshop_telemetry::traces::Identities;
 use expect_test::{Expect, expect};
 
 /// Parses `SPAN<PARENT HOST BEGAN+TOOK`. Optional markers: `>HOST` for the target host, `@` before

@@ -2,8 +2,8 @@
 //! consensus::tests::bench`.
 
 use super::{Engines, Instance, boot};
-use crate::replica::consensus::Consensus;
-use crate::replica::wit::{Action, Event, Message, Proposal, Role};
+use bookshop_replica::consensus::Consensus;
+use bookshop_replica::wit::{Action, Event, Message, Proposal, Role};
 use std::collections::VecDeque;
 use std::time::Instant;
 

@@ -1,16 +1,16 @@
 //! Adapter that runs the Raft crate's own tests against the component. Each seed must behave as it
 //! does natively.
 
-pub use crate::replica::wit::{
+pub use bookshop_replica::wit::{
     Action, Boot, ChangeKind, ChangeProposal, Changed, Entry, EntryKind, Event, HardState,
     MemberChange, Members, Message, MessageKind, Output, Proposal, Role, Save, Snapshot, Standing,
     Status, TermRun,
 };
 
 use super::cluster::disk::Shared;
-use crate::groups::consensus::{Engines, Instance};
-use crate::replica::consensus::Consensus;
-use crate::replica::window::Window;
+use crate::consensus::{Engines, Instance};
+use bookshop_replica::consensus::Consensus;
+use bookshop_replica::window::Window;
 use std::cell::RefCell;
 
 /// The host's log.

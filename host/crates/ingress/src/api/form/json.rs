@@ -3,7 +3,7 @@
 use super::super::error::ApiError;
 use super::super::find::Found;
 use super::{shortened, wrong_count};
-use crate::values::json::{self, ArgumentsError, Written};
+use bookshop_values::json::{self, ArgumentsError, Written};
 use serde::Serialize;
 use wasmtime::component::Val;
 

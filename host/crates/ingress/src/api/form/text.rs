@@ -132,7 +132,7 @@ fn text(items: &[Val]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::component::engine;
+    use bookshop_runtime::engine;
     use wasmtime::component::Component;
     use wasmtime::component::types::ComponentItem;
 

@@ -3,8 +3,8 @@
 
 use super::super::error::ApiError;
 use super::super::find::Found;
-use crate::client::{TYPE_HEADER, VALUES};
-use crate::values::codec::{DecodeError, TypeHash};
+use bookshop_client::{TYPE_HEADER, VALUES};
+use bookshop_values::codec::{DecodeError, TypeHash};
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Response, header};
 use http_body_util::Full;

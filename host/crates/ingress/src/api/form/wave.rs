@@ -3,7 +3,7 @@
 use super::super::error::ApiError;
 use super::super::find::Found;
 use super::{short, text, wrong_count};
-use crate::values::json::to_json;
+use bookshop_values::json::to_json;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wasmtime::component::Val;

@@ -1,10 +1,10 @@
 use super::*;
-use crate::call::call_error::CallError;
-use crate::call::dispatch::{Answer, Dispatch, Invocation};
-use crate::client::{CallOptions, Client, ClientError};
-use crate::config::Config;
-use crate::os::Os;
-use crate::services::Services;
+use bookshop_call::call_error::CallError;
+use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_client::{CallOptions, Client, ClientError};
+use bookshop_config::Config;
+use bookshop_os::Os;
+use bookshop_services::Services;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use rustls::pki_types::PrivateKeyDer;
 use rustls::server::WebPkiClientVerifier;
@@ -121,7 +121,7 @@ async fn check(
 
 async fn secured_once(
     api: Arc<Api>,
-    listener: crate::os::network::TcpListener,
+    listener: bookshop_os::network::TcpListener,
     config: ServerConfig,
     is_somebody: bool,
     stopped: watch::Receiver<bool>,

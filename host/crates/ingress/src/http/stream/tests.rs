@@ -1,6 +1,6 @@
 use super::*;
-use crate::os::clock::ManualClock;
-use crate::os::task::yield_now;
+use bookshop_os::fake::ManualClock;
+use bookshop_os::task::yield_now;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 const IDLE: Duration = Duration::from_secs(620);

@@ -1,5 +1,5 @@
 use super::*;
-use crate::telemetry::Figures;
+use bookshop_telemetry::Figures;
 
 /// Builds statistics with `answered` calls of the given latency and `failed` failures.
 fn figures(answered: u64, failed: u64, latency_us: u64) -> FiguresSnapshot {

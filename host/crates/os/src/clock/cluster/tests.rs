@@ -1,5 +1,5 @@
 use super::*;
-use crate::simulation::outside::SimClock;
+use crate::fake::SimClock;
 use std::sync::atomic::AtomicU64;
 
 const HOUR: i64 = 3_600_000;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::faults::{Faults, Injected};
-use crate::simulation::random::Random;
+use crate::fake::random::Random;
 
 /// The unit that a disk writes atomically.
 pub const SECTOR_BYTES: usize = 512;

@@ -7,7 +7,7 @@ use std::sync::MutexGuard;
 use super::content::{BLOCK_BYTES, Content};
 use super::names::FileId;
 use super::{Operation, SimDisk, State, cost, dead, failed, full, to_index};
-use crate::os::BlockFile;
+use crate::BlockFile;
 
 /// A file of a [`SimDisk`], opened in one incarnation of its host.
 pub(super) struct SimFile {

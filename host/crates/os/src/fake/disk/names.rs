@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use crate::simulation::random::Random;
+use crate::fake::random::Random;
 
 /// Identifies a file independently of its name.
 pub(super) type FileId = u64;
@@ -72,7 +72,7 @@ impl Names {
     }
 
     /// Directories are durable immediately, as
-    /// [`BlockDisk::create_folder`](crate::os::BlockDisk::create_folder) guarantees.
+    /// [`BlockDisk::create_folder`](crate::BlockDisk::create_folder) guarantees.
     pub(super) fn create_folder(&mut self, folder: &Path) {
         for folder in folder.ancestors() {
             self.folders.insert(folder.to_path_buf());

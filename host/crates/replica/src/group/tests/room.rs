@@ -1,7 +1,7 @@
 //! Tests of the exact entry size limit, which the log and Raft enforce.
 
 use super::*;
-use crate::replica::work::TIMER_KEY_BYTES_MAX;
+use crate::work::TIMER_KEY_BYTES_MAX;
 
 /// Runs a command that writes a value of `value` bytes and returns a result of `reply` bytes.
 /// Returns the length of its entry, if one is proposed.

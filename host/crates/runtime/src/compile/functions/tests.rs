@@ -6,7 +6,7 @@
 )]
 
 use super::*;
-use crate::component::engine;
+use crate::engine;
 use std::process;
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 use super::*;
-use crate::os::BlockDisk;
-use crate::simulation::disk::SimDisk;
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::SimDisk;
 use std::path::Path;
 
 fn check(bytes: &[u8], expected: bool) {

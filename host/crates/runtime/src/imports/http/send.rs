@@ -1,12 +1,12 @@
 //! Sends a request that a grant allows, over the connection pool of its service.
 
 use super::{Answered, Io, port};
-use crate::component::imports::sockets::{closed, refused};
-use crate::component::service::Service;
-use crate::os::clock::{Elapsed, Sleep, sleep};
-use crate::os::http::{Client, ConnectError, Options, Proxies, SendError, cause};
-use crate::os::{Clock, clock, trust};
-use crate::values::error_chain::chain;
+use crate::imports::sockets::{closed, refused};
+use crate::service::Service;
+use bookshop_os::clock::{Elapsed, Sleep, sleep};
+use bookshop_os::http::{Client, ConnectError, Options, Proxies, SendError, cause};
+use bookshop_os::{Clock, clock, trust};
+use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use http::{Request, Uri};
 use http_body::{Body, Frame};

@@ -3,7 +3,7 @@
 use super::number::sum;
 use super::own::mark;
 use super::{Bucket, Fault, Place, only};
-use crate::component::imports::{CallState, HasCallState, StoreData};
+use crate::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
 mod generated {
@@ -19,7 +19,7 @@ mod generated {
             "wasi:keyvalue/store.[drop]bucket": trappable,
             default: async | trappable,
         },
-        with: { "wasi:keyvalue/store.bucket": crate::component::imports::keyvalue::Bucket },
+        with: { "wasi:keyvalue/store.bucket": crate::imports::keyvalue::Bucket },
         trappable_error_type: { "wasi:keyvalue/store.error" => super::Fault },
     });
 }

@@ -2,7 +2,7 @@
 
 use super::number::sum;
 use super::{Bucket, Cas, Fault, Place, only};
-use crate::component::imports::{CallState, HasCallState, StoreData};
+use crate::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
 mod generated {
@@ -20,8 +20,8 @@ mod generated {
             default: async | trappable,
         },
         with: {
-            "wasi:keyvalue/store.bucket": crate::component::imports::keyvalue::Bucket,
-            "wasi:keyvalue/atomics.cas": crate::component::imports::keyvalue::Cas,
+            "wasi:keyvalue/store.bucket": crate::imports::keyvalue::Bucket,
+            "wasi:keyvalue/atomics.cas": crate::imports::keyvalue::Cas,
         },
         trappable_error_type: {
             "wasi:keyvalue/store.error" => super::Fault,

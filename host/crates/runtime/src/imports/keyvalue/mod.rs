@@ -5,8 +5,8 @@
 //! interface versions that components are built against. Rejections are returned as error values,
 //! and a rejected operation writes nothing.
 
-use crate::call::dispatch::ServiceId;
-use crate::component::imports::{CallState, NoState, StoreData};
+use crate::imports::{CallState, NoState, StoreData};
+use bookshop_call::dispatch::ServiceId;
 use wasmtime::component::{Linker, Resource, ResourceTableError};
 
 mod draft;

@@ -4,10 +4,10 @@
 //! guarantees about a call's writes apply here too.
 
 use super::{Fault, other};
-use crate::component::imports::CallState;
-use crate::component::imports::storage::Refused;
-use crate::os::task;
-use crate::replica::work::WorkError;
+use crate::imports::CallState;
+use crate::imports::storage::Refused;
+use bookshop_os::task;
+use bookshop_replica::work::WorkError;
 use sha2::{Digest, Sha256};
 
 /// Maximum length of a bucket name, in bytes.

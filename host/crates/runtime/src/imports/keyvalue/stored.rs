@@ -3,11 +3,11 @@
 
 use super::Fault;
 use super::own::mark;
-use crate::call::dispatch::{Dispatch, ServiceId};
-use crate::call::envelope::Envelope;
-use crate::call::store::{Caller, Page, Store, StoreError};
-use crate::component::imports::CallState;
-use crate::config::DEFAULT_BUCKET;
+use crate::imports::CallState;
+use bookshop_call::dispatch::{Dispatch, ServiceId};
+use bookshop_call::envelope::Envelope;
+use bookshop_call::store::{Caller, Page, Store, StoreError};
+use bookshop_config::DEFAULT_BUCKET;
 use std::sync::Arc;
 use std::time::Duration;
 

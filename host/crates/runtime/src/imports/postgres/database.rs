@@ -4,11 +4,11 @@
 use super::login::{self, CancelKey};
 use super::tls::{self, Tls};
 use super::wire::{Fault, Stream, Wire};
-use crate::config::postgres::{Address, Server, SslMode, Target};
-use crate::os::Os;
-use crate::os::clock::{Elapsed, timeout};
-use crate::os::connect::connect;
-use crate::os::network::{TcpStream, end_if_silent};
+use bookshop_config::postgres::{Address, Server, SslMode, Target};
+use bookshop_os::Os;
+use bookshop_os::clock::{Elapsed, timeout};
+use bookshop_os::connect::connect;
+use bookshop_os::network::{TcpStream, end_if_silent};
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
 use std::io;

@@ -1,8 +1,8 @@
 //! Starts a session: the startup message, then password, MD5 or SCRAM authentication.
 
 use super::wire::{Fault, Wire};
-use crate::config::postgres::{Binding, Options};
-use crate::os::process;
+use bookshop_config::postgres::{Binding, Options};
+use bookshop_os::process;
 use fallible_iterator::FallibleIterator;
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{

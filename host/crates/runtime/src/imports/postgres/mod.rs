@@ -5,12 +5,12 @@
 //! [`value`] converts parameters and results. [`database`] opens connections, and [`wire`]
 //! exchanges protocol messages.
 
-use crate::component::imports::{CallState, HasCallState, StoreData};
-use crate::component::secrets;
-use crate::component::service::Service;
-use crate::config::postgres::{Address, Server};
-use crate::config::{Grant, ServiceConfig};
-use crate::os::{Disk, Os};
+use crate::imports::{CallState, HasCallState, StoreData};
+use crate::secrets;
+use crate::service::Service;
+use bookshop_config::postgres::{Address, Server};
+use bookshop_config::{Grant, ServiceConfig};
+use bookshop_os::{Disk, Os};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
 mod certificate;
@@ -38,7 +38,7 @@ mod generated {
         inline: "package host:postgres; world imports { import bookshop:platform/postgres@0.1.0; }",
         world: "host:postgres/imports",
         imports: { default: async | trappable },
-        with: { "bookshop:platform/postgres.transaction": crate::component::imports::postgres::Transaction },
+        with: { "bookshop:platform/postgres.transaction": crate::imports::postgres::Transaction },
         additional_derives: [PartialEq],
     });
 }

@@ -3,10 +3,10 @@
 use super::connection::Connection;
 use super::database::Database;
 use super::{Error, Outage, not_granted};
-use crate::component::imports::sockets::refused;
-use crate::component::service::Service;
-use crate::config::postgres::Address;
-use crate::os::clock::{Elapsed, timeout};
+use crate::imports::sockets::refused;
+use crate::service::Service;
+use bookshop_config::postgres::Address;
+use bookshop_os::clock::{Elapsed, timeout};
 use deadpool::managed::{Manager, Metrics, Object, Pool, PoolError, RecycleError, RecycleResult};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};

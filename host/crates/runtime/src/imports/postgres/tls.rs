@@ -2,9 +2,9 @@
 
 use super::certificate::{Verification, Verifier};
 use super::wire::Stream;
-use crate::config::postgres::{Options, Server, SslMode};
-use crate::os::network::TcpStream;
-use crate::os::{Disk, trust};
+use bookshop_config::postgres::{Options, Server, SslMode};
+use bookshop_os::network::TcpStream;
+use bookshop_os::{Disk, trust};
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
 use rustls::ClientConfig;

@@ -2,7 +2,7 @@
 
 use super::pool::{self, Lent};
 use super::{Error, Outcome, Value, statement};
-use crate::component::service::Service;
+use crate::service::Service;
 
 /// A transaction. Dropping an open transaction closes its connection, which rolls it back.
 pub struct Transaction {

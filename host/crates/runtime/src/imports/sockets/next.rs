@@ -2,7 +2,7 @@
 //! file descriptor of the host.
 
 use super::{is_tcp_granted, refused, udp};
-use crate::component::imports::{HasCallState, StoreData};
+use crate::imports::{HasCallState, StoreData};
 use wasmtime::StoreContextMut;
 use wasmtime::component::{Linker, Resource};
 use wasmtime_wasi::p3::bindings::sockets::types::{

@@ -4,9 +4,9 @@
 //! receiving from any sender on that address, and replying to recent senders.
 
 use super::{Granted, refused, resolves_to};
-use crate::component::imports::CallState;
-use crate::component::service::Service;
-use crate::config::Grant;
+use crate::imports::CallState;
+use crate::service::Service;
+use bookshop_config::Grant;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};

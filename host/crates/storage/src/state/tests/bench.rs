@@ -2,11 +2,11 @@
 //! --nocapture state_costs`.
 
 use super::{fold, view};
-use crate::os::BlockDisk;
-use crate::os::block::RealBlockDisk;
-use crate::os::clock::{Clock, RealClock};
-use crate::simulation::random::Random;
-use crate::storage::state::{GroupId, Layer, Store, View};
+use crate::state::{GroupId, Layer, Store, View};
+use bookshop_os::BlockDisk;
+use bookshop_os::block::RealBlockDisk;
+use bookshop_os::clock::{Clock, RealClock};
+use bookshop_os::fake::random::Random;
 use bytes::Bytes;
 use std::hint::black_box;
 use std::path::Path;

@@ -3,10 +3,10 @@
 
 use super::machine::GROUPS;
 use super::{FOLDER, Layer, View, fold, open, sampled, text, view, write};
-use crate::os::BlockDisk;
-use crate::simulation::disk::SimDisk;
-use crate::simulation::random::Random;
-use crate::storage::state::Base;
+use crate::state::Base;
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_os::fake::random::Random;
 use std::error::Error;
 use std::path::Path;
 
@@ -112,7 +112,7 @@ fn a_failed_sync_ends_the_store_until_it_is_opened_again() {
     for seed in 0..sampled(200) {
         let disk = SimDisk::new(seed);
         let mut acknowledged = 0;
-        disk.set_faults(crate::simulation::disk::Faults {
+        disk.set_faults(bookshop_os::fake::disk::Faults {
             failed_sync: 60,
             ..Default::default()
         });
@@ -139,7 +139,7 @@ fn after_a_failed_sync_nothing_is_written() {
     let disk = SimDisk::new(1);
     let store = open(&disk).unwrap();
     let group = store.register(GROUPS[0]).unwrap();
-    disk.set_faults(crate::simulation::disk::Faults {
+    disk.set_faults(bookshop_os::fake::disk::Faults {
         failed_sync: 1000,
         ..Default::default()
     });
@@ -152,7 +152,7 @@ fn after_a_failed_sync_nothing_is_written() {
     let before = disk.content(&Path::new(FOLDER).join("state.redb"));
     let again = store.fold(&[fold(group, 1, layer(1))]).unwrap_err();
     assert!(
-        matches!(again, crate::storage::state::StoreError::Failed { .. }),
+        matches!(again, crate::state::StoreError::Failed { .. }),
         "{again}"
     );
     drop(store);
@@ -184,7 +184,7 @@ fn what_a_failed_sync_left_in_memory_is_nothing_to_build_on() {
         let mut random = Random::new(seed ^ 0xfa11);
         let mut acknowledged = 0;
         for _ in 0..=random.below(6) {
-            disk.set_faults(crate::simulation::disk::Faults {
+            disk.set_faults(bookshop_os::fake::disk::Faults {
                 failed_sync: 100,
                 ..Default::default()
             });

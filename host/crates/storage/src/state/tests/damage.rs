@@ -3,10 +3,10 @@
 
 use super::machine::{Machine, check_all};
 use super::{FOLDER, Layer, fold, open, sampled, text, view, write};
-use crate::os::BlockDisk;
-use crate::simulation::disk::{Faults, SimDisk};
-use crate::simulation::random::Random;
-use crate::storage::state::{GroupId, OpenError, ReadError, StoreError, check as check_store};
+use crate::state::{GroupId, OpenError, ReadError, StoreError, check as check_store};
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::{Faults, SimDisk};
+use bookshop_os::fake::random::Random;
 use expect_test::{Expect, expect};
 use std::path::{Path, PathBuf};
 

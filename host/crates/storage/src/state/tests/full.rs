@@ -2,9 +2,9 @@
 
 use super::machine::{Machine, check_all};
 use super::{FOLDER, Layer, fold, open, sampled, text, view, write};
-use crate::os::BlockDisk;
-use crate::simulation::disk::SimDisk;
-use crate::storage::state::{OpenError, StoreError};
+use crate::state::{OpenError, StoreError};
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::SimDisk;
 use bytes::Bytes;
 use std::path::Path;
 
@@ -198,7 +198,7 @@ fn a_store_needs_room_to_be_made_but_not_to_be_opened() {
 fn there_are_at_most_4096_groups() {
     let disk = SimDisk::new(1);
     let store = open(&disk).unwrap();
-    for number in 0..crate::storage::state::store::GROUPS_MAX {
+    for number in 0..crate::state::store::GROUPS_MAX {
         store.register(&number.to_string()).unwrap();
     }
     let refused = store.register("one more").unwrap_err();

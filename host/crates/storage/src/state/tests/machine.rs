@@ -3,8 +3,8 @@
 
 use super::super::{Fold, GroupId, OpenError, ReadError, Store, StoreError, View};
 use super::{Model, Writes, apply_to_model, open, random_writes};
-use crate::simulation::disk::SimDisk;
-use crate::simulation::random::Random;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_os::fake::random::Random;
 use std::collections::BTreeMap;
 
 pub(super) const GROUPS: [&str; 2] = ["order-queue", "database"];

@@ -1,9 +1,9 @@
 //! Tests a store and its views against plain maps, on a simulated disk.
 
 use super::{Fold, GroupId, Layer, OpenError, Store, View};
-use crate::os::process;
-use crate::simulation::disk::SimDisk;
-use crate::simulation::random::Random;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_os::fake::random::Random;
+use bookshop_os::process;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::Path;

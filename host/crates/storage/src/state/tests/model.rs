@@ -2,7 +2,7 @@
 
 use super::machine::{Machine, check_all};
 use super::{Model, sampled};
-use crate::storage::state::View;
+use crate::state::View;
 
 #[test]
 fn views_equal_plain_maps_through_folds_crashes_full_disks_and_restarts() {

@@ -1,9 +1,9 @@
 //! Tests of redb's backend: stashed writes reach the disk in the order of their syncs.
 
-use crate::os::BlockDisk;
-use crate::simulation::disk::SimDisk;
-use crate::storage::state::identity::IDENTITY_BYTES;
-use crate::storage::state::pages::{BLOCK_BYTES, Pages};
+use crate::state::identity::IDENTITY_BYTES;
+use crate::state::pages::{BLOCK_BYTES, Pages};
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::SimDisk;
 use redb::StorageBackend;
 use std::path::Path;
 

@@ -1,8 +1,8 @@
 //! Example-based tests of views and snapshots.
 
 use super::{FOLDER, fold, open, text, view, write};
-use crate::simulation::disk::SimDisk;
-use crate::storage::state::{Base, GroupId, Layer, View, check, dump};
+use crate::state::{Base, GroupId, Layer, View, check, dump};
+use bookshop_os::fake::disk::SimDisk;
 use bytes::Bytes;
 use expect_test::{Expect, expect};
 use std::path::Path;
@@ -285,7 +285,7 @@ fn readers_go_on_while_a_fold_is_written() {
     store.fold(&[fold(group, 0, round(0))]).unwrap();
     let reader = store.clone();
     let (stop, stopped) = std::sync::mpsc::channel::<()>();
-    let thread = crate::os::task::thread("reader", move || {
+    let thread = bookshop_os::task::thread("reader", move || {
         let mut reads = 0_u64;
         while stopped.try_recv() == Err(std::sync::mpsc::TryRecvError::Empty) || reads == 0 {
             let base = reader.base(group).unwrap();

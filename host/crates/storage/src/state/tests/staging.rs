@@ -3,9 +3,9 @@
 
 use super::machine::{GROUPS, Machine, check_all};
 use super::{FOLDER, Layer, Model, fold, open, sampled, text, view, write};
-use crate::simulation::disk::{Faults, SimDisk};
-use crate::simulation::random::Random;
-use crate::storage::state::{Base, GroupId, Staging, Store, StoreError, View};
+use crate::state::{Base, GroupId, Staging, Store, StoreError, View};
+use bookshop_os::fake::disk::{Faults, SimDisk};
+use bookshop_os::fake::random::Random;
 use bytes::Bytes;
 use std::cell::Cell;
 use std::path::Path;

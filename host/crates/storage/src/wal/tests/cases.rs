@@ -7,8 +7,8 @@ use expect_test::expect;
 
 use super::super::{AppendError, Dumped, Log, Options, ReadError, Stored, SyncError, check, dump};
 use super::world::{FOLDER, SEGMENT_BYTES, World, check_damage, fill, restart, segment, world};
-use crate::os::BlockDisk;
-use crate::simulation::disk::{Faults, SimDisk};
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::{Faults, SimDisk};
 
 #[test]
 fn a_full_disk_refuses_entries_until_there_is_room() {

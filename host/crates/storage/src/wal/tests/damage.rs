@@ -9,8 +9,8 @@ use super::super::{OpenError, check};
 use super::world::{
     FOLDER, SEGMENT_BYTES, Stop, World, check_damage, fill, restart, segment, world,
 };
-use crate::os::BlockDisk;
-use crate::simulation::disk::Faults;
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::Faults;
 
 #[test]
 fn a_crash_at_any_operation_loses_nothing_that_was_acknowledged() {

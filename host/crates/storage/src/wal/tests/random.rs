@@ -3,7 +3,7 @@
 use super::super::{AppendError, Mutant, SyncError};
 use super::model::Change;
 use super::world::{GROUPS, Stop, World};
-use crate::simulation::disk::{Faults, Injected};
+use bookshop_os::fake::disk::{Faults, Injected};
 
 /// The faults injected in a run, in addition to crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,9 +9,9 @@ use expect_test::Expect;
 use super::super::segment::path_of;
 use super::super::{AppendError, Log, Mutant, OpenError, Options, ReadError, Record, SyncError};
 use super::model::{Change, Model, Observed, Payload};
-use crate::os::BlockDisk;
-use crate::simulation::disk::SimDisk;
-use crate::simulation::random::Random;
+use bookshop_os::BlockDisk;
+use bookshop_os::fake::disk::SimDisk;
+use bookshop_os::fake::random::Random;
 
 pub(super) const FOLDER: &str = "data/log";
 

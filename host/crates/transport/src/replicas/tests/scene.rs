@@ -1,12 +1,12 @@
 //! Test fixture: the replica transport of several hosts, each with its own socket.
 
 use super::*;
-use crate::call::dispatch::{Answer, Dispatch, Invocation};
-use crate::services::Services;
-use crate::transport::certificates::{Identity, Registrar, prepare};
-use crate::transport::incoming;
-use crate::transport::probe::Introducer;
-use crate::values::interface::FunctionName;
+use crate::incoming;
+use crate::probe::Introducer;
+use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_certificates::{Identity, Registrar, prepare};
+use bookshop_services::Services;
+use bookshop_types::interface::FunctionName;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -45,7 +45,7 @@ fn folder(name: &str) -> PathBuf {
     let folder = std::env::temp_dir();
     folder.join(format!(
         "bookshop-replicas-{name}-{}",
-        crate::os::process::id()
+        bookshop_os::process::id()
     ))
 }
 
@@ -253,7 +253,7 @@ pub struct Node {
     pub log: Log,
     arrived: mpsc::UnboundedReceiver<Incoming>,
     connections: Arc<AtomicUsize>,
-    clock: Arc<dyn crate::os::Clock>,
+    clock: Arc<dyn bookshop_os::Clock>,
     _accepting: Task<()>,
 }
 
@@ -298,14 +298,14 @@ impl Node {
 
     /// Returns the next event.
     pub async fn next(&mut self) -> Incoming {
-        let next = crate::os::clock::timeout(self.clock.as_ref(), PATIENCE, self.arrived.recv());
+        let next = bookshop_os::clock::timeout(self.clock.as_ref(), PATIENCE, self.arrived.recv());
         let next = next.await.expect("an event arrives in time");
         next.expect("the transport is running")
     }
 
     /// Returns the next event if it arrives soon.
     pub async fn soon(&mut self) -> Option<Incoming> {
-        let next = crate::os::clock::timeout(self.clock.as_ref(), SOON, self.arrived.recv());
+        let next = bookshop_os::clock::timeout(self.clock.as_ref(), SOON, self.arrived.recv());
         next.await.ok().flatten()
     }
 

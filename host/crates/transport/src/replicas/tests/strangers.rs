@@ -1,8 +1,8 @@
 //! Tests of invalid input from clients that are not hosts, with or without a host's certificate.
 
 use super::*;
-use crate::os::network::TcpStream;
-use crate::replica::network::ReplicaLane;
+use bookshop_os::network::TcpStream;
+use bookshop_replica::network::ReplicaLane;
 use rustls::ClientConfig;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
