@@ -1,131 +1,403 @@
-//! `POST /v1/services/NAME/stop|start`: on this host only (`?scope=host`), or on every host that
-//! runs the service.
+//! `/v1/control`: reads the active and earlier cluster files, and applies a new one after its
+//! components are uploaded.
+//!
+//! Any host can serve these requests. It queries the `control` service, whose leader may be on
+//! another host.
 
-use crate::{Admin, AdminError, client};
-use bookshop_config::Host;
+use crate::{Admin, AdminError, data};
+use bookshop_config::Config;
+use bookshop_control::difference::{self, Losses, StoredService, refusals};
+use bookshop_control::registry::{
+    Application, ApplyError, Component, Registry, RegistryError, RevisionEntry, Standing, Turn,
+    Value,
+};
+use bookshop_os::clock::{Clock, Elapsed, timeout};
+use bookshop_os::disk::resolved;
+use bookshop_runtime::depot::{COMPONENT_BYTES_MAX, DepotError};
+use bookshop_runtime::{Digest, short_digest};
 use bookshop_services::supervisor::SupervisorError;
-use serde_json::{Value, json};
+use bookshop_transport::component_replication::Spread;
+use bookshop_transport::components::CARRY_TIMEOUT;
+use bookshop_types::error_chain::chain;
+use bytes::{Bytes, BytesMut};
+use http_body::Body;
+use http_body_util::{BodyExt, Limited};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::error::Error;
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
-/// Time added to the drain timeout before a peer counts as unresponsive.
-const PEER_MARGIN: Duration = Duration::from_secs(2);
+/// Idle timeout for a component upload. Short, because other uploads wait for its memory and the
+/// source is a local file.
+const STILL_MAX: Duration = Duration::from_secs(5);
+/// Minimum timeout, enough to read data that has already been sent.
+const MOMENT: Duration = Duration::from_millis(200);
+/// Number of revisions that the registry retains.
+const HISTORY_MAX: u32 = 50;
 
-/// A lifecycle operation on a service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
-    /// Finish in-flight calls and accept no new ones.
-    Stop,
-    /// Load the service and accept calls.
-    Start,
+/// Response of `GET /v1/control`: the cluster's control state.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ControlPart {
+    /// The active revision. `None` before the first one.
+    pub current: Option<Value>,
+    /// Rollout progress of each host.
+    pub standings: Vec<Standing>,
+    /// The host that holds the rollout turn.
+    pub turn: Option<Turn>,
+    /// Recent revisions, newest first.
+    pub history: Vec<RevisionEntry>,
+    /// The data directory of this host and the others on its machine.
+    #[serde(default)]
+    pub data: Option<PathBuf>,
+    /// The file that this host runs while there is no revision.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_with: Option<StartedWith>,
 }
 
-impl Change {
-    fn verb(self) -> &'static str {
-        match self {
-            Self::Stop => "stop",
-            Self::Start => "start",
-        }
-    }
-
-    /// Describes the service's state after the change.
-    pub(super) fn done(self) -> &'static str {
-        match self {
-            Self::Stop => "is stopped",
-            Self::Start => "runs",
-        }
-    }
+/// The file that a host was started with, before any revision is active.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StartedWith {
+    /// The file's contents, if the host could read them.
+    pub config: Option<String>,
+    /// The reason why the file cannot become the first revision.
+    pub obstacle: Option<String>,
 }
 
-/// Applies the change on this host.
+/// Body of `POST /v1/control/apply`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Apply {
+    /// The new file and the revision that it replaces.
+    #[serde(flatten)]
+    pub application: Application,
+    /// Whether loss of service data is acceptable.
+    #[serde(default)]
+    pub accept_data_loss: bool,
+}
+
+/// Response of `POST /v1/control/apply`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Done {
+    /// The revision of the file.
+    pub revision: u64,
+}
+
+/// Body of `POST /v1/control/components/missing`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Wanted {
+    /// Digests of components.
+    pub digests: Vec<Digest>,
+}
+
+/// Response of `POST /v1/control/components/missing`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Missing {
+    /// Digests of the components that the host lacks.
+    pub missing: Vec<Digest>,
+}
+
+/// Body of `POST /v1/control/fits`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Candidate {
+    /// The service.
+    pub service: String,
+    /// The proposed replacement component, which must be stored on this host.
+    pub digest: Digest,
+}
+
+/// Response of `POST /v1/control/fits` if the component is compatible.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Fits {}
+
+/// Response of `POST /v1/control/components`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Kept {
+    /// Digest of the uploaded component.
+    pub digest: Digest,
+}
+
+/// Returns the active revision, the history and each host's rollout progress.
 ///
 /// # Errors
-/// Returns the supervisor's error.
-pub async fn own(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
-    let changed = match change {
-        Change::Stop => admin.supervisor.stop(service).await,
-        Change::Start => admin.supervisor.start(service).await,
-    };
-    changed.map_err(supervisor_error)?;
-    let message = format!("service {service} {} on {}", change.done(), admin.host);
-    Ok(json!({ "message": message }))
+/// [`AdminError::Refused`]: the cluster has no control state, or no quorum.
+pub async fn show(admin: &Admin) -> Result<ControlPart, AdminError> {
+    let registry = registry(admin);
+    let current = registry.current().await.map_err(refused)?;
+    let rollout = admin.rollout.borrow().clone();
+    let started_with = current.is_none().then(|| StartedWith {
+        config: rollout.started_with.as_deref().map(str::to_owned),
+        obstacle: rollout.obstacle,
+    });
+    Ok(ControlPart {
+        current,
+        started_with,
+        standings: registry.standings().await.map_err(refused)?,
+        turn: registry.current_turn().await.map_err(refused)?,
+        history: registry
+            .history(HISTORY_MAX)
+            .await
+            .map_err(refused)?
+            .into_iter()
+            .map(without_values)
+            .collect(),
+        data: Some(resolved(&admin.config.cluster.data)),
+    })
 }
 
-/// Applies the change on every host that the service is placed on.
+/// Redacts `config` values, which older versions wrote into the history.
+fn without_values(entry: RevisionEntry) -> RevisionEntry {
+    RevisionEntry {
+        summary: difference::hide_values(&entry.summary),
+        ..entry
+    }
+}
+
+/// Makes a cluster file the active revision.
+///
+/// # Errors
+/// - [`AdminError::Invalid`]: the file is invalid.
+/// - [`AdminError::Refused`]: the file cannot be applied in the current state.
+pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
+    let (registry, application) = (registry(admin), &apply.application);
+    let config = read(admin, &application.config)?;
+    check_components(&config, &application.components)?;
+    let current = registry.current().await.map_err(refused)?;
+    // Hosts can have state before the first revision.
+    let before = match &current {
+        Some(value) => read(admin, &value.config)?,
+        None => Config::clone(&admin.config),
+    };
+    let losses = if apply.accept_data_loss {
+        Losses::Accepted
+    } else {
+        Losses::Refused
+    };
+    let data = resolved(&admin.config.cluster.data);
+    let text = &application.config;
+    // A hot swap leaves the file unchanged and must not wait for unresponsive hosts.
+    let stored = match current.as_ref().is_some_and(|value| value.config == *text) {
+        true => Vec::new(),
+        false => data::show(admin).await.services,
+    };
+    let problems = refusals(&before, &config, text, losses, Some(&data), &stored);
+    if !problems.is_empty() {
+        let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
+        return Err(AdminError::Refused(lines.join("\n")));
+    }
+    put_on_majority(spread(admin)?, &application.components).await?;
+    match registry.apply(application).await {
+        Ok(revision) => {
+            remove_at_once(&registry, revision, &stored, &config).await?;
+            Ok(Done { revision })
+        }
+        Err(error @ (ApplyError::Invalid(_) | ApplyError::TooLarge { .. })) => {
+            Err(AdminError::Invalid(error.to_string()))
+        }
+        Err(error) => Err(AdminError::Refused(chain(&error))),
+    }
+}
+
+/// Finalizes removals that cannot wait until the hosts run `revision`: either no earlier revision
+/// records the service, or a different kind of service reuses its name.
+async fn remove_at_once(
+    registry: &Registry,
+    revision: u64,
+    stored: &[StoredService],
+    config: &Config,
+) -> Result<(), AdminError> {
+    let lost: BTreeSet<String> = stored
+        .iter()
+        .filter(|it| it.heir(config).is_none())
+        .map(|it| it.name.clone())
+        .collect();
+    let is_replaced = |name: &String| {
+        config
+            .service(name)
+            .is_some_and(|it| it.replicated.is_some())
+    };
+    if lost.iter().any(|name| revision == 1 || is_replaced(name)) {
+        registry.settle(revision, &lost).await.map_err(refused)?;
+    }
+    Ok(())
+}
+
+/// Returns a revision and its file.
+///
+/// # Errors
+/// - [`AdminError::NotFound`]: the revision is not retained.
+/// - [`AdminError::Refused`]: see [`show`].
+pub async fn at(admin: &Admin, revision: &str) -> Result<Value, AdminError> {
+    let revision: u64 = revision.parse().map_err(|_| {
+        AdminError::Invalid(format!("invalid revision {revision:?}: expected a number"))
+    })?;
+    let found = registry(admin).at(revision).await.map_err(refused)?;
+    found.ok_or_else(|| {
+        AdminError::NotFound(format!(
+            "revision {revision} is not available; `bookshop-host revisions` lists the retained revisions"
+        ))
+    })
+}
+
+/// Returns the digests of the components that this host lacks.
+///
+/// # Errors
+/// [`AdminError::Refused`]: the cluster has no control state, or a disk operation failed.
+pub async fn missing(admin: &Admin, digests: Vec<Digest>) -> Result<Missing, AdminError> {
+    let missing = spread(admin)?.depot().missing(digests).await;
+    missing
+        .map(|missing| Missing { missing })
+        .map_err(|error| AdminError::Refused(chain(&error)))
+}
+
+/// Checks on this host whether a component can replace a service's current one. Changes nothing.
 ///
 /// # Errors
 /// - [`AdminError::NotFound`]: the service is unknown.
-/// - [`AdminError::Refused`]: at least one host failed. The message also lists the hosts that
-///   succeeded.
-pub async fn everywhere(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
-    let Some(config) = admin.config.service(service) else {
-        return Err(supervisor_error(SupervisorError::Unknown(
-            service.to_owned(),
-        )));
-    };
-    let (mut done, mut failed) = (Vec::new(), Vec::new());
-    for host in admin
-        .config
-        .hosts
-        .iter()
-        .filter(|host| config.is_placed_on(&host.name))
-    {
-        let changed = if host.name == admin.host {
-            own(admin, service, change)
-                .await
-                .map(drop)
-                .map_err(|error| error.to_string())
-        } else {
-            on_peer(admin, host, service, change).await
-        };
-        match changed {
-            Ok(()) => done.push(host.name.to_string()),
-            Err(reason) => failed.push(format!("failed on {}: {reason}", host.name)),
-        }
-    }
-    let mut message = format!("service {service} {} on {}", change.done(), done.join(", "));
-    match (done.is_empty(), failed.is_empty()) {
-        (_, true) => return Ok(json!({ "message": message })),
-        (true, false) => message = failed.join("; "),
-        (false, false) => message = format!("{message}; {}", failed.join("; ")),
-    }
-    Err(AdminError::Refused(message))
+/// - [`AdminError::Refused`]: the component cannot replace the current one.
+pub async fn fits(admin: &Admin, candidate: Candidate) -> Result<Fits, AdminError> {
+    let component = spread(admin)?.pinned(candidate.digest);
+    let fits = admin.supervisor.fits(&candidate.service, component).await;
+    fits.map(|()| Fits {}).map_err(|error| match error {
+        SupervisorError::Unknown(_) => AdminError::NotFound(error.to_string()),
+        error => AdminError::Refused(chain(&error)),
+    })
 }
 
-/// Applies the change on a peer.
+/// Stores an uploaded component.
 ///
 /// # Errors
-/// Returns a description of the failure.
-pub(super) async fn on_peer(
-    admin: &Admin,
-    host: &Host,
-    service: &str,
-    change: Change,
-) -> Result<(), String> {
-    let path = format!("/v1/services/{service}/{}?scope=host", change.verb());
-    let within = admin.config.cluster.drain_timeout + PEER_MARGIN;
-    match client::request(
-        &admin.os,
-        admin.place(host),
-        &path,
-        Some(&json!({})),
-        within,
-    )
-    .await
-    {
-        Ok((status, _)) if status.is_success() => Ok(()),
-        Ok((_, value)) => Err(client::reason(&value)),
-        Err(error) => Err(error.to_string()),
+/// - [`AdminError::Invalid`]: the upload is too large or incomplete.
+/// - [`AdminError::Refused`]: see [`missing`].
+pub async fn keep<B>(admin: &Admin, body: B) -> Result<Kept, AdminError>
+where
+    B: Body<Data = Bytes> + Unpin,
+    B::Error: Into<Box<dyn Error + Send + Sync>>,
+{
+    let depot = spread(admin)?.depot();
+    let unusable = |error: DepotError| AdminError::Refused(chain(&error));
+    let clock = admin.os.clock.as_ref();
+    let mut body = Limited::new(body, COMPONENT_BYTES_MAX);
+    // Reserve memory only after the first bytes arrive, so that an idle client holds none.
+    let first = next_part(&mut body, STILL_MAX, clock).await?;
+    let came = clock.monotonic();
+    let _room = depot.room().await.map_err(unusable)?;
+    // Time spent waiting for memory counts toward the idle timeout.
+    let waited = clock.monotonic().saturating_sub(came);
+    let mut within = STILL_MAX.saturating_sub(waited).max(MOMENT);
+    let read = async {
+        let mut bytes = BytesMut::from(first.unwrap_or_default());
+        while let Some(part) = next_part(&mut body, within, clock).await? {
+            bytes.extend_from_slice(&part);
+            within = STILL_MAX;
+        }
+        Ok(bytes.freeze())
+    };
+    let read = timeout(clock, CARRY_TIMEOUT, read).await;
+    let bytes = read.unwrap_or_else(|Elapsed| Err(late()))?;
+    let digest = depot.put(bytes).await.map_err(unusable)?;
+    Ok(Kept { digest })
+}
+
+/// Returns the next chunk of the upload, or `None` at its end.
+async fn next_part<B>(
+    body: &mut B,
+    within: Duration,
+    clock: &dyn Clock,
+) -> Result<Option<Bytes>, AdminError>
+where
+    B: Body<Data = Bytes> + Unpin,
+    B::Error: Into<Box<dyn Error + Send + Sync>>,
+{
+    loop {
+        let frame = timeout(clock, within, body.frame()).await;
+        let frame = frame.map_err(|Elapsed| unfinished(within))?;
+        let Some(frame) = frame.transpose().map_err(|error| {
+            let error = error.into();
+            AdminError::Invalid(format!("cannot read the component: {error}"))
+        })?
+        else {
+            return Ok(None);
+        };
+        // Skip trailers.
+        if let Ok(part) = frame.into_data() {
+            return Ok(Some(part));
+        }
     }
 }
 
-fn supervisor_error(error: SupervisorError) -> AdminError {
-    match error {
-        SupervisorError::Unknown(_) => AdminError::NotFound(error.to_string()),
-        SupervisorError::Elsewhere(_)
-        | SupervisorError::Failed { .. }
-        | SupervisorError::Unread { .. }
-        | SupervisorError::NotSwapped { .. }
-        | SupervisorError::DrainTimeout(_)
-        | SupervisorError::Stopping => AdminError::Refused(error.to_string()),
+fn late() -> AdminError {
+    let seconds = CARRY_TIMEOUT.as_secs();
+    AdminError::Invalid(format!(
+        "the component upload did not finish within {seconds} s; nothing was stored, send it again"
+    ))
+}
+
+fn unfinished(within: Duration) -> AdminError {
+    let milliseconds = within.as_millis();
+    AdminError::Invalid(format!(
+        "the component upload stalled for {milliseconds} ms; nothing was stored, send it again"
+    ))
+}
+
+/// Replicates components to a majority. A log entry must never reference a component that one host
+/// failure could lose.
+async fn put_on_majority(spread: &Spread, components: &[Component]) -> Result<(), AdminError> {
+    let mut problems = Vec::new();
+    for component in components.iter().flat_map(Component::named) {
+        let Component {
+            service, digest, ..
+        } = &component;
+        // Peers may have the component from an earlier revision. If none does, the next step
+        // reports it.
+        let _ = spread.obtain(&component, None).await;
+        if let Err(error) = spread.to_majority(digest).await {
+            let short = short_digest(digest);
+            problems.push(format!("component {short} of {service}: {}", chain(&error)));
+        }
     }
+    if problems.is_empty() {
+        return Ok(());
+    }
+    Err(AdminError::Refused(problems.join("\n")))
+}
+
+fn spread(admin: &Admin) -> Result<&Spread, AdminError> {
+    let spread = admin.spread.as_ref();
+    spread.ok_or_else(|| refused(RegistryError::Off))
+}
+
+pub(super) fn registry(admin: &Admin) -> Registry {
+    Registry::new(
+        admin.config.cluster.hops_max,
+        Arc::clone(&admin.services),
+        Arc::clone(&admin.dispatch),
+        admin.os.clone(),
+    )
+}
+
+/// Parses a file as if this host had been started with it, so that relative paths resolve the same
+/// way.
+fn read(admin: &Admin, text: &str) -> Result<Config, AdminError> {
+    let config = Config::parse(&admin.config.path, text);
+    config.map_err(|error| AdminError::Invalid(error.to_string()))
+}
+
+/// Checks that there is exactly one component per service and no others.
+fn check_components(config: &Config, components: &[Component]) -> Result<(), AdminError> {
+    let mut named: Vec<&str> = components.iter().map(|it| it.service.as_str()).collect();
+    named.sort_unstable();
+    let services: Vec<&str> = config.own_services().map(|it| it.name.as_str()).collect();
+    if named == services {
+        return Ok(());
+    }
+    Err(AdminError::Invalid(format!(
+        "the file defines the services {}, but components were provided for {}",
+        services.join(", "),
+        named.join(", ")
+    )))
+}
+
+fn refused(error: RegistryError) -> AdminError {
+    AdminError::Refused(chain(&error))
 }
