@@ -3,8 +3,8 @@
 //! An order that is not yet executed may or may not be paid, and its copies may or may not be
 //! taken. Each such order widens the accepted range.
 
-use crate::Look;
-use crate::fate::{Fates, Pile};
+use crate::ShopSnapshot;
+use crate::order_tracking::{OrderTotals, TrackedOrders};
 use crate::tally::Tally;
 use serde::Serialize;
 
@@ -38,7 +38,12 @@ impl Balance {
 }
 
 /// Reconciles the shop's state before and after the load with the orders' outcomes.
-pub fn draw(tally: &Tally, fates: &Fates, before: &Look, after: &Look) -> Balance {
+pub fn draw(
+    tally: &Tally,
+    fates: &TrackedOrders,
+    before: &ShopSnapshot,
+    after: &ShopSnapshot,
+) -> Balance {
     let mut differences = Vec::new();
     orders(tally, fates, &mut differences);
     let paid_cents = money(fates, before, after, &mut differences);
@@ -56,7 +61,7 @@ pub fn draw(tally: &Tally, fates: &Fates, before: &Look, after: &Look) -> Balanc
     }
 }
 
-fn orders(tally: &Tally, fates: &Fates, differences: &mut Vec<String>) {
+fn orders(tally: &Tally, fates: &TrackedOrders, differences: &mut Vec<String>) {
     if fates.lost > 0 {
         differences.push(format!(
             "{} approved but not found in the shop: lost, or evicted because storage was full",
@@ -78,7 +83,12 @@ fn orders(tally: &Tally, fates: &Fates, differences: &mut Vec<String>) {
 }
 
 /// Checks the payments and returns the net amount paid.
-fn money(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<String>) -> i64 {
+fn money(
+    fates: &TrackedOrders,
+    before: &ShopSnapshot,
+    after: &ShopSnapshot,
+    differences: &mut Vec<String>,
+) -> i64 {
     let (old, new) = (before.payments, after.payments);
     let less = |new: u64, old: u64| new as i64 - old as i64;
     let paid = less(new.committed_cents, old.committed_cents)
@@ -115,14 +125,19 @@ fn money(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
 }
 
 /// Checks each book's stock and returns the total decrease.
-fn stock(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<String>) -> i64 {
+fn stock(
+    fates: &TrackedOrders,
+    before: &ShopSnapshot,
+    after: &ShopSnapshot,
+    differences: &mut Vec<String>,
+) -> i64 {
     let (mut all_gone, mut wrong) = (0, 0);
     for (place, book) in before.books.iter().enumerate() {
         let now = after.books.iter().find(|other| other.id == book.id);
         let left = now.map_or(0, |now| now.stock);
         let gone = book.stock - left;
         all_gone += gone;
-        let copies = |pile: &Pile| pile.copies.get(&place).copied().unwrap_or(0);
+        let copies = |pile: &OrderTotals| pile.copies.get(&place).copied().unwrap_or(0);
         let sold = copies(&fates.completed);
         let most = sold + open(fates, copies);
         let is_right = (sold as i64..=most as i64).contains(&gone) && left >= 0;
@@ -147,7 +162,7 @@ fn stock(fates: &Fates, before: &Look, after: &Look, differences: &mut Vec<Strin
 }
 
 /// Sums a quantity over the orders whose effect is uncertain.
-fn open(fates: &Fates, of: impl Fn(&Pile) -> u64) -> u64 {
+fn open(fates: &TrackedOrders, of: impl Fn(&OrderTotals) -> u64) -> u64 {
     of(&fates.waiting) + of(&fates.unknown)
 }
 

@@ -1,6 +1,6 @@
 //! The shop's catalogue, from `GET /books`.
 
-use crate::hosts::{Hosts, NoAnswer, told};
+use crate::hosts::{Hosts, NoResponse, told};
 use crate::http::Request;
 use hyper::StatusCode;
 use serde::Deserialize;
@@ -21,12 +21,12 @@ pub type Books = Arc<[Book]>;
 
 #[derive(Deserialize)]
 struct Catalogue {
-    books: Vec<Listed>,
+    books: Vec<CatalogueEntry>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Listed {
+struct CatalogueEntry {
     book_id: String,
     /// In euros, with two decimals.
     price: f64,
@@ -37,14 +37,14 @@ struct Listed {
 ///
 /// # Errors
 /// No host responded in time, or the response was not a catalogue.
-pub async fn read(shop: &mut Hosts, until: Instant) -> Result<Books, NoAnswer> {
+pub async fn read(shop: &mut Hosts, until: Instant) -> Result<Books, NoResponse> {
     let answer = shop.ask(&Request::get("/books"), until).await?;
     if answer.status != StatusCode::OK {
-        return Err(NoAnswer(told(&answer)));
+        return Err(NoResponse(told(&answer)));
     }
     let read = serde_json::from_slice(&answer.body);
-    let Catalogue { books } = read.map_err(|error| NoAnswer(error.to_string()))?;
-    let book = |listed: Listed| Book {
+    let Catalogue { books } = read.map_err(|error| NoResponse(error.to_string()))?;
+    let book = |listed: CatalogueEntry| Book {
         id: listed.book_id,
         price_cents: (listed.price * 100.0).round() as u64,
         stock: listed.stock,

@@ -5,14 +5,14 @@
 use crate::LoadError;
 use crate::arguments::Arguments;
 use crate::books::Books;
-use crate::draft::{self, Draft, Line};
-use crate::ending::{Ending, Wishes};
-use crate::hosts::{Hosts, NoAnswer, told};
-use crate::http::{Answer, Request};
+use crate::hosts::{Hosts, NoResponse, told};
+use crate::http::{HostResponse, Request};
+use crate::interrupt::{InterruptListener, Interrupts};
 use crate::mix::Kind;
+use crate::order_generator::{self, DraftOrder, Line};
 use crate::progress::Progress;
 use crate::random::Random;
-use crate::tally::{Tally, Unanswered, Word};
+use crate::tally::{OrderResponse, Tally, UnansweredOrder};
 use hyper::{Method, StatusCode};
 use serde_json::Value;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -47,7 +47,7 @@ struct Load {
 pub async fn serve(
     arguments: &Arguments,
     books: Books,
-    ending: &Ending,
+    ending: &InterruptListener,
     progress: &mut Progress,
 ) -> Result<Tally, LoadError> {
     if books.len() < 2 {
@@ -111,10 +111,16 @@ impl Load {
     }
 
     /// Sends one order, retrying until there is a response.
-    async fn order(&self, number: u32, due: Instant, hosts: &mut [Hosts; 2], hurry: &mut Wishes) {
+    async fn order(
+        &self,
+        number: u32,
+        due: Instant,
+        hosts: &mut [Hosts; 2],
+        hurry: &mut Interrupts,
+    ) {
         let mut random = Random::of(self.arguments.seed, number.into());
         let kind = self.arguments.mix.draw(&mut random);
-        let Draft { lines, body } = draft::make(kind, &self.books, &mut random);
+        let DraftOrder { lines, body } = order_generator::make(kind, &self.books, &mut random);
         let request = Request {
             method: Method::POST,
             path: "/checkout".into(),
@@ -138,7 +144,7 @@ impl Load {
         };
         let (first, second) = tokio::select! {
             answers = answers => answers,
-            () = hurry.no_more_waiting() => (Err(NoAnswer("interrupted".into())), None),
+            () = hurry.no_more_waiting() => (Err(NoResponse("interrupted".into())), None),
         };
         let second = second.and_then(Result::ok).map(|answer| word(&answer));
         let first = first.ok().map(|answer| word(&answer));
@@ -158,9 +164,12 @@ fn note(
     kind: Kind,
     request: Request,
     lines: Vec<Line>,
-    said: [Option<Word>; 2],
+    said: [Option<OrderResponse>; 2],
 ) {
-    if let [Some(Word::Approved(first)), Some(Word::Approved(second))] = &said
+    if let [
+        Some(OrderResponse::Approved(first)),
+        Some(OrderResponse::Approved(second)),
+    ] = &said
         && first != second
     {
         tally.doubled += 1;
@@ -169,7 +178,7 @@ fn note(
         Some(word) => tally.answered(kind, word, lines),
         None => {
             tally.kinds.entry(kind).or_default().unanswered += 1;
-            tally.unanswered.push(Unanswered {
+            tally.unanswered.push(UnansweredOrder {
                 kind,
                 request,
                 lines,
@@ -179,15 +188,17 @@ fn note(
 }
 
 /// Interprets a checkout response.
-pub fn word(answer: &Answer) -> Word {
+pub fn word(answer: &HostResponse) -> OrderResponse {
     let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
     let text = |value: &Value| value.as_str().map(str::to_owned);
     match (answer.status, body["status"].as_str()) {
-        (StatusCode::OK, Some("Order Approved")) => text(&body["orderId"]).map(Word::Approved),
+        (StatusCode::OK, Some("Order Approved")) => {
+            text(&body["orderId"]).map(OrderResponse::Approved)
+        }
         (StatusCode::OK, Some("Order Rejected")) => {
-            text(&body["reason"]["code"]).map(Word::Rejected)
+            text(&body["reason"]["code"]).map(OrderResponse::Rejected)
         }
         _ => None,
     }
-    .unwrap_or_else(|| Word::Refused(told(answer)))
+    .unwrap_or_else(|| OrderResponse::Refused(told(answer)))
 }

@@ -1,6 +1,6 @@
 //! Failover between equivalent hosts: a request that fails is retried on the next host.
 
-use crate::http::{Answer, Connection, Request};
+use crate::http::{Connection, HostResponse, Request};
 use crate::tally::Counts;
 use hyper::StatusCode;
 use serde_json::Value;
@@ -16,7 +16,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// No host responded in time.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct NoAnswer(pub String);
+pub struct NoResponse(pub String);
 
 /// Connections to all hosts. Sends one request at a time.
 pub struct Hosts {
@@ -40,7 +40,11 @@ impl Hosts {
     ///
     /// # Errors
     /// No host returned such a response before `until`.
-    pub async fn ask(&mut self, request: &Request, until: Instant) -> Result<Answer, NoAnswer> {
+    pub async fn ask(
+        &mut self,
+        request: &Request,
+        until: Instant,
+    ) -> Result<HostResponse, NoResponse> {
         let mut pause = PAUSE;
         let mut asked_to_wait = Duration::ZERO;
         for tries in 1.. {
@@ -57,7 +61,7 @@ impl Hosts {
             if tries % self.connections.len() == 0 {
                 let wait = pause.max(asked_to_wait).min(PAUSE_MAX);
                 if Instant::now() + wait >= until {
-                    return Err(NoAnswer(trouble));
+                    return Err(NoResponse(trouble));
                 }
                 sleep(wait).await;
                 pause = (pause * 2).min(PAUSE_MAX);
@@ -76,7 +80,7 @@ fn is_final(status: StatusCode) -> bool {
 }
 
 /// Returns the label under which an error is counted, such as `503 OVERLOADED`.
-pub fn told(answer: &Answer) -> String {
+pub fn told(answer: &HostResponse) -> String {
     let status = answer.status.as_u16();
     let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
     match body["error"]["code"].as_str() {

@@ -42,7 +42,7 @@ impl Request {
 
 /// A host's response.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct HostResponse {
     pub status: StatusCode,
     /// Retry delay requested by the host.
     pub retry_after: Option<Duration>,
@@ -51,7 +51,7 @@ pub struct Answer {
 
 /// The reason why no response arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Silence {
+pub enum RequestFailure {
     #[error("no connection")]
     NoConnection,
     #[error("the connection broke")]
@@ -63,10 +63,10 @@ pub enum Silence {
 /// A host's address and its connection, if open.
 pub struct Connection {
     address: SocketAddr,
-    open: Option<Open>,
+    open: Option<ActiveConnection>,
 }
 
-struct Open {
+struct ActiveConnection {
     sender: SendRequest<Full<Bytes>>,
     /// Drives the connection and ends when it closes.
     _driver: JoinSet<()>,
@@ -84,13 +84,13 @@ impl Connection {
     /// Sends the request once.
     ///
     /// # Errors
-    /// The host may have executed the request, unless the error is [`Silence::NoConnection`].
-    pub async fn ask(&mut self, request: &Request) -> Result<Answer, Silence> {
+    /// The host may have executed the request, unless the error is [`RequestFailure::NoConnection`].
+    pub async fn ask(&mut self, request: &Request) -> Result<HostResponse, RequestFailure> {
         // Take the connection so that it is not reused if this request is abandoned.
         let open = self.open.take();
         let (open, answer) = timeout(ANSWER_MAX, exchange(self.address, open, request))
             .await
-            .map_err(|_| Silence::Late)??;
+            .map_err(|_| RequestFailure::Late)??;
         self.open = Some(open);
         Ok(answer)
     }
@@ -98,9 +98,9 @@ impl Connection {
 
 async fn exchange(
     address: SocketAddr,
-    open: Option<Open>,
+    open: Option<ActiveConnection>,
     request: &Request,
-) -> Result<(Open, Answer), Silence> {
+) -> Result<(ActiveConnection, HostResponse), RequestFailure> {
     let kept = match open {
         // The host may have closed the idle connection.
         Some(mut open) => open.sender.ready().await.is_ok().then_some(open),
@@ -108,7 +108,7 @@ async fn exchange(
     };
     let mut open = match kept {
         Some(open) => open,
-        None => connect(address).await.ok_or(Silence::NoConnection)?,
+        None => connect(address).await.ok_or(RequestFailure::NoConnection)?,
     };
     let mut message = hyper::Request::builder()
         .method(&request.method)
@@ -121,21 +121,21 @@ async fn exchange(
     let message = message
         .body(Full::new(request.body.clone()))
         .expect("paths and keys contain only letters, digits, slashes and dashes");
-    let broken = |_| Silence::Broken;
+    let broken = |_| RequestFailure::Broken;
     let answer = open.sender.send_request(message).await.map_err(broken)?;
     let (head, body) = answer.into_parts();
     let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
     let seconds = head.headers.get(header::RETRY_AFTER);
     let seconds = seconds.and_then(|seconds| seconds.to_str().ok()?.parse().ok());
-    let answer = Answer {
+    let answer = HostResponse {
         status: head.status,
         retry_after: seconds.map(Duration::from_secs),
-        body: body.map_err(|_| Silence::Broken)?.to_bytes(),
+        body: body.map_err(|_| RequestFailure::Broken)?.to_bytes(),
     };
     Ok((open, answer))
 }
 
-async fn connect(address: SocketAddr) -> Option<Open> {
+async fn connect(address: SocketAddr) -> Option<ActiveConnection> {
     let stream = TcpStream::connect(address).await.ok()?;
     // A request is a single small write, and the response waits on it.
     stream.set_nodelay(true).ok()?;
@@ -143,7 +143,7 @@ async fn connect(address: SocketAddr) -> Option<Open> {
     let mut driver = JoinSet::new();
     // The pending request observes any connection error.
     driver.spawn(async move { drop(connection.await) });
-    Some(Open {
+    Some(ActiveConnection {
         sender,
         _driver: driver,
     })

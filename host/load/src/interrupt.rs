@@ -6,13 +6,13 @@ use tokio::task::JoinSet;
 
 /// Counts the interrupt requests.
 #[derive(Debug)]
-pub struct Ending {
+pub struct InterruptListener {
     wishes: watch::Receiver<u32>,
     /// The signal listener, which runs until this value is dropped.
     _listener: JoinSet<()>,
 }
 
-impl Ending {
+impl InterruptListener {
     /// Installs the Ctrl-C handler in place of the default action.
     pub fn begin() -> Self {
         let (sender, wishes) = watch::channel(0);
@@ -41,17 +41,17 @@ impl Ending {
     }
 
     /// Returns the view for tasks that send orders.
-    pub fn of_load(&self) -> Wishes {
+    pub fn of_load(&self) -> Interrupts {
         self.watch(2)
     }
 
     /// Returns the view for tasks that wait for execution, which one more interrupt ends.
-    pub fn of_wait(&self) -> Wishes {
+    pub fn of_wait(&self) -> Interrupts {
         self.watch((*self.wishes.borrow() + 1).min(2))
     }
 
-    fn watch(&self, patience: u32) -> Wishes {
-        Wishes {
+    fn watch(&self, patience: u32) -> Interrupts {
+        Interrupts {
             wishes: self.wishes.clone(),
             patience,
         }
@@ -60,13 +60,13 @@ impl Ending {
 
 /// A view of the interrupt count.
 #[derive(Debug, Clone)]
-pub struct Wishes {
+pub struct Interrupts {
     wishes: watch::Receiver<u32>,
     /// Number of interrupts that ends all waiting.
     patience: u32,
 }
 
-impl Wishes {
+impl Interrupts {
     /// Returns once no more orders are to be sent.
     pub async fn no_more_orders(&mut self) {
         self.wished(1).await;

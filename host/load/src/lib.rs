@@ -9,12 +9,12 @@ mod arguments;
 mod balance;
 mod books;
 mod customers;
-mod draft;
-mod ending;
-mod fate;
 mod hosts;
 mod http;
+mod interrupt;
 mod mix;
+mod order_generator;
+mod order_tracking;
 mod payments;
 mod progress;
 mod random;
@@ -24,8 +24,8 @@ mod tally;
 pub use arguments::Arguments;
 pub use report::Report;
 
-use ending::Ending;
-use hosts::{Hosts, NoAnswer};
+use hosts::{Hosts, NoResponse};
+use interrupt::InterruptListener;
 use progress::Progress;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -48,7 +48,7 @@ pub enum LoadError {
         /// The data being read.
         what: &'static str,
         /// The cause.
-        source: NoAnswer,
+        source: NoResponse,
     },
     /// The shop has nothing to sell.
     #[error("cannot place orders: the shop has fewer than two books")]
@@ -66,10 +66,10 @@ pub enum LoadError {
 /// # Errors
 /// See [`LoadError`]. A mismatched balance is not an error: see [`Report::is_balanced`].
 pub async fn run(arguments: &Arguments) -> Result<Report, LoadError> {
-    run_until(arguments, &Ending::begin()).await
+    run_until(arguments, &InterruptListener::begin()).await
 }
 
-async fn run_until(arguments: &Arguments, ending: &Ending) -> Result<Report, LoadError> {
+async fn run_until(arguments: &Arguments, ending: &InterruptListener) -> Result<Report, LoadError> {
     let mut shop = Hosts::new(&arguments.hosts, 0);
     let mut api = Hosts::new(&arguments.api, 0);
     let before = look(&mut shop, &mut api, FIRST_LOOK_MAX).await?;
@@ -78,7 +78,7 @@ async fn run_until(arguments: &Arguments, ending: &Ending) -> Result<Report, Loa
     let mut load = customers::serve(arguments, books.clone(), ending, &mut progress).await?;
     let until = Instant::now() + arguments.wait;
     let hosts = &arguments.hosts;
-    let fates = fate::follow(&mut load, books, hosts, until, ending, &mut progress).await;
+    let fates = order_tracking::follow(&mut load, books, hosts, until, ending, &mut progress).await;
     progress.end();
 
     // A worker may still be finishing an order that is reported as done, so a mismatch can be
@@ -97,17 +97,21 @@ async fn run_until(arguments: &Arguments, ending: &Ending) -> Result<Report, Loa
 
 /// The shop's stock and payment totals.
 #[derive(Debug, Clone)]
-struct Look {
+struct ShopSnapshot {
     books: books::Books,
-    payments: payments::Sums,
+    payments: payments::PaymentTotals,
 }
 
-async fn look(shop: &mut Hosts, api: &mut Hosts, longest: Duration) -> Result<Look, LoadError> {
+async fn look(
+    shop: &mut Hosts,
+    api: &mut Hosts,
+    longest: Duration,
+) -> Result<ShopSnapshot, LoadError> {
     let until = Instant::now() + longest;
     let books = books::read(shop, until).await;
     let payments = payments::read(api, until).await;
     let unread = |what| move |source| LoadError::Unread { what, source };
-    Ok(Look {
+    Ok(ShopSnapshot {
         books: books.map_err(unread("the shop's books (GET /books at --hosts)"))?,
         payments: payments.map_err(unread("the payment totals (payment.totals at --api)"))?,
     })

@@ -16,7 +16,7 @@ pub struct Line {
 
 /// An order before it is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Draft {
+pub struct DraftOrder {
     pub lines: Vec<Line>,
     pub body: Bytes,
 }
@@ -44,12 +44,12 @@ const MALFORMED: [&str; 4] = [
 
 /// Generates one order. Requires at least two books, because the last is reserved for oversold
 /// orders.
-pub fn make(kind: Kind, books: &[Book], random: &mut Random) -> Draft {
+pub fn make(kind: Kind, books: &[Book], random: &mut Random) -> DraftOrder {
     let (scarce, plenty) = books.split_last().expect("there are at least two books");
     let lines = match kind {
         Kind::Malformed => {
             let body = Bytes::from_static(random.choose(&MALFORMED).as_bytes());
-            return Draft {
+            return DraftOrder {
                 lines: Vec::new(),
                 body,
             };
@@ -77,7 +77,7 @@ pub fn make(kind: Kind, books: &[Book], random: &mut Random) -> Draft {
         "shippingMethod": random.choose(&METHODS),
         "termsAccepted": true,
     });
-    Draft {
+    DraftOrder {
         lines,
         body: Bytes::from(order.to_string()),
     }
@@ -108,7 +108,7 @@ mod tests {
         (1..=5).map(book).collect()
     }
 
-    fn made(kind: Kind, place: u64) -> Draft {
+    fn made(kind: Kind, place: u64) -> DraftOrder {
         make(kind, &books(), &mut Random::of(7, place))
     }
 

@@ -2,12 +2,12 @@
 
 use crate::books::Books;
 use crate::customers::word;
-use crate::draft::Line;
-use crate::ending::Ending;
 use crate::hosts::Hosts;
 use crate::http::Request;
+use crate::interrupt::InterruptListener;
+use crate::order_generator::Line;
 use crate::progress::Progress;
-use crate::tally::{Approved, Counts, Tally};
+use crate::tally::{ApprovedOrder, Counts, Tally};
 use hyper::StatusCode;
 use serde_json::Value;
 use std::collections::{BTreeMap, VecDeque};
@@ -25,13 +25,13 @@ const LAST_LOOK: Duration = Duration::from_secs(30);
 
 /// Totals for a set of orders: count, cost, and copies per book index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Pile {
+pub struct OrderTotals {
     pub orders: u64,
     pub cents: u64,
     pub copies: BTreeMap<usize, u64>,
 }
 
-impl Pile {
+impl OrderTotals {
     /// Adds one order.
     pub fn add(&mut self, lines: &[Line], books: &Books) {
         self.orders += 1;
@@ -44,22 +44,22 @@ impl Pile {
 
 /// Final states of the tracked orders.
 #[derive(Debug, Clone, Default)]
-pub struct Fates {
-    pub completed: Pile,
+pub struct TrackedOrders {
+    pub completed: OrderTotals,
     pub failed: u64,
     /// Failure reasons.
     pub failures: Counts,
     /// Orders that are queued or being processed.
-    pub waiting: Pile,
+    pub waiting: OrderTotals,
     /// Number of orders that the shop has no record of.
     pub lost: u64,
     /// Orders whose approval or final state could not be determined.
-    pub unknown: Pile,
+    pub unknown: OrderTotals,
 }
 
 /// An order's state as reported by the shop.
 #[derive(Debug)]
-enum Fate {
+enum OrderState {
     Completed,
     Failed(String),
     Waiting,
@@ -74,11 +74,11 @@ pub async fn follow(
     books: &Books,
     addresses: &[SocketAddr],
     until: Instant,
-    ending: &Ending,
+    ending: &InterruptListener,
     progress: &mut Progress,
-) -> Fates {
-    let mut fates = Fates::default();
-    let mut asker = Asker::new(addresses);
+) -> TrackedOrders {
+    let mut fates = TrackedOrders::default();
+    let mut asker = OrderPoller::new(addresses);
     let mut hurry = ending.of_wait();
     let mut hosts = Hosts::new(addresses, 0);
     tokio::select! {
@@ -88,12 +88,12 @@ pub async fn follow(
     for order in &tally.unanswered {
         fates.unknown.add(&order.lines, books);
     }
-    let mut open: VecDeque<Approved> = tally.approved.iter().cloned().collect();
+    let mut open: VecDeque<ApprovedOrder> = tally.approved.iter().cloned().collect();
     let all = open.len();
     // Consecutive polls that found an order still pending.
     let mut still = 0;
     while !open.is_empty() && Instant::now() < until {
-        let batch: Vec<Approved> = open.drain(..open.len().min(AT_ONCE)).collect();
+        let batch: Vec<ApprovedOrder> = open.drain(..open.len().min(AT_ONCE)).collect();
         let found = tokio::select! {
             found = asker.ask(batch.clone(), until) => found,
             () = hurry.no_more_waiting() => {
@@ -103,11 +103,11 @@ pub async fn follow(
         };
         for (order, fate) in found {
             match fate {
-                Fate::Waiting | Fate::Unknown => {
+                OrderState::Waiting | OrderState::Unknown => {
                     still += 1;
                     open.push_back(order);
                 }
-                Fate::Completed | Fate::Failed(_) | Fate::Lost => {
+                OrderState::Completed | OrderState::Failed(_) | OrderState::Lost => {
                     still = 0;
                     fates.add(fate, &order, books);
                 }
@@ -123,10 +123,13 @@ pub async fn follow(
     }
     let until = Instant::now() + LAST_LOOK;
     while !open.is_empty() {
-        let batch: Vec<Approved> = open.drain(..open.len().min(AT_ONCE)).collect();
+        let batch: Vec<ApprovedOrder> = open.drain(..open.len().min(AT_ONCE)).collect();
         let found = match Instant::now() < until {
             true => asker.ask(batch, until).await,
-            false => batch.into_iter().map(|it| (it, Fate::Unknown)).collect(),
+            false => batch
+                .into_iter()
+                .map(|it| (it, OrderState::Unknown))
+                .collect(),
         };
         for (order, fate) in found {
             fates.add(fate, &order, books);
@@ -150,29 +153,29 @@ async fn ask_again(tally: &mut Tally, hosts: &mut Hosts, until: Instant) {
     }
 }
 
-impl Fates {
-    fn add(&mut self, fate: Fate, order: &Approved, books: &Books) {
+impl TrackedOrders {
+    fn add(&mut self, fate: OrderState, order: &ApprovedOrder, books: &Books) {
         match fate {
-            Fate::Completed => self.completed.add(&order.lines, books),
-            Fate::Failed(reason) => {
+            OrderState::Completed => self.completed.add(&order.lines, books),
+            OrderState::Failed(reason) => {
                 self.failed += 1;
                 self.failures.add(&reason);
             }
-            Fate::Waiting => self.waiting.add(&order.lines, books),
-            Fate::Lost => self.lost += 1,
-            Fate::Unknown => self.unknown.add(&order.lines, books),
+            OrderState::Waiting => self.waiting.add(&order.lines, books),
+            OrderState::Lost => self.lost += 1,
+            OrderState::Unknown => self.unknown.add(&order.lines, books),
         }
     }
 }
 
 /// Polls several orders concurrently.
-struct Asker {
+struct OrderPoller {
     addresses: Vec<SocketAddr>,
     /// Idle connection sets.
     hosts: Vec<Hosts>,
 }
 
-impl Asker {
+impl OrderPoller {
     fn new(addresses: &[SocketAddr]) -> Self {
         Self {
             addresses: addresses.to_vec(),
@@ -180,7 +183,11 @@ impl Asker {
         }
     }
 
-    async fn ask(&mut self, orders: Vec<Approved>, until: Instant) -> Vec<(Approved, Fate)> {
+    async fn ask(
+        &mut self,
+        orders: Vec<ApprovedOrder>,
+        until: Instant,
+    ) -> Vec<(ApprovedOrder, OrderState)> {
         let mut asked = JoinSet::new();
         for (place, order) in orders.into_iter().enumerate() {
             let hosts = self.hosts.pop();
@@ -200,27 +207,27 @@ impl Asker {
     }
 }
 
-async fn fate(hosts: &mut Hosts, id: &str, until: Instant) -> Fate {
+async fn fate(hosts: &mut Hosts, id: &str, until: Instant) -> OrderState {
     let Ok(answer) = hosts
         .ask(&Request::get(format!("/orders/{id}")), until)
         .await
     else {
-        return Fate::Unknown;
+        return OrderState::Unknown;
     };
     if answer.status == StatusCode::NOT_FOUND {
-        return Fate::Lost;
+        return OrderState::Lost;
     }
     let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
     match body["status"].as_str() {
-        Some("completed") => Fate::Completed,
+        Some("completed") => OrderState::Completed,
         Some("failed") => {
             let last = body["history"]
                 .as_array()
                 .and_then(|changes| changes.last());
             let reason = last.and_then(|change| change["reason"].as_str());
-            Fate::Failed(reason.unwrap_or("no reason given").to_owned())
+            OrderState::Failed(reason.unwrap_or("no reason given").to_owned())
         }
-        Some("approved" | "queued" | "processing") => Fate::Waiting,
-        _ => Fate::Unknown,
+        Some("approved" | "queued" | "processing") => OrderState::Waiting,
+        _ => OrderState::Unknown,
     }
 }

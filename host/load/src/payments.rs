@@ -1,6 +1,6 @@
 //! Reads the shop's payment totals from `payment.totals`.
 
-use crate::hosts::{Hosts, NoAnswer, told};
+use crate::hosts::{Hosts, NoResponse, told};
 use crate::http::Request;
 use bytes::Bytes;
 use hyper::{Method, StatusCode};
@@ -11,7 +11,7 @@ use tokio::time::Instant;
 /// Payment totals, as defined in `wit/shop/payment.wit`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Sums {
+pub struct PaymentTotals {
     pub prepared: u64,
     pub committed: u64,
     pub committed_cents: u64,
@@ -23,7 +23,7 @@ pub struct Sums {
 ///
 /// # Errors
 /// No host responded in time, or the response was unexpected.
-pub async fn read(api: &mut Hosts, until: Instant) -> Result<Sums, NoAnswer> {
+pub async fn read(api: &mut Hosts, until: Instant) -> Result<PaymentTotals, NoResponse> {
     let request = Request {
         method: Method::POST,
         path: "/call/payment/totals".into(),
@@ -34,10 +34,10 @@ pub async fn read(api: &mut Hosts, until: Instant) -> Result<Sums, NoAnswer> {
     let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
     if answer.status != StatusCode::OK {
         let message = body["error"]["message"].as_str();
-        return Err(NoAnswer(
+        return Err(NoResponse(
             message.map_or_else(|| told(&answer), str::to_owned),
         ));
     }
-    Sums::deserialize(&body["result"]["ok"])
-        .map_err(|error| NoAnswer(format!("{error} in {}", body["result"])))
+    PaymentTotals::deserialize(&body["result"]["ok"])
+        .map_err(|error| NoResponse(format!("{error} in {}", body["result"])))
 }

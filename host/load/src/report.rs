@@ -1,8 +1,8 @@
 //! The load report, in human-readable and JSON form.
 
 use crate::balance::{Balance, euros};
-use crate::fate::Fates;
 use crate::mix::Kind;
+use crate::order_tracking::TrackedOrders;
 use crate::tally::{Counts, Outcomes, Tally};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -51,7 +51,7 @@ impl Latency {
 }
 
 impl Report {
-    pub(crate) fn of(tally: Tally, fates: &Fates, balance: Balance) -> Self {
+    pub(crate) fn of(tally: Tally, fates: &TrackedOrders, balance: Balance) -> Self {
         Self {
             seconds: tally.took.as_secs_f64(),
             orders: tally.total(),

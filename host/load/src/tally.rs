@@ -1,8 +1,8 @@
 //! Outcomes of the sent orders, as seen by the client.
 
-use crate::draft::Line;
 use crate::http::Request;
 use crate::mix::Kind;
+use crate::order_generator::Line;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -53,14 +53,14 @@ pub struct Outcomes {
 
 /// An order that was approved.
 #[derive(Debug, Clone)]
-pub struct Approved {
+pub struct ApprovedOrder {
     pub id: String,
     pub lines: Vec<Line>,
 }
 
 /// An order that received no response.
 #[derive(Debug, Clone)]
-pub struct Unanswered {
+pub struct UnansweredOrder {
     pub kind: Kind,
     pub request: Request,
     pub lines: Vec<Line>,
@@ -68,7 +68,7 @@ pub struct Unanswered {
 
 /// The shop's response to an order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Word {
+pub enum OrderResponse {
     /// Approved, with the order ID.
     Approved(String),
     /// Rejected, with the reason code.
@@ -87,8 +87,8 @@ pub struct Tally {
     pub troubles: Counts,
     /// Latency of each response from the order's scheduled time, in microseconds.
     pub latencies_us: Vec<u64>,
-    pub approved: Vec<Approved>,
-    pub unanswered: Vec<Unanswered>,
+    pub approved: Vec<ApprovedOrder>,
+    pub unanswered: Vec<UnansweredOrder>,
     /// Repeated orders that were duplicated.
     pub doubled: u64,
     /// Time from the first order to the last response.
@@ -97,18 +97,18 @@ pub struct Tally {
 
 impl Tally {
     /// Records the shop's response to an order.
-    pub fn answered(&mut self, kind: Kind, word: Word, lines: Vec<Line>) {
+    pub fn answered(&mut self, kind: Kind, word: OrderResponse, lines: Vec<Line>) {
         let outcomes = self.kinds.entry(kind).or_default();
         match word {
-            Word::Approved(id) => {
+            OrderResponse::Approved(id) => {
                 outcomes.approved += 1;
-                self.approved.push(Approved { id, lines });
+                self.approved.push(ApprovedOrder { id, lines });
             }
-            Word::Rejected(code) => {
+            OrderResponse::Rejected(code) => {
                 outcomes.rejected += 1;
                 self.reasons.add(&code);
             }
-            Word::Refused(code) => {
+            OrderResponse::Refused(code) => {
                 outcomes.refused += 1;
                 self.reasons.add(&code);
             }

@@ -2,7 +2,7 @@
 
 mod shop;
 
-use crate::ending::Ending;
+use crate::interrupt::InterruptListener;
 use crate::{Arguments, Report, run_until};
 use clap::Parser;
 use serde_json::Value;
@@ -33,7 +33,7 @@ async fn load(mistake: Mistake, more: &str) -> Report {
     let shop = Shop::open(2, mistake).await;
     let arguments = arguments(&shop.addresses, shop.addresses[0], more);
     let (_wishes, nobody) = watch::channel(0);
-    let done = run_until(&arguments, &Ending::of(nobody)).await;
+    let done = run_until(&arguments, &InterruptListener::of(nobody)).await;
     done.expect("the shop responds")
 }
 
@@ -121,7 +121,9 @@ async fn a_host_that_is_down_is_left_for_another() {
     let hosts = [down.local_addr().unwrap(), shop.addresses[0]];
     let arguments = arguments(&hosts, shop.addresses[0], LOAD);
     let (_wishes, nobody) = watch::channel(0);
-    let report = run_until(&arguments, &Ending::of(nobody)).await.unwrap();
+    let report = run_until(&arguments, &InterruptListener::of(nobody))
+        .await
+        .unwrap();
     assert!(report.is_balanced(), "{report}");
     let troubles = &json(&report)["tried_again"]["no connection"];
     assert!(troubles.as_u64() >= Some(1), "{troubles}");
@@ -134,7 +136,7 @@ async fn nothing_is_ordered_from_a_shop_that_does_not_say_what_it_was_paid() {
     down.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let arguments = arguments(&shop.addresses, down.local_addr().unwrap(), LOAD);
     let (_wishes, nobody) = watch::channel(0);
-    let error = run_until(&arguments, &Ending::of(nobody))
+    let error = run_until(&arguments, &InterruptListener::of(nobody))
         .await
         .unwrap_err();
     assert!(error.to_string().contains("payment.totals"), "{error}");
@@ -149,7 +151,7 @@ async fn ctrl_c_ends_the_load_and_there_is_a_balance() {
         "--orders 1000 --rate 100 --mix good=1",
     );
     let (wishes, somebody) = watch::channel(0);
-    let ending = Ending::of(somebody);
+    let ending = InterruptListener::of(somebody);
     let load = run_until(&arguments, &ending);
     let impatience = async {
         let is_busy = shop.checkouts.wait_for(|checkouts| *checkouts >= 20);

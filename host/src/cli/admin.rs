@@ -2,7 +2,7 @@
 
 use crate::cli::check;
 use crate::cli::failure::Failure;
-use bookshop_admin::client::{self, Place};
+use bookshop_admin::client::{self, AdminEndpoint};
 use bookshop_certificates::{Identity, admin_config};
 use bookshop_config::{ClusterName, Config, Host, HostName, InvalidValue};
 use bookshop_os::{Os, process};
@@ -41,19 +41,19 @@ enum Target {
         name: HostName,
         file: PathBuf,
     },
-    Known(Box<Known>),
+    Known(Box<ConfiguredHost>),
 }
 
 /// A host of a cluster file.
 #[derive(Debug, Clone)]
-struct Known {
+struct ConfiguredHost {
     name: HostName,
     address: SocketAddr,
     cluster: ClusterName,
     certificates: PathBuf,
 }
 
-impl Known {
+impl ConfiguredHost {
     fn of(config: &Config, host: &Host) -> Self {
         Self {
             name: host.name.clone(),
@@ -105,7 +105,7 @@ impl Admin {
     /// host's own certificate.
     #[must_use]
     pub fn of(config: &Config, host: &Host) -> Self {
-        Self::to(Target::Known(Box::new(Known::of(config, host))))
+        Self::to(Target::Known(Box::new(ConfiguredHost::of(config, host))))
     }
 
     fn to(target: Target) -> Self {
@@ -151,7 +151,7 @@ impl Admin {
     }
 
     /// Resolves the host's address and TLS settings.
-    fn place(&self, os: &Os) -> Result<(SocketAddr, Place), Failure> {
+    fn place(&self, os: &Os) -> Result<(SocketAddr, AdminEndpoint), Failure> {
         let known = match self.target()? {
             Target::Address(address) if address.ip().is_loopback() => {
                 return Ok((address, address.into()));
@@ -166,10 +166,10 @@ impl Admin {
                 let config = check::read(&file, os)?;
                 let index = config.host_index(name.as_str());
                 let index = index.map_err(|error| Failure::usage(error.to_string()))?;
-                Known::of(&config, &config.hosts[index])
+                ConfiguredHost::of(&config, &config.hosts[index])
             }
         };
-        let Known {
+        let ConfiguredHost {
             name,
             address,
             cluster,
@@ -186,7 +186,10 @@ impl Admin {
         let who = who.as_ref().unwrap_or(&own);
         let config = admin_config(&certificates, who, &cluster, os);
         let config = config.map_err(|error| Failure::operation(&error))?;
-        Ok((address, Place::secured(address, config, own.server_name())))
+        Ok((
+            address,
+            AdminEndpoint::secured(address, config, own.server_name()),
+        ))
     }
 
     /// Sends a GET request.

@@ -3,10 +3,10 @@
 use crate::cli::admin::Admin;
 use crate::cli::cluster_state::{self, WITHIN};
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
-use bookshop_admin::registry::ControlPart;
+use crate::cli::output::{self, Style, TextStyle};
+use bookshop_admin::control::ControlStatus;
 use bookshop_config::Config;
-use bookshop_control::difference::{Change, Losses, Sign};
+use bookshop_control::difference::{Change, DataLossPolicy, Sign};
 use bookshop_control::registry::Value;
 use bookshop_os::{Os, console};
 use clap::Args;
@@ -14,14 +14,14 @@ use serde::Serialize;
 use std::path::PathBuf;
 
 pub mod copies;
-pub mod edited;
+pub mod local_edits;
 mod proposal;
-mod removed;
+mod removal;
+mod rollout;
 mod storage;
-mod taking;
 
 pub use proposal::Proposal;
-pub use taking::Waiting;
+pub use rollout::Waiting;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -51,7 +51,7 @@ pub struct Arguments {
 
 /// The command's JSON output.
 #[derive(Debug, Serialize)]
-struct Applied<'a> {
+struct ApplyOutput<'a> {
     /// The revision compared against, or 0 if there was none.
     base: u64,
     changes: &'a [Change],
@@ -75,9 +75,9 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         }
     };
     let losses = if arguments.accept_data_loss {
-        Losses::Accepted
+        DataLossPolicy::Accepted
     } else {
-        Losses::Refused
+        DataLossPolicy::Refused
     };
     let state = cluster_state::state(admin, os).await?;
     let proposal = proposal.with_data(admin, os).await;
@@ -93,7 +93,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             Vec::new()
         }
     };
-    let mut applied = Applied {
+    let mut applied = ApplyOutput {
         base,
         changes: &changes,
         revision: None,
@@ -124,7 +124,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
 }
 
 /// Returns the file that the host runs while there is no revision, as revision 0.
-fn started_with(state: &ControlPart) -> Option<Value> {
+fn started_with(state: &ControlStatus) -> Option<Value> {
     Some(Value {
         revision: 0,
         config: state.started_with.as_ref()?.config.clone()?,
@@ -154,7 +154,7 @@ pub async fn settle(
     waiting.wait(config, revision, admin, os).await?;
     let before = before.and_then(|value| Config::parse(&config.path, &value.config).ok());
     if let Some(before) = &before {
-        removed::wait(before, config, os).await;
+        removal::wait(before, config, os).await;
     }
     let grown = before.map_or_else(Vec::new, |before| copies::grown(&before, config));
     copies::wait(grown, until, config, admin, os).await
@@ -181,9 +181,9 @@ pub fn lines(
     }
     let line = |change: &Change| {
         let paint = match change.sign() {
-            Sign::Added => Paint::Good,
-            Sign::Removed => Paint::Bad,
-            Sign::Changed => Paint::Warn,
+            Sign::Added => TextStyle::Good,
+            Sign::Removed => TextStyle::Bad,
+            Sign::Changed => TextStyle::Warn,
         };
         style.paint(paint, &change.to_string())
     };

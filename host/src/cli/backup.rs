@@ -6,8 +6,8 @@ use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::progress::{Console, Progress};
 use bookshop_admin::data::Data;
-use bookshop_admin::groups::GroupPart;
-use bookshop_admin::groups::snapshots::{ChunkAsked, ChunkPart, Kept};
+use bookshop_admin::groups::GroupSummary;
+use bookshop_admin::groups::snapshots::{BackupChunk, BackupChunkRequest, PinnedState};
 use bookshop_admin::groups::unsettled;
 use bookshop_config::builtin::CONTROL;
 use bookshop_config::{GroupName, ServiceName};
@@ -54,12 +54,12 @@ struct Status {
     #[serde(default)]
     control: bool,
     #[serde(default)]
-    groups: Vec<GroupPart>,
+    groups: Vec<GroupSummary>,
 }
 
 /// Summary of one service's backup.
 #[derive(Debug, Serialize)]
-pub(super) struct Written {
+pub(super) struct BackupSummary {
     #[serde(flatten)]
     pub section: Section,
     #[serde(flatten)]
@@ -247,7 +247,12 @@ pub(super) fn groups_of(service: &ServiceName, known: &[String]) -> Vec<String> 
 }
 
 /// Formats the command's summary.
-fn summary(arguments: &Arguments, header: &Header, bytes: u64, written: &[Written]) -> String {
+fn summary(
+    arguments: &Arguments,
+    header: &Header,
+    bytes: u64,
+    written: &[BackupSummary],
+) -> String {
     if arguments.json {
         let summary = json!({
             "file": arguments.file,
@@ -276,7 +281,7 @@ async fn write_all(
     owners: &Owners,
     arguments: &Arguments,
     os: &Os,
-) -> Result<(u64, Vec<Written>), Failure> {
+) -> Result<(u64, Vec<BackupSummary>), Failure> {
     let console = Console::default();
     let mut written = Vec::new();
     for service in &header.services {
@@ -298,7 +303,7 @@ async fn write(
     arguments: &Arguments,
     console: &Console,
     os: &Os,
-) -> Result<Written, Failure> {
+) -> Result<BackupSummary, Failure> {
     let mut tries = 0;
     // Until the first chunk arrives, it is safe to retry with a newer state.
     let (kept, mut part) = loop {
@@ -335,29 +340,29 @@ async fn write(
         part = chunk(service, &kept, after, arguments, os).await?;
     }
     let total = writer.total()?;
-    Ok(Written { section, total })
+    Ok(BackupSummary { section, total })
 }
 
 async fn begin(
     service: &str,
     arguments: &Arguments,
     os: &Os,
-) -> Result<(Kept, ChunkPart), Failure> {
+) -> Result<(PinnedState, BackupChunk), Failure> {
     let path = format!("/v1/groups/{service}/backup");
-    let kept: Kept = arguments.admin.post(os, &path, &json!({}), WITHIN).await?;
+    let kept: PinnedState = arguments.admin.post(os, &path, &json!({}), WITHIN).await?;
     let part = chunk(service, &kept, None, arguments, os).await?;
     Ok((kept, part))
 }
 
 async fn chunk(
     service: &str,
-    kept: &Kept,
+    kept: &PinnedState,
     after: Option<String>,
     arguments: &Arguments,
     os: &Os,
-) -> Result<ChunkPart, Failure> {
+) -> Result<BackupChunk, Failure> {
     let path = format!("/v1/groups/{service}/chunk");
-    let asked: Value = json!(ChunkAsked {
+    let asked: Value = json!(BackupChunkRequest {
         host: kept.host.clone(),
         index: kept.index,
         after,
@@ -365,7 +370,7 @@ async fn chunk(
     arguments.admin.post(os, &path, &asked, WITHIN).await
 }
 
-fn decode(part: &ChunkPart, service: &str) -> Result<Pairs, Failure> {
+fn decode(part: &BackupChunk, service: &str) -> Result<Pairs, Failure> {
     let pair = |(key, value): &(String, String)| -> Result<(Bytes, Bytes), hex::FromHexError> {
         Ok((hex::decode(key)?.into(), hex::decode(value)?.into()))
     };

@@ -6,11 +6,11 @@
 
 use crate::cli::check;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
 use bookshop_certificates::{
     self as certificates, CertificateError, DAYS_DEFAULT, DAYS_MAX, Entry, Identity, Kind,
-    Registrar, Role, State, Written,
+    Registrar, Role, State, WrittenCertificate,
 };
 use bookshop_config::{Config, HostName};
 use bookshop_os::clock::sleep;
@@ -315,8 +315,8 @@ fn revoke(arguments: &Revoke, os: &Os) -> Result<(), Failure> {
     })?)
 }
 
-fn report(who: &Identity, written: &Written) -> Result<(), Failure> {
-    let Written { path, ends } = written;
+fn report(who: &Identity, written: &WrittenCertificate) -> Result<(), Failure> {
+    let WrittenCertificate { path, ends } = written;
     Ok(output::line(&format!(
         "issued {} to {who}, valid until {ends}",
         path.display()
@@ -338,9 +338,9 @@ fn text(folder: &Path, entries: &[Entry], style: Style) -> String {
     let mut table = Table::new(&["NAME", "ROLE", "NOT AFTER", "STATE", "SIGNED BY"]);
     for entry in entries {
         let paint = match entry.state {
-            State::Good => Paint::Good,
-            State::EndsSoon | State::Missing => Paint::Warn,
-            State::Ended | State::Revoked | State::Untrusted | State::Unusable => Paint::Bad,
+            State::Good => TextStyle::Good,
+            State::EndsSoon | State::Missing => TextStyle::Warn,
+            State::Ended | State::Revoked | State::Untrusted | State::Unusable => TextStyle::Bad,
         };
         let unsigned = match entry.kind {
             Kind::Authority => "itself",

@@ -7,7 +7,7 @@ use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::lifecycle::DRAIN_WAIT;
 use crate::cli::output;
-use bookshop_admin::chaos::{Healing, Injection, Link, Place};
+use bookshop_admin::chaos::{HealRequest, Injection, Link, TargetHost};
 use bookshop_config::{HostName, ServiceName, duration};
 use bookshop_os::Os;
 use bookshop_transport::chaos::Percent;
@@ -151,7 +151,7 @@ pub struct Lasting {
 }
 
 #[derive(Debug, Deserialize)]
-struct Done {
+struct ChaosResponse {
     message: String,
 }
 
@@ -202,13 +202,13 @@ impl Wait {
 }
 
 impl Heal {
-    fn request(&self) -> Result<Healing, Failure> {
+    fn request(&self) -> Result<HealRequest, Failure> {
         let links = match (&self.one, &self.other) {
             (Some(one), Some(other)) => Some(sides::links(one, other, false)?),
             // The parser rejects a single side.
             (None | Some(_), _) => None,
         };
-        Ok(Healing { links })
+        Ok(HealRequest { links })
     }
 }
 
@@ -221,10 +221,10 @@ impl Between {
 impl Service {
     async fn post(&self, os: &Os, verb: &str) -> Result<(), Failure> {
         let path = format!("/v1/chaos/services/{}/{verb}", self.service);
-        let place = Place {
+        let place = TargetHost {
             host: self.host.to_string(),
         };
-        let done: Done = self
+        let done: ChaosResponse = self
             .admin
             .post(os, &path, &json!(place), DRAIN_WAIT)
             .await?;
@@ -258,6 +258,6 @@ fn milliseconds(text: &str) -> Result<u64, String> {
 }
 
 async fn post(admin: &Admin, os: &Os, path: &str, request: &impl Serialize) -> Result<(), Failure> {
-    let done: Done = admin.post(os, path, &json!(request), WITHIN).await?;
+    let done: ChaosResponse = admin.post(os, path, &json!(request), WITHIN).await?;
     Ok(output::line(&done.message)?)
 }

@@ -4,8 +4,8 @@
 use crate::cli::build;
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
-use crate::cli::output::{self, Paint, Style};
-use crate::cli::pack::given::{self, Opened};
+use crate::cli::output::{self, Style, TextStyle};
+use crate::cli::pack::cluster_input::{self, OpenedClusterFile};
 use crate::cli::progress::Console;
 use crate::cli::table::{Cell, Table};
 use bookshop_call::dispatch::ServiceId;
@@ -15,12 +15,12 @@ use bookshop_node::COMPILED_FOLDER;
 use bookshop_os::{Os, process};
 use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::engine;
-use bookshop_runtime::files::Given;
-use bookshop_runtime::files::protected::Protected;
+use bookshop_runtime::files::ServiceFiles;
+use bookshop_runtime::files::protected::ProtectedPaths;
 use bookshop_runtime::imports::postgres;
 use bookshop_runtime::linker::{Exporter, Exporters, ServiceLinker};
 use bookshop_runtime::short_digest;
-use bookshop_runtime::{self as component, Loaded};
+use bookshop_runtime::{self as component, LoadedComponent};
 use bookshop_types::error_chain::chain;
 use bookshop_types::interface;
 use clap::Args;
@@ -29,7 +29,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use wasmtime::Engine;
 
-mod kept;
+mod stored_data;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -72,9 +72,11 @@ struct Finding {
 /// # Errors
 /// The file is unreadable or invalid.
 pub fn read(path: &Path, os: &Os) -> Result<Config, ConfigError> {
-    match given::read(path, os)? {
-        given::Given::File(text) => parse(path, &text, os),
-        given::Given::Packed(application) => application.config(path, &application.home(path)?),
+    match cluster_input::read(path, os)? {
+        cluster_input::ClusterInput::File(text) => parse(path, &text, os),
+        cluster_input::ClusterInput::Packed(application) => {
+            application.config(path, &application.home(path)?)
+        }
     }
 }
 
@@ -98,7 +100,7 @@ pub fn parse(path: &Path, text: &str, os: &Os) -> Result<Config, ConfigError> {
 /// # Errors
 /// The configuration is invalid, or a service cannot run.
 pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
-    let opened = match Opened::read(&arguments.config, os) {
+    let opened = match OpenedClusterFile::read(&arguments.config, os) {
         Ok(opened) => opened,
         Err(error) if arguments.json => {
             output::json(&Findings {
@@ -156,13 +158,13 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
     fetch::components(config, os).await?;
     code::write(config, os).map_err(|error| Failure::operation(&error))?;
     let target = build::target(config);
-    let mut loaded: Vec<Result<Loaded, String>> = Vec::new();
+    let mut loaded: Vec<Result<LoadedComponent, String>> = Vec::new();
     for service in &config.services {
         let component = component::load(&service.wasm_path(&target), &engine, &compiler, os).await;
         loaded.push(component.map_err(|error| chain(&error)));
     }
     let exporters = exporters(config, &loaded, &engine);
-    let misfits = kept::misfits(config, os);
+    let misfits = stored_data::misfits(config, os);
     let findings = config.services.iter().zip(loaded).map(|(service, loaded)| {
         let result = match &loaded {
             Ok(loaded) => linker
@@ -196,10 +198,10 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
 /// Checks that a service's files are readable on this machine.
 fn files(config: &Config, service: &ServiceConfig, os: &Os) -> Result<(), String> {
     let limit = service.limits.files_bytes;
-    let read = Given::read(
+    let read = ServiceFiles::read(
         &service.surroundings,
         limit,
-        &Protected::of(config),
+        &ProtectedPaths::of(config),
         os.disk.as_ref(),
     );
     read.map(drop).map_err(|error| chain(&error))
@@ -229,9 +231,13 @@ fn spread_files(config: &Config, service: &ServiceConfig) -> Option<String> {
     ))
 }
 
-fn exporters(config: &Config, loaded: &[Result<Loaded, String>], engine: &Engine) -> Exporters {
+fn exporters(
+    config: &Config,
+    loaded: &[Result<LoadedComponent, String>],
+    engine: &Engine,
+) -> Exporters {
     let exporter =
-        |((index, service), loaded): ((u32, &ServiceConfig), &Result<Loaded, String>)| {
+        |((index, service), loaded): ((u32, &ServiceConfig), &Result<LoadedComponent, String>)| {
             let functions = loaded.as_ref().ok()?.exports(engine);
             Some((
                 ServiceId(index),
@@ -253,9 +259,9 @@ fn text(config: &Config, findings: &[Finding], style: Style) -> String {
     let mut table = Table::new(&["SERVICE", "STATE", "SHA-256", ">SIZE", "EXPORTS"]);
     for finding in findings {
         let state = match (finding.ok, &finding.stale) {
-            (true, None) => Cell::new(Paint::Good, "ok"),
-            (true, Some(_)) => Cell::new(Paint::Warn, "ok, stale"),
-            (false, _) => Cell::new(Paint::Bad, "wrong"),
+            (true, None) => Cell::new(TextStyle::Good, "ok"),
+            (true, Some(_)) => Cell::new(TextStyle::Warn, "ok, stale"),
+            (false, _) => Cell::new(TextStyle::Bad, "wrong"),
         };
         let digest = finding.digest.as_deref().map(short_digest).unwrap_or("-");
         let size = finding
@@ -279,7 +285,7 @@ fn text(config: &Config, findings: &[Finding], style: Style) -> String {
         } else if let Some(reason) = stale {
             lines.push(format!(
                 "{} {name} is stale: {reason}; run `bookshop-host build`",
-                style.paint(Paint::Warn, "warning:")
+                style.paint(TextStyle::Warn, "warning:")
             ));
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use bookshop_admin::registry::ControlPart;
+use bookshop_admin::control::ControlStatus;
 use bookshop_control::registry::Value;
 use bookshop_os::clock::sleep;
 use bookshop_os::{Os, console};
@@ -24,12 +24,12 @@ const SILENT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// The host does not respond, or the cluster has no control state.
-pub async fn state(admin: &Admin, os: &Os) -> Result<ControlPart, Failure> {
+pub async fn state(admin: &Admin, os: &Os) -> Result<ControlStatus, Failure> {
     let clock = os.clock.as_ref();
     let until = clock.monotonic().saturating_add(FIRST_WITHIN);
     let asked = async {
         loop {
-            let state: ControlPart = admin.get(os, "/v1/control", WITHIN).await?;
+            let state: ControlStatus = admin.get(os, "/v1/control", WITHIN).await?;
             if state.current.is_some() || obstacle(&state).is_some() || clock.monotonic() >= until {
                 return Ok::<_, Failure>(state);
             }
@@ -52,7 +52,7 @@ pub async fn state(admin: &Admin, os: &Os) -> Result<ControlPart, Failure> {
 ///
 /// # Errors
 /// See [`state`]. Also fails if no revision is active.
-pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlPart, Value), Failure> {
+pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlStatus, Value), Failure> {
     let mut state = state(admin, os).await?;
     match state.current.take() {
         Some(current) => Ok((state, current)),
@@ -66,7 +66,7 @@ pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlPart, Value), Fail
 }
 
 /// Returns the reason why the host cannot write the first revision.
-fn obstacle(state: &ControlPart) -> Option<&str> {
+fn obstacle(state: &ControlStatus) -> Option<&str> {
     state.started_with.as_ref()?.obstacle.as_deref()
 }
 

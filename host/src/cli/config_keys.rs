@@ -3,7 +3,7 @@
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
 use crate::cli::table::Table;
-use bookshop_config::{Absent, KeyDoc, reference};
+use bookshop_config::{KeyDoc, WhenOmitted, reference};
 use clap::Args;
 
 #[derive(Debug, Args)]
@@ -45,9 +45,9 @@ fn text(keys: &[&KeyDoc], style: Style) -> String {
     for key in keys {
         let literal = |value| key.kind.literal(value);
         let default = match key.absent {
-            Absent::Refused(_) => "required".to_owned(),
-            Absent::Default(default) => literal(default),
-            Absent::Unused => "optional".to_owned(),
+            WhenOmitted::Refused(_) => "required".to_owned(),
+            WhenOmitted::Default(default) => literal(default),
+            WhenOmitted::Unused => "optional".to_owned(),
         };
         let range = key
             .range

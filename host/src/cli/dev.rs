@@ -13,7 +13,7 @@ use crate::cli::output::Style;
 use crate::cli::progress::Console;
 use crate::cli::{build, check, run};
 use bookshop_config::{Config, ServiceConfig};
-use bookshop_control::difference::Losses;
+use bookshop_control::difference::DataLossPolicy;
 use bookshop_os::clock::sleep;
 use bookshop_os::disk::bulk::{Stamp, stamp};
 use bookshop_os::{Os, console, stream};
@@ -68,12 +68,12 @@ struct Watcher<'a> {
     path: &'a Path,
     os: &'a Os,
     /// Fingerprints of the cluster file and the sources as of the last handled change.
-    seen: Seen,
+    seen: SourceFingerprints,
 }
 
 /// Fingerprints of the cluster file and of each service's sources.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Seen {
+struct SourceFingerprints {
     file: Option<Stamp>,
     services: BTreeMap<String, u64>,
     /// Fingerprints of the files that each service reads through `files` and `stdin`.
@@ -88,7 +88,7 @@ impl<'a> Watcher<'a> {
         Self {
             path,
             os,
-            seen: Seen::default(),
+            seen: SourceFingerprints::default(),
         }
     }
 
@@ -163,7 +163,7 @@ impl<'a> Watcher<'a> {
     }
 
     /// Returns the cluster file, if valid, and the current fingerprints.
-    fn look(&self) -> (Option<Config>, Seen) {
+    fn look(&self) -> (Option<Config>, SourceFingerprints) {
         let file = stamp(self.path);
         let config = check::read(self.path, self.os).ok();
         let services = config.iter().flat_map(Config::own_services);
@@ -174,7 +174,7 @@ impl<'a> Watcher<'a> {
         });
         let given = config.iter().flat_map(Config::own_services);
         let given = given.map(|it| (it.name.to_string(), build::given(it, self.os)));
-        let seen = Seen {
+        let seen = SourceFingerprints {
             file,
             services: changed.collect(),
             given: given.collect(),
@@ -228,7 +228,7 @@ impl<'a> Watcher<'a> {
             return Ok(());
         }
         let proposal = proposal.with_data(&admin, self.os).await;
-        let changes = proposal.changes(&current, Losses::Refused, kept_in)?;
+        let changes = proposal.changes(&current, DataLossPolicy::Refused, kept_in)?;
         let shown = lines(
             &changes,
             &proposal.config,
@@ -238,8 +238,13 @@ impl<'a> Watcher<'a> {
         console::line(&shown.join("\n"));
         proposal.check_fits(&current, &admin, self.os).await?;
         let config = proposal.config.clone();
-        let put =
-            proposal.put_in_force(current.revision, &changes, Losses::Refused, &admin, self.os);
+        let put = proposal.put_in_force(
+            current.revision,
+            &changes,
+            DataLossPolicy::Refused,
+            &admin,
+            self.os,
+        );
         let revision = put.await?;
         let waiting = Waiting::default();
         waiting.wait(&config, revision, &admin, self.os).await?;

@@ -3,30 +3,30 @@
 
 use crate::cli::failure::Failure;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation, ServiceId};
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation, ServiceId};
 use bookshop_call::envelope::Envelope;
 use bookshop_config::{Config, Grant, ServiceConfig, duration, size};
 use bookshop_node::COMPILED_FOLDER;
 use bookshop_os::clock::timeout;
 use bookshop_os::{Os, process};
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::engine::{self, Room, Ticker};
-use bookshop_runtime::files::protected::Protected;
-use bookshop_runtime::files::{Files, FilesError, Given};
+use bookshop_runtime::dns_cache::DnsCache;
+use bookshop_runtime::engine::{self, PoolCapacity, Ticker};
+use bookshop_runtime::files::protected::ProtectedPaths;
+use bookshop_runtime::files::{Files, FilesError, ServiceFiles};
 use bookshop_runtime::imports::HasCallState;
 use bookshop_runtime::imports::postgres::Pools;
-use bookshop_runtime::imports::sockets::udp::Strangers;
+use bookshop_runtime::imports::sockets::udp::RecentSenders;
 use bookshop_runtime::limits::{CpuMeter, Metered};
 use bookshop_runtime::linker::{Exporters, LinkError, ServiceLinker};
-use bookshop_runtime::names::Names;
 use bookshop_runtime::secrets::Secrets;
 use bookshop_runtime::service::Service;
-use bookshop_runtime::{self as component, Loaded};
+use bookshop_runtime::{self as component, LoadedComponent};
 use bookshop_services::instance;
-use bookshop_services::program::{self, Ended};
+use bookshop_services::program::{self, ProgramExit};
 use bookshop_services::version::Version;
 use bookshop_storage::scratch::Scratch;
-use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
+use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog};
 use bookshop_types::error_chain::chain;
 use clap::Args;
 use std::collections::BTreeMap;
@@ -90,7 +90,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let file = PathBuf::from(&arguments.program[0]);
     let config = arguments.service(&file)?;
     let engine_failed = |error| Failure::failed(format!("cannot start wasmtime: {error:#}"));
-    let room = Room {
+    let room = PoolCapacity {
         calls: 1,
         memory_bytes: config.limits.memory_bytes,
     };
@@ -106,14 +106,14 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let service = Arc::new(service(config, os));
     let (config, files) = (&service.config, &service.files);
     let limit = config.limits.files_bytes;
-    let given = Given::read(
+    let given = ServiceFiles::read(
         &config.surroundings,
         limit,
-        &Protected::default(),
+        &ProtectedPaths::default(),
         os.disk.as_ref(),
     );
     files.set(given.map_err(unread)?);
-    let Loaded { digest, .. } = &loaded;
+    let LoadedComponent { digest, .. } = &loaded;
     let functions = loaded.exports(&engine);
     let version = Version::new(Arc::clone(&service), digest.clone(), 1, pre, &functions);
     if version.run.is_none() {
@@ -126,7 +126,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let deadline = Duration::MAX;
     let envelope = Envelope::enter(os.entropy.as_ref(), &"exec".into(), deadline, 1);
     let budget = arguments.cpu.map(|cpu| (cpu, Arc::clone(&meter)));
-    let mut store = instance::store(&version, envelope, Arc::new(Nobody), budget);
+    let mut store = instance::store(&version, envelope, Arc::new(EmptyDispatcher), budget);
     store.data_mut().state_mut().attach(&arguments.program[0]);
     let ran = program::run(&version, &mut store, &meter);
     let ran = Metered::new(Arc::clone(&meter), &service.figures.counters, ran);
@@ -137,11 +137,11 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     )
     .await;
     match ended {
-        Ok(Ended::Returned(Ok(())) | Ended::Exited(0)) => Ok(()),
-        Ok(Ended::Returned(Err(()))) => Err(Failure::exited(1)),
+        Ok(ProgramExit::Returned(Ok(())) | ProgramExit::Exited(0)) => Ok(()),
+        Ok(ProgramExit::Returned(Err(()))) => Err(Failure::exited(1)),
         // Keep only the low byte, as the OS does with any exit code.
-        Ok(Ended::Exited(code)) => Err(Failure::exited(code.to_le_bytes()[0])),
-        Ok(Ended::Failed(error)) => Err(Failure::failed(error.to_string())),
+        Ok(ProgramExit::Exited(code)) => Err(Failure::exited(code.to_le_bytes()[0])),
+        Ok(ProgramExit::Failed(error)) => Err(Failure::failed(error.to_string())),
         Err(_elapsed) => Err(Failure::failed(format!(
             "{} was terminated at its time limit; raise --time",
             file.display()
@@ -259,12 +259,12 @@ fn service(config: ServiceConfig, os: &Os) -> Service {
         name,
         secrets: Secrets::default(),
         files: Files::default(),
-        names: Names::default(),
+        names: DnsCache::default(),
         databases: Pools::default(),
-        strangers: Strangers::default(),
+        strangers: RecentSenders::default(),
         closed: Arc::new([]),
         stores: BTreeMap::new(),
-        figures: Figures::default(),
+        figures: CallStats::default(),
         callers: Callers::default(),
         metrics: Metrics::default(),
         scratch: Scratch::new(config.limits.scratch_bytes),
@@ -277,10 +277,10 @@ fn service(config: ServiceConfig, os: &Os) -> Service {
 }
 
 /// A dispatcher with no services.
-struct Nobody;
+struct EmptyDispatcher;
 
-impl Dispatch for Nobody {
-    fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
+impl Dispatch for EmptyDispatcher {
+    fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture {
         let service = invocation.function.to_string();
         let message = "no cluster is running".to_owned();
         Box::pin(std::future::ready(Err(CallError::NotFound {

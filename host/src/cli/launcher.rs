@@ -1,13 +1,13 @@
 //! `bookshop-host run`: runs every host of the cluster file as a child process, or one host in this
 //! process.
 
-use crate::cli::pack::given;
+use crate::cli::pack::cluster_input;
 use crate::cli::{build, check};
 use bookshop_admin::parent::Parent;
 use bookshop_certificates::{self as certificates, CertificateError};
 use bookshop_config::{Config, ConfigError};
 use bookshop_control::host_revision::{self, RevisionError};
-use bookshop_node::{self as host, Ending, Host, Restart, StartError};
+use bookshop_node::{self as host, Host, Restart, ShutdownReason, StartError};
 use bookshop_os::clock::sleep;
 use bookshop_os::listeners::Listeners;
 use bookshop_os::service_manager::{self, State};
@@ -22,8 +22,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 mod cluster;
-mod keeper;
 mod readiness;
+mod supervisor;
 
 /// Retry interval for a host that cannot start because its disk is full.
 const ROOM_PAUSE: Duration = Duration::from_secs(1);
@@ -96,7 +96,7 @@ pub async fn run(mut options: Options) -> Result<(), RunError> {
         return Err(RunError::ReadOnce { path });
     }
     let (data, os) = (options.data.as_deref(), &options.os);
-    if let Some(file) = given::install(&options.config, data, os)? {
+    if let Some(file) = cluster_input::install(&options.config, data, os)? {
         options.config = file;
     }
     let mut config = check::read(&options.config, &options.os)?;
@@ -192,7 +192,7 @@ async fn one(options: &Options, config: Arc<Config>, name: &str) -> Result<(), R
         }
     };
     match host.ending(told_to_stop).await {
-        Ending::Failed(reason) => {
+        ShutdownReason::Failed(reason) => {
             host.log.error(
                 None,
                 &format!(
@@ -201,11 +201,11 @@ async fn one(options: &Options, config: Arc<Config>, name: &str) -> Result<(), R
             );
             Err(RunError::Failed(reason))
         }
-        Ending::Stopped => {
+        ShutdownReason::Stopped => {
             drain(host, &mut signals).await;
             Ok(())
         }
-        Ending::RestartInPlace => {
+        ShutdownReason::RestartInPlace => {
             launcher.restarting().await;
             restart_in_place(host, &mut signals, gone).await
         }

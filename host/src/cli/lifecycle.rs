@@ -33,7 +33,7 @@ pub struct Host {
 }
 
 #[derive(Debug, Deserialize)]
-struct Done {
+struct MessageResponse {
     message: String,
 }
 
@@ -87,6 +87,6 @@ impl Host {
 }
 
 async fn post(admin: &Admin, path: &str, os: &Os) -> Result<(), Failure> {
-    let done: Done = admin.post(os, path, &json!({}), DRAIN_WAIT).await?;
+    let done: MessageResponse = admin.post(os, path, &json!({}), DRAIN_WAIT).await?;
     Ok(output::line(&done.message)?)
 }

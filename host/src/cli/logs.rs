@@ -2,7 +2,7 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use bookshop_config::ServiceName;
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
@@ -16,9 +16,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-mod wanted;
+mod filter;
 
-use wanted::Wanted;
+use filter::Wanted;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -191,10 +191,10 @@ impl Arguments {
 /// that need the fields use JSON.
 fn text(line: &LogRecord, has_host: bool, style: Style) -> String {
     let paint = match line.level {
-        Level::Trace | Level::Debug => Paint::Dim,
-        Level::Info => Paint::Plain,
-        Level::Warn => Paint::Warn,
-        Level::Error => Paint::Bad,
+        Level::Trace | Level::Debug => TextStyle::Dim,
+        Level::Info => TextStyle::Plain,
+        Level::Warn => TextStyle::Warn,
+        Level::Error => TextStyle::Bad,
     };
     let (time, level) = (timestamp(line.wall_ms), format!("{:5}", line.level.name()));
     let host = match has_host {
@@ -208,11 +208,11 @@ fn text(line: &LogRecord, has_host: bool, style: Style) -> String {
     };
     format!(
         "{} {} {host}{} {}{}",
-        style.paint(Paint::Dim, &time),
+        style.paint(TextStyle::Dim, &time),
         style.paint(paint, &level),
         style.bold(who),
-        style.paint(Paint::Plain, &line.message),
-        style.paint(Paint::Dim, &fields)
+        style.paint(TextStyle::Plain, &line.message),
+        style.paint(TextStyle::Dim, &fields)
     )
 }
 

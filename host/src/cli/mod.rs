@@ -7,7 +7,7 @@
 use bookshop_os::{Os, console, task};
 use clap::{Parser, Subcommand};
 use failure::Failure;
-use output::{Paint, Style};
+use output::{Style, TextStyle};
 use std::process::ExitCode;
 
 pub(crate) mod apply;
@@ -276,7 +276,7 @@ pub fn main() -> ExitCode {
         Err(failure) => {
             let style = Style::of_stderr();
             for message in failure.messages() {
-                let message = style.paint(Paint::Plain, message);
+                let message = style.paint(TextStyle::Plain, message);
                 console::line(&format!("{} {message}", style.bad("error:")));
             }
             ExitCode::from(failure.code())

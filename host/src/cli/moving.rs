@@ -7,7 +7,7 @@ use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::pack::text::table;
 use bookshop_config::{HostName, ServiceConfig, ServiceName};
-use bookshop_control::difference::Losses;
+use bookshop_control::difference::DataLossPolicy;
 use bookshop_control::registry::Value;
 use bookshop_os::Os;
 use clap::Args;
@@ -32,7 +32,7 @@ pub struct Arguments {
 
 /// The command's JSON output.
 #[derive(Debug, Serialize)]
-struct Moved<'a> {
+struct MoveOutput<'a> {
     service: &'a str,
     before: &'a [HostName],
     after: &'a [HostName],
@@ -62,7 +62,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         revision = Some(place(service, &hosts, &current, kept_in, admin, os).await?);
     }
     if arguments.json {
-        return Ok(output::json(&Moved {
+        return Ok(output::json(&MoveOutput {
             service: name,
             before: &service.hosts,
             after: &to,
@@ -109,9 +109,15 @@ async fn place(
         config: placed(&current.config, service, hosts)?,
         ..current.clone()
     })?;
-    let changes = proposal.changes(current, Losses::Refused, kept_in)?;
+    let changes = proposal.changes(current, DataLossPolicy::Refused, kept_in)?;
     let config = proposal.config.clone();
-    let put = proposal.put_in_force(current.revision, &changes, Losses::Refused, admin, os);
+    let put = proposal.put_in_force(
+        current.revision,
+        &changes,
+        DataLossPolicy::Refused,
+        admin,
+        os,
+    );
     let revision = put.await?;
     let waiting = Waiting::default();
     apply::settle(Some(current), &config, revision, &waiting, admin, os).await?;

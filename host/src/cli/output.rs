@@ -61,7 +61,7 @@ pub struct Style {
 
 /// The style of a piece of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Paint {
+pub enum TextStyle {
     /// Unstyled.
     Plain,
     /// A heading.
@@ -113,16 +113,16 @@ impl Style {
 
     /// Styles `text`, escaping any control sequences in it.
     #[must_use]
-    pub fn paint(self, paint: Paint, text: &str) -> String {
+    pub fn paint(self, paint: TextStyle, text: &str) -> String {
         let [end, bold, dim, bad, good, warn] = console::LOOKS;
         let text = console::visible(text, console::IN_TEXT);
         let look = match paint {
-            Paint::Plain => return text.into_owned(),
-            Paint::Bold => bold,
-            Paint::Dim => dim,
-            Paint::Good => good,
-            Paint::Warn => warn,
-            Paint::Bad => bad,
+            TextStyle::Plain => return text.into_owned(),
+            TextStyle::Bold => bold,
+            TextStyle::Dim => dim,
+            TextStyle::Good => good,
+            TextStyle::Warn => warn,
+            TextStyle::Bad => bad,
         };
         if self.is_coloured && !text.is_empty() {
             format!("{look}{text}{end}")
@@ -134,13 +134,13 @@ impl Style {
     /// Styles a heading.
     #[must_use]
     pub fn bold(self, text: &str) -> String {
-        self.paint(Paint::Bold, text)
+        self.paint(TextStyle::Bold, text)
     }
 
     /// Styles an error.
     #[must_use]
     pub fn bad(self, text: &str) -> String {
-        self.paint(Paint::Bad, text)
+        self.paint(TextStyle::Bad, text)
     }
 }
 

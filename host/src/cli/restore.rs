@@ -4,7 +4,7 @@
 //! determines what runs, so the old cluster's control state (`control`) is not restored and the
 //! hosts' recorded revisions are discarded.
 
-use crate::cli::backup::Written;
+use crate::cli::backup::BackupSummary;
 use crate::cli::failure::Failure;
 use crate::cli::group::recover::{answering, lock};
 use crate::cli::output;
@@ -14,14 +14,14 @@ use bookshop_config::builtin::CONTROL;
 use bookshop_config::{Config, GroupName, HostName, ServiceName};
 use bookshop_control::host_revision;
 use bookshop_groups::backup::{Reader, Section, Total};
-use bookshop_groups::offline::{self, Beginner, OfflineError};
+use bookshop_groups::offline::{self, OfflineError, RestoreTarget};
 use bookshop_os::Os;
 use clap::Args;
-use received::Received;
 use serde_json::json;
+use spool::SpoolFile;
 use std::path::PathBuf;
 
-mod received;
+mod spool;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -54,8 +54,10 @@ impl From<OfflineError> for Failure {
 pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let console = Console::default();
-    let received = Received::of(&arguments.backup, &config.cluster.data, os)?;
-    let backup = received.as_ref().map_or(&*arguments.backup, Received::path);
+    let received = SpoolFile::of(&arguments.backup, &config.cluster.data, os)?;
+    let backup = received
+        .as_ref()
+        .map_or(&*arguments.backup, SpoolFile::path);
     let open = || Reader::open(os.blocks.as_ref(), backup);
     let reader = open()?;
     let cluster = reader.header().cluster.clone();
@@ -95,7 +97,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             "{}: {} keys and values as of entry {}",
             section.service, total.pairs, section.index
         ));
-        written.push(Written {
+        written.push(BackupSummary {
             section: section.clone(),
             total: total.clone(),
         });
@@ -160,7 +162,7 @@ fn beginners(
     arguments: &Arguments,
     config: &Config,
     services: &[&str],
-) -> Result<Vec<Beginner>, Failure> {
+) -> Result<Vec<RestoreTarget>, Failure> {
     let service_of = |name: &str| {
         let service = config.service(GroupName::service_of(name));
         service.filter(|service| service.replicated.is_some())
@@ -194,7 +196,7 @@ fn beginners(
         // Include every host if there is a control state. A host with the old one would bring back
         // the old cluster file.
         if !services.is_empty() || config.cluster.control {
-            beginners.push(Beginner {
+            beginners.push(RestoreTarget {
                 host: host.clone(),
                 folder: config.cluster.data.join(host.as_str()),
                 services,
@@ -217,7 +219,7 @@ fn beginners(
 async fn refuse_others(
     config: &Config,
     services: &[&str],
-    beginners: &[Beginner],
+    beginners: &[RestoreTarget],
     os: &Os,
 ) -> Result<(), Failure> {
     let own = config.cluster.control.then_some(CONTROL);

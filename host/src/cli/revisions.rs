@@ -3,9 +3,9 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::registry::ControlPart;
+use bookshop_admin::control::ControlStatus;
 use bookshop_control::registry::{Outcome, Value};
 use bookshop_os::Os;
 use clap::Args;
@@ -36,7 +36,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         let value: Value = arguments.admin.get(os, &path, WITHIN).await?;
         return Ok(output::file(value.config.trim_end_matches('\n'))?);
     }
-    let state: ControlPart = arguments.admin.get(os, "/v1/control", WITHIN).await?;
+    let state: ControlStatus = arguments.admin.get(os, "/v1/control", WITHIN).await?;
     if arguments.json {
         return Ok(output::json(&state)?);
     }
@@ -44,7 +44,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(output::line(&text(&state, now_ms, Style::of_stdout()))?)
 }
 
-fn text(state: &ControlPart, now_ms: u64, style: Style) -> String {
+fn text(state: &ControlStatus, now_ms: u64, style: Style) -> String {
     let ago = |at_ms: u64| {
         format!(
             "{} ago",
@@ -72,10 +72,10 @@ fn text(state: &ControlPart, now_ms: u64, style: Style) -> String {
         for standing in &state.standings {
             let is_current = standing.revision == current.revision;
             let outcome = match &standing.outcome {
-                Outcome::Running if is_current => Cell::new(Paint::Good, "running"),
-                Outcome::Running => Cell::new(Paint::Warn, "running an older revision"),
-                Outcome::Ready => Cell::new(Paint::Warn, "ready, waiting for its turn"),
-                Outcome::Failed(reason) => Cell::new(Paint::Bad, format!("failed: {reason}")),
+                Outcome::Running if is_current => Cell::new(TextStyle::Good, "running"),
+                Outcome::Running => Cell::new(TextStyle::Warn, "running an older revision"),
+                Outcome::Ready => Cell::new(TextStyle::Warn, "ready, waiting for its turn"),
+                Outcome::Failed(reason) => Cell::new(TextStyle::Bad, format!("failed: {reason}")),
             };
             hosts.row([
                 standing.host.as_str().into(),
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn the_state_is_two_tables() {
-        let state: ControlPart = serde_json::from_value(json!({
+        let state: ControlStatus = serde_json::from_value(json!({
             "current": { "revision": 2, "config": "", "components": [], "applied_by": "ann", "applied_at_ms": 60_000 },
             "turn": { "host": "gamma", "revision": 2, "since_ms": 118_000, "until_ms": 238_000 },
             "standings": [
@@ -145,7 +145,7 @@ mod tests {
                    2  ann         1 min 0 s ago   kept  ~ cluster: workers 0 → 2 (and 1 more)
                    1  host alpha  1 min 59 s ago  -     the first file"]]
         .assert_eq(&text(&state, 120_000, Style::PLAIN));
-        let none = ControlPart {
+        let none = ControlStatus {
             current: None,
             ..state
         };

@@ -6,7 +6,7 @@ use crate::cli::oci::fetch;
 use bookshop_config::duration;
 use bookshop_node::StartError;
 use bookshop_os::clock::SkewedClock;
-use bookshop_os::{Os, structured};
+use bookshop_os::{Os, json_stderr};
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ pub struct Arguments {
     pub no_restart: bool,
     /// Log format on standard error: plain text, or one JSON object per line
     #[arg(long, value_name = "FORM", default_value = "text")]
-    pub log: LogForm,
+    pub log: LogFormat,
     /// Internal: another `run` started this process and holds the other ends of its pipes
     #[arg(long, hide = true, requires = "host")]
     pub supervised: bool,
@@ -42,7 +42,7 @@ pub struct Arguments {
 
 /// The log format on standard error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum LogForm {
+pub enum LogFormat {
     /// Plain text.
     Text,
     /// JSON objects with the message and its fields.
@@ -59,7 +59,7 @@ impl Arguments {
             clock_ahead: None,
             clock_behind: None,
             no_restart: false,
-            log: LogForm::Text,
+            log: LogFormat::Text,
             supervised: false,
         }
     }
@@ -80,8 +80,8 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         log,
         supervised,
     } = arguments;
-    if log == LogForm::Json {
-        structured::start();
+    if log == LogFormat::Json {
+        json_stderr::start();
     }
     let config = fetch::application(config, data.as_deref(), os).await?;
     let mut os = os.clone();

@@ -2,11 +2,11 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::groups::{GroupPart, Replica};
+use bookshop_admin::groups::{GroupSummary, Replica};
 use bookshop_admin::parent::HostStatus;
-use bookshop_admin::status::{CanaryPart, Problem, Severity};
+use bookshop_admin::status::{CanaryStatus, Problem, Severity};
 use bookshop_os::Os;
 use bookshop_runtime::short_digest;
 use bookshop_telemetry::{CountersSnapshot, LogSnapshot};
@@ -43,7 +43,7 @@ struct Status {
     hosts: Vec<Host>,
     services: Vec<Service>,
     #[serde(default)]
-    groups: Vec<GroupPart>,
+    groups: Vec<GroupSummary>,
 }
 
 /// A host's status and its write-ahead log counters since startup.
@@ -60,21 +60,21 @@ struct Service {
     kind: Option<String>,
     state: Option<String>,
     version: Option<Version>,
-    canary: Option<CanaryPart>,
+    canary: Option<CanaryStatus>,
     hosts: Vec<String>,
     #[serde(default)]
     daemons: Vec<Daemon>,
     calls: u64,
     errors: u64,
     #[serde(default)]
-    recent: Recent,
+    recent: RecentLatency,
     #[serde(default)]
     counters: CountersSnapshot,
 }
 
 /// Recent call latencies.
 #[derive(Debug, Default, Deserialize)]
-struct Recent {
+struct RecentLatency {
     p50_us: Option<u64>,
     p99_us: Option<u64>,
 }
@@ -125,8 +125,8 @@ fn text(status: &Status, style: Style) -> String {
     let mut lines = vec![style.bold(&status.cluster), String::new()];
     let problem = |it: &Problem| {
         let paint = match it.severity {
-            Severity::Critical => Paint::Bad,
-            Severity::Warning => Paint::Warn,
+            Severity::Critical => TextStyle::Bad,
+            Severity::Warning => TextStyle::Warn,
         };
         let about = style.paint(paint, &format!("{}:", it.about));
         format!("{about} {}\n  → {}", it.message, it.remedy)
@@ -163,16 +163,16 @@ const NOTHING: &str = "-";
 
 fn or_nothing<T>(value: Option<T>, show: impl FnOnce(T) -> String) -> Cell {
     value.map_or_else(
-        || Cell::new(Paint::Dim, NOTHING),
+        || Cell::new(TextStyle::Dim, NOTHING),
         |value| show(value).into(),
     )
 }
 
 fn state(state: &str) -> Cell {
     let paint = match state {
-        "running" | "finished" => Paint::Good,
-        "failed" | "restarting" | "unknown" => Paint::Bad,
-        _ => Paint::Warn,
+        "running" | "finished" => TextStyle::Good,
+        "failed" | "restarting" | "unknown" => TextStyle::Bad,
+        _ => TextStyle::Warn,
     };
     Cell::new(paint, state)
 }
@@ -212,9 +212,9 @@ fn services(services: &[Service]) -> Table {
         let on = (!service.hosts.is_empty()).then(|| service.hosts.join(", "));
         let errors = Cell::new(
             if service.errors > 0 {
-                Paint::Warn
+                TextStyle::Warn
             } else {
-                Paint::Plain
+                TextStyle::Plain
             },
             service.errors.to_string(),
         );
@@ -249,9 +249,9 @@ fn canaries(services: &[Service]) -> Table {
     ]);
     let errors = |errors: u64| {
         let paint = if errors > 0 {
-            Paint::Warn
+            TextStyle::Warn
         } else {
-            Paint::Plain
+            TextStyle::Plain
         };
         Cell::new(paint, errors.to_string())
     };
@@ -284,9 +284,9 @@ fn daemons(services: &[Service]) -> Table {
     for service in services {
         for daemon in &service.daemons {
             let restarts = if daemon.restarts > 0 {
-                Paint::Warn
+                TextStyle::Warn
             } else {
-                Paint::Plain
+                TextStyle::Plain
             };
             table.row([
                 service.name.as_str().into(),
@@ -303,7 +303,7 @@ fn daemons(services: &[Service]) -> Table {
 
 /// Builds the table of replicated state. The position is the number of changes so far, and a
 /// lagging replica is shown with its lag.
-fn groups(groups: &[GroupPart]) -> Table {
+fn groups(groups: &[GroupSummary]) -> Table {
     let mut table = Table::new(&[
         "STATE OF",
         "LEADER",
@@ -317,8 +317,8 @@ fn groups(groups: &[GroupPart]) -> Table {
     ]);
     for group in groups {
         let leader = match &group.leader {
-            Some(leader) => Cell::new(Paint::Good, leader.as_str()),
-            None => Cell::new(Paint::Bad, "none"),
+            Some(leader) => Cell::new(TextStyle::Good, leader.as_str()),
+            None => Cell::new(TextStyle::Bad, "none"),
         };
         let newest = group.newest();
         let replicas: Vec<String> = group.replicas.iter().map(|it| place(it, newest)).collect();

@@ -5,13 +5,13 @@ use crate::cli::failure::Failure;
 use bookshop_config::{Config, HostName};
 use bookshop_os::Os;
 use clap::{Args, Subcommand};
-use folder::Folder;
+use data_directory::DataDirectory;
 use std::path::PathBuf;
 
 mod audit;
+mod data_directory;
+mod display;
 mod dump;
-mod folder;
-mod readable;
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
@@ -64,12 +64,12 @@ pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
 }
 
 /// Locks a host's data directory. Returns `None` if the host has no data.
-pub(in crate::cli) fn folder(
+pub(in crate::cli) fn data_directory(
     config: &Config,
     host: &HostName,
     os: &Os,
-) -> Result<Option<Folder>, Failure> {
-    Folder::lock(&config.cluster.data.join(host.as_str()), host, os)
+) -> Result<Option<DataDirectory>, Failure> {
+    DataDirectory::lock(&config.cluster.data.join(host.as_str()), host, os)
 }
 
 /// Looks up a host by name.

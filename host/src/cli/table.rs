@@ -1,18 +1,18 @@
 //! Aligned text tables.
 
-use crate::cli::output::{Paint, Style};
+use crate::cli::output::{Style, TextStyle};
 use bookshop_os::console;
 
 /// One cell of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cell {
     text: String,
-    paint: Paint,
+    paint: TextStyle,
 }
 
 impl Cell {
     /// Creates a styled cell.
-    pub fn new(paint: Paint, text: impl Into<String>) -> Self {
+    pub fn new(paint: TextStyle, text: impl Into<String>) -> Self {
         Self {
             // Escape control characters so that a cell stays on one line and its width is known.
             text: console::visible(&text.into(), &[]).into_owned(),
@@ -23,13 +23,13 @@ impl Cell {
 
 impl<T: Into<String>> From<T> for Cell {
     fn from(text: T) -> Self {
-        Self::new(Paint::Plain, text)
+        Self::new(TextStyle::Plain, text)
     }
 }
 
 /// A column's alignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Side {
+enum ColumnAlignment {
     Left,
     Right,
 }
@@ -37,7 +37,7 @@ enum Side {
 /// Rows under a line of headings. Columns are as wide as their widest cell and two spaces apart.
 #[derive(Debug)]
 pub struct Table {
-    headings: Vec<(&'static str, Side)>,
+    headings: Vec<(&'static str, ColumnAlignment)>,
     rows: Vec<Vec<Cell>>,
 }
 
@@ -47,7 +47,9 @@ impl Table {
         let column = |heading: &&'static str| {
             heading
                 .strip_prefix('>')
-                .map_or((*heading, Side::Left), |heading| (heading, Side::Right))
+                .map_or((*heading, ColumnAlignment::Left), |heading| {
+                    (heading, ColumnAlignment::Right)
+                })
         };
         Self {
             headings: headings.iter().map(column).collect(),
@@ -71,7 +73,7 @@ impl Table {
         let headings: Vec<Cell> = self
             .headings
             .iter()
-            .map(|(text, _)| Cell::new(Paint::Dim, *text))
+            .map(|(text, _)| Cell::new(TextStyle::Dim, *text))
             .collect();
         let rows = || std::iter::once(&headings).chain(&self.rows);
         let width = |column: usize| {
@@ -91,8 +93,8 @@ impl Table {
             let padding = " ".repeat(width - cell.text.chars().count());
             let text = style.paint(cell.paint, &cell.text);
             match side {
-                Side::Left => line.extend([text, padding]),
-                Side::Right => line.extend([padding, text]),
+                ColumnAlignment::Left => line.extend([text, padding]),
+                ColumnAlignment::Right => line.extend([padding, text]),
             }
             line.push_str("  ");
         }
@@ -111,7 +113,7 @@ mod tests {
         table.row([
             "suggestions".into(),
             "7".into(),
-            Cell::new(Paint::Good, "running"),
+            Cell::new(TextStyle::Good, "running"),
         ]);
         table.row(["größe".into(), "1200".into(), "".into()]);
         expect![[r#"

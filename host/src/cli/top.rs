@@ -9,11 +9,11 @@ use bookshop_os::task::{self, Task};
 use bookshop_os::terminal::{Event, Key, Screen};
 use bookshop_os::{Os, stream};
 use clap::Args;
-use figures::{Answer, Figures};
+use stats::{ClusterSample, ClusterStats};
 use std::time::Duration;
 use view::{Order, View};
 
-mod figures;
+mod stats;
 mod view;
 
 #[derive(Debug, Args)]
@@ -37,7 +37,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             "top requires a terminal; use `bookshop-host status --json` in scripts",
         ));
     }
-    let mut figures = Figures::default();
+    let mut figures = ClusterStats::default();
     figures.add(look(&arguments.admin, os).await?, os.clock.monotonic());
     let mut signals = StopSignals::install()?;
     let mut screen = Screen::open()?;
@@ -86,7 +86,7 @@ fn press(key: Key, view: &mut View) -> bool {
 }
 
 /// Schedules the next poll.
-fn later(admin: &Admin, os: &Os) -> Task<Result<Answer, Failure>> {
+fn later(admin: &Admin, os: &Os) -> Task<Result<ClusterSample, Failure>> {
     let (admin, os) = (admin.clone(), os.clone());
     task::spawn(async move {
         sleep(os.clock.as_ref(), EVERY).await;
@@ -94,8 +94,8 @@ fn later(admin: &Admin, os: &Os) -> Task<Result<Answer, Failure>> {
     })
 }
 
-async fn look(admin: &Admin, os: &Os) -> Result<Answer, Failure> {
-    Ok(Answer {
+async fn look(admin: &Admin, os: &Os) -> Result<ClusterSample, Failure> {
+    Ok(ClusterSample {
         status: admin.get(os, "/v1/status", WITHIN).await?,
         queues: admin.get(os, "/v1/queues", WITHIN).await?,
     })

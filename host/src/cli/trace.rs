@@ -3,10 +3,10 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::traces::Listed;
-use bookshop_admin::traces::way::Way;
+use bookshop_admin::traces::TraceSummary;
+use bookshop_admin::traces::call_tree::CallTree;
 use bookshop_os::Os;
 use bookshop_telemetry::timestamp;
 use clap::Args;
@@ -43,9 +43,9 @@ const WITHIN: Duration = Duration::from_secs(10);
 /// The trace lists of all hosts.
 #[derive(Debug, Serialize, Deserialize)]
 struct Lists {
-    latest: Vec<Listed>,
-    slowest: Vec<Listed>,
-    failed: Vec<Listed>,
+    latest: Vec<TraceSummary>,
+    slowest: Vec<TraceSummary>,
+    failed: Vec<TraceSummary>,
     silent: Vec<String>,
 }
 
@@ -72,7 +72,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         )));
     }
     let path = format!("/v1/traces/{id}");
-    let way: Way = arguments.admin.get(os, &path, WITHIN).await?;
+    let way: CallTree = arguments.admin.get(os, &path, WITHIN).await?;
     if arguments.json {
         return Ok(output::json(&way)?);
     }
@@ -114,17 +114,17 @@ fn show(lists: &Lists, style: Style) -> Result<(), Failure> {
     Ok(())
 }
 
-fn table(traces: &[Listed]) -> Table {
+fn table(traces: &[TraceSummary]) -> Table {
     let mut table = Table::new(&["TRACE", "BEGAN", "CALL", "FROM", "HOST", ">TOOK", "ERROR"]);
     for trace in traces {
         table.row([
             trace.trace.to_string().into(),
-            Cell::new(Paint::Dim, timestamp(trace.began_ms)),
+            Cell::new(TextStyle::Dim, timestamp(trace.began_ms)),
             format!("{} {}", trace.service, trace.function).into(),
             trace.caller.to_string().into(),
             trace.host.to_string().into(),
             output::microseconds(trace.took_us.into()).into(),
-            Cell::new(Paint::Bad, trace.error.as_deref().unwrap_or_default()),
+            Cell::new(TextStyle::Bad, trace.error.as_deref().unwrap_or_default()),
         ]);
     }
     table

@@ -10,7 +10,7 @@ use bookshop_client::{CallOptions, Callable, Client, RemoteFunction};
 use bookshop_os::Os;
 use bookshop_types::interface;
 use bookshop_values::codec::Shape;
-use bookshop_values::json::Written;
+use bookshop_values::json::ShapedValue;
 use bookshop_values::vectors;
 use clap::Args;
 use serde::Serialize;
@@ -39,15 +39,15 @@ pub struct Arguments {
 
 /// The check result for one function.
 #[derive(Debug, Serialize)]
-struct Checked {
+struct CheckResult {
     service: String,
     function: String,
     values: usize,
-    different: Vec<Different>,
+    different: Vec<ValueMismatch>,
 }
 
 #[derive(Debug, Serialize)]
-struct Different {
+struct ValueMismatch {
     sent: Value,
     returned: Value,
 }
@@ -185,7 +185,7 @@ async fn returns(
     callable: Callable,
     function: &RemoteFunction,
     shape: &Shape,
-) -> Result<Checked, Failure> {
+) -> Result<CheckResult, Failure> {
     let values = vectors::vectors(shape);
     let mut different = Vec::new();
     for value in &values {
@@ -196,12 +196,12 @@ async fn returns(
             Ok(returned) => returned.first().map(|value| as_json(value, shape)),
             Err(error) => Some(json!({ "error": error.to_string() })),
         };
-        different.push(Different {
+        different.push(ValueMismatch {
             sent: as_json(value, shape),
             returned: returned.unwrap_or_default(),
         });
     }
-    Ok(Checked {
+    Ok(CheckResult {
         service: callable.service,
         function: callable.function,
         values: values.len(),
@@ -210,10 +210,10 @@ async fn returns(
 }
 
 fn as_json(value: &Val, shape: &Shape) -> Value {
-    serde_json::to_value(Written::new(value, shape)).unwrap_or_default()
+    serde_json::to_value(ShapedValue::new(value, shape)).unwrap_or_default()
 }
 
-impl std::fmt::Display for Checked {
+impl std::fmt::Display for CheckResult {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self {
             service,
@@ -229,7 +229,7 @@ impl std::fmt::Display for Checked {
         let short = |value: &Value| -> String {
             value.to_string().chars().take(SHOWN_CHARACTERS).collect()
         };
-        for Different { sent, returned } in different.iter().take(SHOWN_MAX) {
+        for ValueMismatch { sent, returned } in different.iter().take(SHOWN_MAX) {
             write!(
                 formatter,
                 "\n  sent {}\n  got  {}",
@@ -279,11 +279,11 @@ mod tests {
 
     #[test]
     fn what_differs_is_shown_and_not_all_of_it() {
-        let different = || Different {
+        let different = || ValueMismatch {
             sent: json!("é"),
             returned: json!("e"),
         };
-        let checked = Checked {
+        let checked = CheckResult {
             service: "echo".into(),
             function: "text".into(),
             values: 9,

@@ -1,7 +1,7 @@
 //! Benchmarks the value codec on a full shop order and on a 1 MiB byte list.
 
 use bench::{Outcome, order, paths};
-use bookshop_runtime::engine::{self, Room};
+use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_values::codec::{MessageType, Shape};
 use bookshop_values::json;
 use criterion::{Criterion, Throughput};
@@ -15,7 +15,7 @@ use wasmtime::component::{Component, Val};
 static ALLOCATOR: MiMalloc = MiMalloc;
 
 /// Minimal capacity, because nothing is called.
-const ROOM: Room = Room {
+const ROOM: PoolCapacity = PoolCapacity {
     calls: 1,
     memory_bytes: 1 << 20,
 };

@@ -5,7 +5,7 @@
 
 use crate::{Outcome, scratch};
 use bookshop_os::Os;
-use bookshop_runtime::engine::{self, Room};
+use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_storage::scratch::Scratch;
 use bookshop_values::json;
 use serde_json::Value;
@@ -19,7 +19,7 @@ use wasmtime::{Engine, Store};
 use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
 
 /// Pool size and memory per instance, equal to the host's defaults for one service.
-const ROOM: Room = Room {
+const ROOM: PoolCapacity = PoolCapacity {
     calls: 160,
     memory_bytes: 16 << 20,
 };

@@ -2,7 +2,7 @@
 
 use crate::{Outcome, paths, scratch};
 use bookshop_admin::parent::Parent;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_certificates as certificates;
 use bookshop_config::Config;
@@ -142,7 +142,7 @@ impl Call {
             types: None,
             arguments: Payload::Values(arguments.to_vec()),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         };
         match Arc::clone(&self.dispatch).dispatch(invocation).await? {
             Payload::Values(values) => Ok(values),

@@ -46,7 +46,7 @@ impl Role {
 
 /// An authenticated client of the admin interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Visitor {
+pub struct Principal {
     /// The client's identity, for the log.
     pub name: String,
     /// The client's access level.
@@ -54,7 +54,7 @@ pub struct Visitor {
 }
 
 /// Authenticates clients of the admin interface.
-pub struct Door {
+pub struct Authenticator {
     user: u32,
     operating: Token,
     reading: Token,
@@ -95,7 +95,7 @@ impl Token {
     }
 }
 
-impl Door {
+impl Authenticator {
     /// Loads the tokens from the host's data directory, creating them on first start.
     ///
     /// # Errors
@@ -117,7 +117,11 @@ impl Door {
     /// Identifies the clients that need no token, by socket owner. Each pair is a connection's
     /// source and destination address. Call this immediately after accepting, because the client
     /// may close its socket later.
-    pub async fn know(&self, ends: Vec<(SocketAddr, SocketAddr)>, os: &Os) -> Vec<Option<Visitor>> {
+    pub async fn know(
+        &self,
+        ends: Vec<(SocketAddr, SocketAddr)>,
+        os: &Os,
+    ) -> Vec<Option<Principal>> {
         let (count, network) = (ends.len(), Arc::clone(&os.network));
         // Some kernels offer only a list of all connections on the machine. Scanning it must not
         // block this thread, which answers probes.
@@ -128,8 +132,8 @@ impl Door {
         known.collect()
     }
 
-    fn known(&self, user: u32) -> Option<Visitor> {
-        self.admits(user).then(|| Visitor {
+    fn known(&self, user: u32) -> Option<Principal> {
+        self.admits(user).then(|| Principal {
             name: match user {
                 ROOT => "root".into(),
                 user => format!("user {user}"),
@@ -145,7 +149,7 @@ impl Door {
 
     /// Identifies a client by its certificate. Every host of the cluster is an operator.
     #[must_use]
-    pub fn certified(&self, who: &Identity) -> Option<Visitor> {
+    pub fn certified(&self, who: &Identity) -> Option<Principal> {
         let is_named = |names: &[HostName]| names.iter().any(|name| name.as_str() == who.name);
         let role = match who.role {
             certificates::Role::Host => Some(Role::Operate),
@@ -155,12 +159,12 @@ impl Door {
             }
         };
         let name = who.to_string();
-        role.map(|role| Visitor { name, role })
+        role.map(|role| Principal { name, role })
     }
 
     /// Identifies a client by its token: `Authorization: Bearer TOKEN`.
     #[must_use]
-    pub fn visitor(&self, headers: &HeaderMap) -> Option<Visitor> {
+    pub fn visitor(&self, headers: &HeaderMap) -> Option<Principal> {
         let shown = headers.get(header::AUTHORIZATION)?;
         let token = shown.to_str().ok()?.strip_prefix("Bearer ")?;
         let digest = <[u8; 32]>::from(Sha256::digest(token.trim()));
@@ -172,7 +176,7 @@ impl Door {
             .into_iter()
             .find(|(known, ..)| known.digest == digest)?;
         let name = format!("a holder of {file}");
-        Some(Visitor { name, role })
+        Some(Principal { name, role })
     }
 
     /// Returns the path of the operator token file.
@@ -186,12 +190,12 @@ impl Door {
 mod tests {
     use super::*;
 
-    fn door(user: u32) -> Door {
+    fn door(user: u32) -> Authenticator {
         let token = |text: &str| Token {
             file: PathBuf::new(),
             digest: Sha256::digest(text).into(),
         };
-        Door {
+        Authenticator {
             user,
             operating: token("secret"),
             reading: token("figures"),

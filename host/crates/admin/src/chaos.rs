@@ -1,7 +1,7 @@
 //! `/v1/chaos`: fault injection on the links of the whole cluster, through any host.
 //!
 //! This module has the request and response types and the handlers for this host (`?scope=host`).
-//! Each link is owned by its sending host. [`everywhere`] distributes the links to their owners.
+//! Each link is owned by its sending host. [`fan_out`] distributes the links to their owners.
 
 use crate::{Admin, AdminError};
 use bookshop_config::Config;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub mod everywhere;
+pub mod fan_out;
 pub mod kill;
 
 #[cfg(test)]
@@ -49,7 +49,7 @@ pub struct Injection {
 /// Body of `POST /v1/chaos/heal`: the links to remove all faults from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Healing {
+pub struct HealRequest {
     /// `None` means all links.
     #[serde(default)]
     pub links: Option<Vec<Link>>,
@@ -58,7 +58,7 @@ pub struct Healing {
 /// Body of `POST /v1/chaos/services/NAME/stop|start`: the target host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Place {
+pub struct TargetHost {
     /// Name of the host.
     pub host: String,
 }
@@ -84,7 +84,7 @@ pub struct FaultyLink {
 
 /// A host whose data is missing from a response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Missing {
+pub struct MissingHost {
     /// Name of the host.
     pub host: String,
     /// The reason why its data is missing.
@@ -97,12 +97,12 @@ pub struct Faults {
     /// Links with a fault.
     pub links: Vec<FaultyLink>,
     /// Hosts that did not report their faults.
-    pub missing: Vec<Missing>,
+    pub missing: Vec<MissingHost>,
 }
 
 /// Changes made by one host, one line per link.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Done {
+pub struct FaultChanges {
     lines: Vec<String>,
 }
 
@@ -137,10 +137,10 @@ pub fn faults(admin: &Admin) -> Result<Faults, AdminError> {
 /// # Errors
 /// - [`AdminError::Invalid`]: a link starts at another host, or the fault is invalid.
 /// - [`AdminError::Refused`]: chaos is not enabled.
-pub fn inject(admin: &Admin, injection: &Injection) -> Result<Done, AdminError> {
+pub fn inject(admin: &Admin, injection: &Injection) -> Result<FaultChanges, AdminError> {
     admin.chaos.check_enabled()?;
     let fault = injection.fault()?;
-    let mut done = Done::default();
+    let mut done = FaultChanges::default();
     for to in own_links(admin, &injection.links)? {
         let rule = admin.chaos.set(to, fault)?;
         let is = rule.describe(admin.chaos.now());
@@ -153,13 +153,13 @@ pub fn inject(admin: &Admin, injection: &Injection) -> Result<Done, AdminError> 
 ///
 /// # Errors
 /// See [`inject`].
-pub fn heal(admin: &Admin, healing: &Healing) -> Result<Done, AdminError> {
+pub fn heal(admin: &Admin, healing: &HealRequest) -> Result<FaultChanges, AdminError> {
     admin.chaos.check_enabled()?;
     let links = match &healing.links {
         Some(links) => own_links(admin, links)?,
         None => admin.chaos.rules().into_iter().map(|(to, _)| to).collect(),
     };
-    let mut done = Done::default();
+    let mut done = FaultChanges::default();
     for to in links {
         if admin.chaos.heal(to)? {
             done.lines.push(format!("{}: healed", arrow(admin, to)));

@@ -3,7 +3,7 @@
 use bookshop_certificates::explain;
 use bookshop_os::Os;
 use bookshop_os::clock::timeout;
-use bookshop_os::http::{Client, ConnectError, Ends, Options, SendError};
+use bookshop_os::http::{Client, ConnectError, Options, SendError, SocketAddresses};
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use http::{Method, Request, StatusCode, header};
@@ -63,13 +63,13 @@ pub enum ClientError {
 
 /// Address and TLS settings of an admin interface.
 #[derive(Debug, Clone)]
-pub struct Place {
+pub struct AdminEndpoint {
     address: SocketAddr,
     /// Client TLS configuration and expected server name. `None` on loopback.
     tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
 }
 
-impl Place {
+impl AdminEndpoint {
     /// Creates a TLS endpoint, for an interface that other machines can reach.
     #[must_use]
     pub fn secured(
@@ -85,7 +85,7 @@ impl Place {
 }
 
 /// Creates a plaintext endpoint on this machine.
-impl From<SocketAddr> for Place {
+impl From<SocketAddr> for AdminEndpoint {
     fn from(address: SocketAddr) -> Self {
         Self { address, tls: None }
     }
@@ -97,7 +97,7 @@ impl From<SocketAddr> for Place {
 /// See [`ClientError`]. A response with an error status is returned as `Ok`.
 pub async fn request(
     os: &Os,
-    place: impl Into<Place>,
+    place: impl Into<AdminEndpoint>,
     path: &str,
     body: Option<&Value>,
     within: Duration,
@@ -113,7 +113,7 @@ pub async fn request(
 pub async fn request_with(
     token: Option<&str>,
     os: &Os,
-    place: impl Into<Place>,
+    place: impl Into<AdminEndpoint>,
     path: &str,
     body: Option<&Value>,
     within: Duration,
@@ -129,7 +129,7 @@ pub async fn request_with(
 pub async fn hand_over(
     token: Option<&str>,
     os: &Os,
-    place: impl Into<Place>,
+    place: impl Into<AdminEndpoint>,
     component: Bytes,
     within: Duration,
 ) -> Result<(StatusCode, Value), ClientError> {
@@ -139,7 +139,7 @@ pub async fn hand_over(
 
 async fn send(
     os: &Os,
-    place: &Place,
+    place: &AdminEndpoint,
     path: &str,
     content: Option<(&'static str, Bytes)>,
     token: Option<&str>,
@@ -197,7 +197,7 @@ fn offered(os: &Os, answer: &Value, theirs: SocketAddr, ours: SocketAddr) -> Opt
 }
 
 /// A host's response.
-struct Answer {
+struct AdminResponse {
     status: StatusCode,
     value: Value,
     /// The token to retry with after a 403.
@@ -213,11 +213,11 @@ pub fn reason(answer: &Value) -> String {
 
 async fn exchange(
     os: &Os,
-    place: &Place,
+    place: &AdminEndpoint,
     path: &str,
     content: Option<(&'static str, Bytes)>,
     token: Option<&str>,
-) -> Result<Answer, ClientError> {
+) -> Result<AdminResponse, ClientError> {
     let address = place.address;
     let protocol = |reason: String| ClientError::Protocol { address, reason };
     let scheme = if place.tls.is_some() { "https" } else { "http" };
@@ -261,11 +261,11 @@ async fn exchange(
         READY_PATH => Value::String(String::from_utf8_lossy(body).into_owned()),
         _ => serde_json::from_slice(body).map_err(|error| protocol(error.to_string()))?,
     };
-    let ends = response.extensions().get::<Ends>();
+    let ends = response.extensions().get::<SocketAddresses>();
     let offered = ends
         .filter(|_| status == StatusCode::FORBIDDEN && token.is_none())
         .and_then(|ends| offered(os, &value, ends.remote, ends.local));
-    Ok(Answer {
+    Ok(AdminResponse {
         status,
         value,
         offered,

@@ -17,26 +17,26 @@ const STRANGERS_EACH_MAX: usize = 16;
 
 /// Tracks the connection slots in use.
 #[derive(Default)]
-pub struct Seats(Mutex<Taken>);
+pub struct AdminSlots(Mutex<SlotCounts>);
 
 #[derive(Default)]
-struct Taken {
+struct SlotCounts {
     operators: usize,
     strangers: BTreeMap<IpAddr, usize>,
 }
 
 /// One connection's slot, released on drop.
-pub struct Seat {
-    seats: Arc<Seats>,
+pub struct AdminSlot {
+    seats: Arc<AdminSlots>,
     /// The client's address while it is unauthenticated.
     stranger: Option<IpAddr>,
 }
 
-impl Seats {
+impl AdminSlots {
     /// Reserves a slot for a connection from this address. Returns `None` if the connection must be
     /// closed.
     #[must_use]
-    pub fn enter(self: &Arc<Self>, from: IpAddr, is_known: bool) -> Option<Seat> {
+    pub fn enter(self: &Arc<Self>, from: IpAddr, is_known: bool) -> Option<AdminSlot> {
         let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if is_known {
             taken.operators = Some(taken.operators + 1).filter(|it| *it <= OPERATORS_MAX)?;
@@ -48,14 +48,14 @@ impl Seats {
             }
             taken.strangers.insert(from, own + 1);
         }
-        Some(Seat {
+        Some(AdminSlot {
             seats: Arc::clone(self),
             stranger: (!is_known).then_some(from),
         })
     }
 }
 
-impl Seat {
+impl AdminSlot {
     /// Moves a newly authenticated connection to the operator pool. Returns `None` if that pool is
     /// full.
     #[must_use]
@@ -67,7 +67,7 @@ impl Seat {
     }
 }
 
-impl Drop for Seat {
+impl Drop for AdminSlot {
     fn drop(&mut self) {
         let mut taken = self.seats.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(from) = self.stranger else {
@@ -89,9 +89,9 @@ mod tests {
 
     #[test]
     fn a_crowd_of_strangers_takes_its_own_room_only() {
-        let seats: Arc<Seats> = Arc::default();
+        let seats: Arc<AdminSlots> = Arc::default();
         let from = |number: u8| IpAddr::from([10, 0, 0, number]);
-        let enter = |number: u8, is_known: bool, count: usize| -> Vec<Seat> {
+        let enter = |number: u8, is_known: bool, count: usize| -> Vec<AdminSlot> {
             let entered = (0..count).map(|_| seats.enter(from(number), is_known));
             entered.flatten().collect()
         };
@@ -102,7 +102,7 @@ mod tests {
         assert_eq!(known.len(), OPERATORS_MAX);
         assert!(other.known().is_none());
         known.pop();
-        let other = seats.enter(from(2), false).and_then(Seat::known);
+        let other = seats.enter(from(2), false).and_then(AdminSlot::known);
         assert!(other.is_some());
         drop((crowd, known, other));
         let all: usize = (1..100).map(|number| enter(number, false, 20).len()).sum();

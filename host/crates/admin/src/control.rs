@@ -6,17 +6,17 @@
 
 use crate::{Admin, AdminError, data};
 use bookshop_config::Config;
-use bookshop_control::difference::{self, Losses, StoredService, refusals};
+use bookshop_control::difference::{self, DataLossPolicy, StoredService, refusals};
 use bookshop_control::registry::{
-    Application, ApplyError, Component, Registry, RegistryError, RevisionEntry, Standing, Turn,
-    Value,
+    Application, ApplyError, Component, HostProgress, Registry, RegistryError, RevisionEntry,
+    RolloutLease, Value,
 };
 use bookshop_os::clock::{Clock, Elapsed, timeout};
 use bookshop_os::disk::resolved;
 use bookshop_runtime::depot::{COMPONENT_BYTES_MAX, DepotError};
 use bookshop_runtime::{Digest, short_digest};
 use bookshop_services::supervisor::SupervisorError;
-use bookshop_transport::component_replication::Spread;
+use bookshop_transport::component_replication::ComponentReplicator;
 use bookshop_transport::components::CARRY_TIMEOUT;
 use bookshop_types::error_chain::chain;
 use bytes::{Bytes, BytesMut};
@@ -39,13 +39,13 @@ const HISTORY_MAX: u32 = 50;
 
 /// Response of `GET /v1/control`: the cluster's control state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ControlPart {
+pub struct ControlStatus {
     /// The active revision. `None` before the first one.
     pub current: Option<Value>,
     /// Rollout progress of each host.
-    pub standings: Vec<Standing>,
+    pub standings: Vec<HostProgress>,
     /// The host that holds the rollout turn.
-    pub turn: Option<Turn>,
+    pub turn: Option<RolloutLease>,
     /// Recent revisions, newest first.
     pub history: Vec<RevisionEntry>,
     /// The data directory of this host and the others on its machine.
@@ -53,12 +53,12 @@ pub struct ControlPart {
     pub data: Option<PathBuf>,
     /// The file that this host runs while there is no revision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub started_with: Option<StartedWith>,
+    pub started_with: Option<StartupConfig>,
 }
 
 /// The file that a host was started with, before any revision is active.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StartedWith {
+pub struct StartupConfig {
     /// The file's contents, if the host could read them.
     pub config: Option<String>,
     /// The reason why the file cannot become the first revision.
@@ -67,7 +67,7 @@ pub struct StartedWith {
 
 /// Body of `POST /v1/control/apply`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Apply {
+pub struct ApplyRequest {
     /// The new file and the revision that it replaces.
     #[serde(flatten)]
     pub application: Application,
@@ -78,28 +78,28 @@ pub struct Apply {
 
 /// Response of `POST /v1/control/apply`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Done {
+pub struct ApplyResponse {
     /// The revision of the file.
     pub revision: u64,
 }
 
 /// Body of `POST /v1/control/components/missing`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Wanted {
+pub struct MissingComponentsRequest {
     /// Digests of components.
     pub digests: Vec<Digest>,
 }
 
 /// Response of `POST /v1/control/components/missing`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Missing {
+pub struct MissingComponentsResponse {
     /// Digests of the components that the host lacks.
     pub missing: Vec<Digest>,
 }
 
 /// Body of `POST /v1/control/fits`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Candidate {
+pub struct CompatibilityRequest {
     /// The service.
     pub service: String,
     /// The proposed replacement component, which must be stored on this host.
@@ -108,11 +108,11 @@ pub struct Candidate {
 
 /// Response of `POST /v1/control/fits` if the component is compatible.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Fits {}
+pub struct CompatibilityResponse {}
 
 /// Response of `POST /v1/control/components`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Kept {
+pub struct UploadResponse {
     /// Digest of the uploaded component.
     pub digest: Digest,
 }
@@ -121,15 +121,15 @@ pub struct Kept {
 ///
 /// # Errors
 /// [`AdminError::Refused`]: the cluster has no control state, or no quorum.
-pub async fn show(admin: &Admin) -> Result<ControlPart, AdminError> {
+pub async fn show(admin: &Admin) -> Result<ControlStatus, AdminError> {
     let registry = registry(admin);
     let current = registry.current().await.map_err(refused)?;
     let rollout = admin.rollout.borrow().clone();
-    let started_with = current.is_none().then(|| StartedWith {
+    let started_with = current.is_none().then(|| StartupConfig {
         config: rollout.started_with.as_deref().map(str::to_owned),
         obstacle: rollout.obstacle,
     });
-    Ok(ControlPart {
+    Ok(ControlStatus {
         current,
         started_with,
         standings: registry.standings().await.map_err(refused)?,
@@ -158,7 +158,7 @@ fn without_values(entry: RevisionEntry) -> RevisionEntry {
 /// # Errors
 /// - [`AdminError::Invalid`]: the file is invalid.
 /// - [`AdminError::Refused`]: the file cannot be applied in the current state.
-pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
+pub async fn apply(admin: &Admin, apply: &ApplyRequest) -> Result<ApplyResponse, AdminError> {
     let (registry, application) = (registry(admin), &apply.application);
     let config = read(admin, &application.config)?;
     check_components(&config, &application.components)?;
@@ -169,9 +169,9 @@ pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
         None => Config::clone(&admin.config),
     };
     let losses = if apply.accept_data_loss {
-        Losses::Accepted
+        DataLossPolicy::Accepted
     } else {
-        Losses::Refused
+        DataLossPolicy::Refused
     };
     let data = resolved(&admin.config.cluster.data);
     let text = &application.config;
@@ -189,7 +189,7 @@ pub async fn apply(admin: &Admin, apply: &Apply) -> Result<Done, AdminError> {
     match registry.apply(application).await {
         Ok(revision) => {
             remove_at_once(&registry, revision, &stored, &config).await?;
-            Ok(Done { revision })
+            Ok(ApplyResponse { revision })
         }
         Err(error @ (ApplyError::Invalid(_) | ApplyError::TooLarge { .. })) => {
             Err(AdminError::Invalid(error.to_string()))
@@ -243,10 +243,13 @@ pub async fn at(admin: &Admin, revision: &str) -> Result<Value, AdminError> {
 ///
 /// # Errors
 /// [`AdminError::Refused`]: the cluster has no control state, or a disk operation failed.
-pub async fn missing(admin: &Admin, digests: Vec<Digest>) -> Result<Missing, AdminError> {
+pub async fn missing(
+    admin: &Admin,
+    digests: Vec<Digest>,
+) -> Result<MissingComponentsResponse, AdminError> {
     let missing = spread(admin)?.depot().missing(digests).await;
     missing
-        .map(|missing| Missing { missing })
+        .map(|missing| MissingComponentsResponse { missing })
         .map_err(|error| AdminError::Refused(chain(&error)))
 }
 
@@ -255,13 +258,17 @@ pub async fn missing(admin: &Admin, digests: Vec<Digest>) -> Result<Missing, Adm
 /// # Errors
 /// - [`AdminError::NotFound`]: the service is unknown.
 /// - [`AdminError::Refused`]: the component cannot replace the current one.
-pub async fn fits(admin: &Admin, candidate: Candidate) -> Result<Fits, AdminError> {
+pub async fn fits(
+    admin: &Admin,
+    candidate: CompatibilityRequest,
+) -> Result<CompatibilityResponse, AdminError> {
     let component = spread(admin)?.pinned(candidate.digest);
     let fits = admin.supervisor.fits(&candidate.service, component).await;
-    fits.map(|()| Fits {}).map_err(|error| match error {
-        SupervisorError::Unknown(_) => AdminError::NotFound(error.to_string()),
-        error => AdminError::Refused(chain(&error)),
-    })
+    fits.map(|()| CompatibilityResponse {})
+        .map_err(|error| match error {
+            SupervisorError::Unknown(_) => AdminError::NotFound(error.to_string()),
+            error => AdminError::Refused(chain(&error)),
+        })
 }
 
 /// Stores an uploaded component.
@@ -269,7 +276,7 @@ pub async fn fits(admin: &Admin, candidate: Candidate) -> Result<Fits, AdminErro
 /// # Errors
 /// - [`AdminError::Invalid`]: the upload is too large or incomplete.
 /// - [`AdminError::Refused`]: see [`missing`].
-pub async fn keep<B>(admin: &Admin, body: B) -> Result<Kept, AdminError>
+pub async fn keep<B>(admin: &Admin, body: B) -> Result<UploadResponse, AdminError>
 where
     B: Body<Data = Bytes> + Unpin,
     B::Error: Into<Box<dyn Error + Send + Sync>>,
@@ -296,7 +303,7 @@ where
     let read = timeout(clock, CARRY_TIMEOUT, read).await;
     let bytes = read.unwrap_or_else(|Elapsed| Err(late()))?;
     let digest = depot.put(bytes).await.map_err(unusable)?;
-    Ok(Kept { digest })
+    Ok(UploadResponse { digest })
 }
 
 /// Returns the next chunk of the upload, or `None` at its end.
@@ -342,7 +349,10 @@ fn unfinished(within: Duration) -> AdminError {
 
 /// Replicates components to a majority. A log entry must never reference a component that one host
 /// failure could lose.
-async fn put_on_majority(spread: &Spread, components: &[Component]) -> Result<(), AdminError> {
+async fn put_on_majority(
+    spread: &ComponentReplicator,
+    components: &[Component],
+) -> Result<(), AdminError> {
     let mut problems = Vec::new();
     for component in components.iter().flat_map(Component::named) {
         let Component {
@@ -362,7 +372,7 @@ async fn put_on_majority(spread: &Spread, components: &[Component]) -> Result<()
     Err(AdminError::Refused(problems.join("\n")))
 }
 
-fn spread(admin: &Admin) -> Result<&Spread, AdminError> {
+fn spread(admin: &Admin) -> Result<&ComponentReplicator, AdminError> {
     let spread = admin.spread.as_ref();
     spread.ok_or_else(|| refused(RegistryError::Off))
 }

@@ -1,7 +1,7 @@
 //! `GET /v1/data`: which groups exist and which hosts store their state. `apply` and `backup` rely
 //! on this instead of the cluster file.
 
-use crate::{Admin, registry, status};
+use crate::{Admin, control, status};
 use bookshop_config::{Config, GroupName, HostName};
 use bookshop_control::difference::StoredService;
 use bookshop_control::registry::{Outcome, RegistryError};
@@ -89,7 +89,7 @@ pub async fn show(admin: &Admin) -> Data {
 
 /// Returns `None` if there is no revision.
 async fn history(admin: &Admin, replicas: &Replicas) -> Result<Option<History>, RegistryError> {
-    let (registry, path) = (registry::registry(admin), &admin.config.path);
+    let (registry, path) = (control::registry(admin), &admin.config.path);
     let is_down = |host: &HostName| admin.peers.is_down(host);
     // A script may apply the next file as soon as the last host runs the previous one.
     let lifecycle = registry.settle_if_due(&admin.host, path, is_down).await?;

@@ -5,9 +5,9 @@
 use crate::{Admin, AdminError, client, status};
 use bookshop_config::{GroupName, HostName, ServiceConfig};
 use bookshop_services::Slot;
-use bookshop_services::group::fetching::Fetching;
+use bookshop_services::group::fetch_progress::FetchProgress;
 use bookshop_services::group::{GroupHandle, GroupStatus};
-use bookshop_services::group::{MemberPart, Membership};
+use bookshop_services::group::{MemberStatus, Membership};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -26,7 +26,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A replica's status as reported by its own host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ReplicaPart {
+pub struct ReplicaStatus {
     pub(super) service: String,
     host: String,
     pub(super) role: String,
@@ -36,7 +36,7 @@ pub struct ReplicaPart {
     pub(super) status: GroupStatus,
 }
 
-impl ReplicaPart {
+impl ReplicaStatus {
     /// Returns whether the replica's disk is full.
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
@@ -46,7 +46,7 @@ impl ReplicaPart {
 
 /// A group's entry in the status.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct GroupPart {
+pub struct GroupSummary {
     /// The service name, including the partition if it is partitioned: `orders:3`.
     pub service: String,
     /// Partition number, starting at 1. 0 if the service is not partitioned.
@@ -97,7 +97,7 @@ pub struct Replica {
     pub diverged: Option<String>,
     /// Progress of a full state transfer from another replica, if one is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fetching: Option<Fetching>,
+    pub fetching: Option<FetchProgress>,
     /// `leader`, `follower`, `candidate`, `learner` or `removed`. `unreachable` if the host does
     /// not respond or has not recovered the replica yet.
     pub role: String,
@@ -121,7 +121,7 @@ pub struct Replica {
     pub thread: Option<usize>,
 }
 
-impl GroupPart {
+impl GroupSummary {
     /// Returns the highest applied position of any replica.
     #[must_use]
     pub fn newest(&self) -> u64 {
@@ -138,12 +138,12 @@ impl GroupPart {
 
 /// Returns the service's replicas on this host.
 #[must_use]
-pub fn own(slot: &Slot, host: &HostName) -> Vec<ReplicaPart> {
+pub fn own(slot: &Slot, host: &HostName) -> Vec<ReplicaStatus> {
     let groups = slot.service.config.groups().zip(&slot.groups);
     let part = |(name, group): (GroupName, &GroupHandle)| {
         let status = group.status()?;
         let standing = group.standing().borrow().clone();
-        Some(ReplicaPart {
+        Some(ReplicaStatus {
             service: name.to_string(),
             host: host.to_string(),
             role: standing.role.to_string(),
@@ -159,8 +159,8 @@ pub fn own(slot: &Slot, host: &HostName) -> Vec<ReplicaPart> {
 #[must_use]
 pub fn all<'a>(
     services: &[ServiceConfig],
-    said: impl Iterator<Item = &'a ReplicaPart> + Clone,
-) -> Vec<GroupPart> {
+    said: impl Iterator<Item = &'a ReplicaStatus> + Clone,
+) -> Vec<GroupSummary> {
     let groups = services.iter().flat_map(|service| {
         let names = service.groups();
         names.map(move |name| (service, name))
@@ -177,8 +177,8 @@ pub fn all<'a>(
 fn group<'a>(
     service: &ServiceConfig,
     name: &GroupName,
-    said: impl Iterator<Item = &'a ReplicaPart> + Clone,
-) -> GroupPart {
+    said: impl Iterator<Item = &'a ReplicaStatus> + Clone,
+) -> GroupSummary {
     let term = said.clone().map(|part| part.term).max().unwrap_or(0);
     // A lagging replica may report the leader of an older term.
     let leader = said
@@ -209,7 +209,7 @@ fn group<'a>(
             thread: part.and_then(|part| part.status.thread),
         }
     };
-    let mut group = GroupPart {
+    let mut group = GroupSummary {
         service: name.to_string(),
         partition: name.partition.map_or(0, |partition| partition + 1),
         leader,
@@ -224,13 +224,13 @@ fn group<'a>(
     group
 }
 
-impl GroupPart {
+impl GroupSummary {
     /// Merges the membership into the replica list.
     fn join(&mut self, membership: Membership) {
         // A host with a replacement replica has two members until the new one catches up. The
         // host's own report describes the newer one.
         for part in membership.members.into_iter().rev() {
-            let MemberPart {
+            let MemberStatus {
                 id,
                 host,
                 kind,
@@ -288,10 +288,10 @@ pub struct Transfer {
 ///
 /// # Errors
 /// [`AdminError::NotFound`]: the service is unknown or not replicated.
-pub async fn members(admin: &Admin, service: &str) -> Result<GroupPart, AdminError> {
+pub async fn members(admin: &Admin, service: &str) -> Result<GroupSummary, AdminError> {
     let (config, name) = replicated(admin, service)?;
     let parts = status::parts(admin).await;
-    let said = parts.iter().flat_map(status::HostPart::groups);
+    let said = parts.iter().flat_map(status::HostStatusReport::groups);
     let said = said.filter(|part| part.service == service);
     let mut part = group(config, &name, said);
     let membership = match part.leader.clone() {
@@ -355,7 +355,7 @@ fn no_replica(admin: &Admin, service: &str) -> String {
 }
 
 /// Returns the leader's host, or an error if no leader is known.
-fn leader_of(group: &GroupPart) -> Result<String, AdminError> {
+fn leader_of(group: &GroupSummary) -> Result<String, AdminError> {
     let nobody = || {
         AdminError::Refused(format!(
             "{} currently has no leader: a majority of its replicas must be up",
@@ -432,7 +432,11 @@ async fn hand_over(admin: &Admin, service: &str, to: &str) -> Result<Value, Admi
 }
 
 /// Returns the next leader: the requested host, or else the most up-to-date follower.
-fn successor(group: &GroupPart, leader: &str, asked: Option<String>) -> Result<String, AdminError> {
+fn successor(
+    group: &GroupSummary,
+    leader: &str,
+    asked: Option<String>,
+) -> Result<String, AdminError> {
     if let Some(to) = asked {
         if group.replica(&to).is_none() {
             let hosts: Vec<&str> = group.replicas.iter().map(|it| it.host.as_str()).collect();

@@ -4,7 +4,7 @@
 //! machines can reach it. [`server`] handles the protocol, and the other modules implement the
 //! operations.
 
-use crate::client::Place;
+use crate::client::AdminEndpoint;
 use crate::console::Console;
 use crate::parent::Parent;
 use crate::restart_request::Restart;
@@ -20,7 +20,7 @@ use bookshop_services::supervisor::Supervisor;
 use bookshop_telemetry::traces::Traces;
 use bookshop_telemetry::{Log, LogCounters};
 use bookshop_transport::chaos::Chaos;
-use bookshop_transport::component_replication::Spread;
+use bookshop_transport::component_replication::ComponentReplicator;
 use bookshop_transport::peers::Peers;
 use bookshop_transport::probe::Intention;
 use std::path::PathBuf;
@@ -29,30 +29,30 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use tokio::sync::watch;
 
+mod auth;
 pub mod chaos;
 pub mod client;
+mod connection_limit;
 pub mod console;
 pub mod control;
 pub mod data;
-mod door;
 pub mod groups;
 mod health;
+pub mod lifecycle;
 pub mod logs;
 mod metrics;
 pub mod parent;
-pub mod registry;
 mod requests;
 pub mod restart;
 pub mod restart_request;
 pub mod rollback;
 mod routes;
-mod seats;
 pub mod server;
 pub mod status;
 pub mod stores;
 pub mod traces;
 
-pub use door::Door;
+pub use auth::Authenticator;
 
 /// Shared state of the admin interface.
 pub struct Admin {
@@ -65,7 +65,7 @@ pub struct Admin {
     /// Dispatches calls on the admin interface's thread.
     pub dispatch: Arc<dyn Dispatch>,
     /// Distributes components among hosts. `None` if the cluster has no control state.
-    pub spread: Option<Spread>,
+    pub spread: Option<ComponentReplicator>,
     /// Stops and starts services.
     pub supervisor: Supervisor,
     /// Stops and starts hosts.
@@ -87,7 +87,7 @@ pub struct Admin {
     /// State of this host's web consoles.
     pub console: Console,
     /// Client authentication.
-    pub door: Door,
+    pub door: Authenticator,
     /// TLS credentials for this host's admin interface and for connecting to others. `None` if all
     /// are on loopback.
     pub credentials: Option<Credentials>,
@@ -108,9 +108,9 @@ pub struct Admin {
 impl Admin {
     /// Returns the endpoint of a host's admin interface.
     #[must_use]
-    pub fn place(&self, host: &Host) -> Place {
+    pub fn place(&self, host: &Host) -> AdminEndpoint {
         match &self.credentials {
-            Some(credentials) if !host.admin.ip().is_loopback() => Place::secured(
+            Some(credentials) if !host.admin.ip().is_loopback() => AdminEndpoint::secured(
                 host.admin,
                 credentials.admin_client(),
                 credentials.server_name(&host.name),

@@ -19,7 +19,7 @@ const POLL: Duration = Duration::from_millis(50);
 const HOST: &str = "host";
 
 /// A log filter.
-struct Wanted {
+struct LogFilter {
     /// `host` selects the host's own lines. Empty selects all lines.
     services: Vec<String>,
     level: Level,
@@ -28,7 +28,7 @@ struct Wanted {
     text: Option<String>,
 }
 
-impl Wanted {
+impl LogFilter {
     fn of(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Self, AdminError> {
         let services = query.get("service").into_iter();
         let services: Vec<String> = services
@@ -83,7 +83,7 @@ impl Wanted {
 /// - [`AdminError::Invalid`]: a number or level is invalid.
 /// - [`AdminError::NotFound`]: a service is unknown.
 pub async fn read(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Value, AdminError> {
-    let wanted = Wanted::of(admin, query)?;
+    let wanted = LogFilter::of(admin, query)?;
     let wanted = |line: &LogRecord| wanted.has(line);
     let limit = number(query, "limit")?.and_then(|limit| usize::try_from(limit).ok());
     let limit = limit.unwrap_or(LINES_MAX).min(LINES_MAX);

@@ -7,8 +7,8 @@
 //! [`Callers`](bookshop_telemetry::Callers)) and metrics recorded by services (see
 //! [`Metrics`](bookshop_telemetry::Metrics)).
 
-use crate::console::queue::{self, Queues};
-use crate::status::LinkPart;
+use crate::console::queue::{self, QueueFilter};
+use crate::status::LinkStatus;
 use crate::{Admin, console, status};
 use bookshop_os::{process, usage};
 use bookshop_telemetry::exposition::Page;
@@ -28,7 +28,7 @@ pub async fn page(admin: &Admin) -> String {
     machine(&mut page, admin);
     peers(&mut page, &part.links);
     services::results(&mut page, &part.services);
-    services::links(&mut page, &console::share::calls(admin));
+    services::links(&mut page, &console::host_report::calls(admin));
     services::costs(&mut page, &part.services);
     services::pool(&mut page, admin);
     groups::replicas(&mut page, &part.groups);
@@ -62,7 +62,7 @@ fn host(page: &mut Page, admin: &Admin) {
     }
 }
 
-fn peers(page: &mut Page, links: &[LinkPart]) {
+fn peers(page: &mut Page, links: &[LinkStatus]) {
     let mut up = page.gauge(
         "bookshop_peer_up",
         "Whether the peer responds to this host's probes.",
@@ -172,7 +172,7 @@ async fn problems(page: &mut Page, admin: &Admin) {
 }
 
 async fn queues(page: &mut Page, admin: &Admin) {
-    let depths = queue::depths(admin, Queues::Led).await;
+    let depths = queue::depths(admin, QueueFilter::Led).await;
     let mut entries = page.gauge(
         "bookshop_queue_entries",
         "Entries in an application queue, reported by its leader. Dead entries are no longer retried.",

@@ -165,12 +165,12 @@ impl Parent {
     }
 }
 
-type Waiting = Arc<Mutex<BTreeMap<u64, Reply>>>;
+type PendingReplies = Arc<Mutex<BTreeMap<u64, Reply>>>;
 
 async fn write(
     mut output: impl AsyncWrite + Unpin,
     mut outgoing: mpsc::Receiver<Outgoing>,
-    waiting: Waiting,
+    waiting: PendingReplies,
 ) {
     let mut number = 0;
     while let Some(next) = outgoing.recv().await {
@@ -195,7 +195,7 @@ async fn write(
 async fn read(
     input: impl AsyncRead + Unpin,
     hosts: &watch::Sender<Vec<HostStatus>>,
-    waiting: &Waiting,
+    waiting: &PendingReplies,
 ) {
     let mut lines = BufReader::new(input).lines();
     // Treat a read error like EOF.

@@ -2,12 +2,12 @@
 //! lists.
 
 use crate::client::{COMPONENT_MEDIA, COMPONENTS_PATH};
-use crate::console::queue::Queues;
-use crate::control::Change;
-use crate::groups::changes::Verb;
+use crate::console::queue::QueueFilter;
+use crate::groups::changes::MembershipOperation;
+use crate::lifecycle::Change;
 use crate::parent::HostRequest;
 use crate::{
-    Admin, AdminError, chaos, console, control, data, groups, logs, registry, restart, rollback,
+    Admin, AdminError, chaos, console, control, data, groups, lifecycle, logs, restart, rollback,
     status, stores, traces,
 };
 use bookshop_os::clock::{Elapsed, timeout};
@@ -51,30 +51,34 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
         (&Method::GET, ["v1", "status"]) if is_own => Ok(json!(status::own(admin))),
         (&Method::GET, ["v1", "status"]) => Ok(status::cluster(admin).await),
         (&Method::GET, ["v1", "queues"]) => {
-            let depths = console::queue::depths(admin, Queues::All).await.into_iter();
+            let depths = console::queue::depths(admin, QueueFilter::All)
+                .await
+                .into_iter();
             let queue = |(service, entries)| json!({ "service": service, "entries": BTreeMap::from(entries) });
             Ok(depths.map(queue).collect())
         }
         (&Method::GET, ["v1", "logs"]) => logs::read(admin, &query).await,
         (&Method::GET, ["v1", "traces"]) => traces::list(admin, &query, is_own).await,
         (&Method::GET, ["v1", "traces", id]) if is_own => traces::own(admin, id, &query),
-        (&Method::GET, ["v1", "traces", id]) => Ok(json!(traces::way(admin, id).await?)),
-        (&Method::GET, ["v1", "console"]) if is_own => console::share::answer(admin, &query).await,
+        (&Method::GET, ["v1", "traces", id]) => Ok(json!(traces::call_tree(admin, id).await?)),
+        (&Method::GET, ["v1", "console"]) if is_own => {
+            console::host_report::answer(admin, &query).await
+        }
         (&Method::POST, ["v1", "console", "queue", verb @ ("redrive" | "discard")]) => {
             let decision = body(admin, request).await?;
             console::queue::decide(admin, verb, &decision).await
         }
         (&Method::POST, ["v1", "services", name, verb @ ("stop" | "start")]) => {
             if is_own {
-                control::own(admin, name, change(verb)).await
+                lifecycle::own(admin, name, change(verb)).await
             } else {
-                control::everywhere(admin, name, change(verb)).await
+                lifecycle::everywhere(admin, name, change(verb)).await
             }
         }
         (&Method::GET, ["v1", "data"]) => Ok(json!(data::show(admin).await)),
-        (&Method::GET, ["v1", "control"]) => Ok(json!(registry::show(admin).await?)),
+        (&Method::GET, ["v1", "control"]) => Ok(json!(control::show(admin).await?)),
         (&Method::GET, ["v1", "control", "revisions", revision]) => {
-            Ok(json!(registry::at(admin, revision).await?))
+            Ok(json!(control::at(admin, revision).await?))
         }
         (&Method::POST, ["v1", "control", "revisions", revision, "restore"]) => {
             Ok(json!(rollback::to_revision(admin, revision).await?))
@@ -83,28 +87,28 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
             json!(rollback::trial(admin, service, *verb == "take").await?),
         ),
         (&Method::POST, ["v1", "control", "components"]) => {
-            Ok(json!(registry::keep(admin, request.into_body()).await?))
+            Ok(json!(control::keep(admin, request.into_body()).await?))
         }
         (&Method::POST, ["v1", "control", "components", "missing"]) => {
-            let wanted: registry::Wanted = body(admin, request).await?;
-            Ok(json!(registry::missing(admin, wanted.digests).await?))
+            let wanted: control::MissingComponentsRequest = body(admin, request).await?;
+            Ok(json!(control::missing(admin, wanted.digests).await?))
         }
         (&Method::POST, ["v1", "control", "fits"]) => {
             let candidate = body(admin, request).await?;
-            Ok(json!(registry::fits(admin, candidate).await?))
+            Ok(json!(control::fits(admin, candidate).await?))
         }
         (&Method::POST, ["v1", "control", "apply"]) => {
             let apply = body(admin, request).await?;
-            Ok(json!(registry::apply(admin, &apply).await?))
+            Ok(json!(control::apply(admin, &apply).await?))
         }
         (&Method::GET, ["v1", "chaos"]) if is_own => Ok(json!(chaos::faults(admin)?)),
-        (&Method::GET, ["v1", "chaos"]) => Ok(json!(chaos::everywhere::faults(admin).await?)),
+        (&Method::GET, ["v1", "chaos"]) => Ok(json!(chaos::fan_out::faults(admin).await?)),
         (&Method::POST, ["v1", "chaos"]) => {
             let injection = body(admin, request).await?;
             if is_own {
                 Ok(json!(chaos::inject(admin, &injection)?))
             } else {
-                chaos::everywhere::inject(admin, &injection).await
+                chaos::fan_out::inject(admin, &injection).await
             }
         }
         (&Method::POST, ["v1", "chaos", "heal"]) => {
@@ -112,12 +116,12 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
             if is_own {
                 Ok(json!(chaos::heal(admin, &healing)?))
             } else {
-                chaos::everywhere::heal(admin, &healing).await
+                chaos::fan_out::heal(admin, &healing).await
             }
         }
         (&Method::POST, ["v1", "chaos", "services", name, verb @ ("stop" | "start")]) => {
             let place = body(admin, request).await?;
-            chaos::everywhere::service(admin, name, change(verb), &place).await
+            chaos::fan_out::service(admin, name, change(verb), &place).await
         }
         (
             &Method::POST,
@@ -136,8 +140,8 @@ pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Valu
         (&Method::POST, ["v1", "groups", name, verb @ ("add" | "remove")]) => {
             let target = body(admin, request).await?;
             let verb = match *verb {
-                "add" => Verb::Add,
-                _ => Verb::Remove,
+                "add" => MembershipOperation::Add,
+                _ => MembershipOperation::Remove,
             };
             if is_own {
                 groups::changes::here(admin, name, verb, target).await

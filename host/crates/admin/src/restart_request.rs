@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 /// The reason why a host stops serving.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ending {
+pub enum ShutdownReason {
     /// The host's state is no longer safe, for the given reason. The host must not be drained.
     Failed(String),
     /// A stop was requested.

@@ -4,7 +4,7 @@
 //! These are the equivalents of `bookshop-host apply --revision N`, `rollback` and `swap` for data
 //! that the cluster already has. `registry` validates the change.
 
-use crate::registry::{self, Apply, Done};
+use crate::control::{self, ApplyRequest, ApplyResponse};
 use crate::{Admin, AdminError};
 use bookshop_config::Config;
 use bookshop_control::difference::{Side, difference, summary};
@@ -19,8 +19,8 @@ const BY: &str = "console";
 /// - [`AdminError::NotFound`]: the revision is not retained.
 /// - [`AdminError::Refused`]: the revision is already active, or cannot be applied in the current
 ///   state.
-pub async fn to_revision(admin: &Admin, revision: &str) -> Result<Done, AdminError> {
-    let earlier = registry::at(admin, revision).await?;
+pub async fn to_revision(admin: &Admin, revision: &str) -> Result<ApplyResponse, AdminError> {
+    let earlier = control::at(admin, revision).await?;
     let current = current(admin).await?;
     put(admin, &current, earlier.config, earlier.components).await
 }
@@ -30,7 +30,11 @@ pub async fn to_revision(admin: &Admin, revision: &str) -> Result<Done, AdminErr
 /// # Errors
 /// - [`AdminError::NotFound`]: the service has no canary.
 /// - [`AdminError::Refused`]: see [`to_revision`].
-pub async fn trial(admin: &Admin, service: &str, is_taken: bool) -> Result<Done, AdminError> {
+pub async fn trial(
+    admin: &Admin,
+    service: &str,
+    is_taken: bool,
+) -> Result<ApplyResponse, AdminError> {
     let current = current(admin).await?;
     let mut components = current.components.clone();
     let tried = components.iter_mut().find(|it| it.service == service);
@@ -52,7 +56,7 @@ pub async fn trial(admin: &Admin, service: &str, is_taken: bool) -> Result<Done,
 }
 
 async fn current(admin: &Admin) -> Result<Value, AdminError> {
-    let current = registry::show(admin).await?.current;
+    let current = control::show(admin).await?.current;
     current.ok_or_else(|| AdminError::Refused("the cluster has no active revision yet".into()))
 }
 
@@ -61,7 +65,7 @@ async fn put(
     current: &Value,
     config: String,
     components: Vec<Component>,
-) -> Result<Done, AdminError> {
+) -> Result<ApplyResponse, AdminError> {
     if current.config == config && current.components == components {
         let message = format!(
             "the active revision {} is already identical",
@@ -84,7 +88,7 @@ async fn put(
             components: &components,
         },
     );
-    let apply = Apply {
+    let apply = ApplyRequest {
         application: Application {
             base: current.revision,
             config,
@@ -94,5 +98,5 @@ async fn put(
         },
         accept_data_loss: false,
     };
-    registry::apply(admin, &apply).await
+    control::apply(admin, &apply).await
 }

@@ -1,8 +1,8 @@
 //! The admin interface's routes and the roles that they require. [`server`](super::server) serves
 //! only the routes listed here, and `openapi.json` describes them.
 
+use crate::auth::Role;
 use crate::console::page::File;
-use crate::door::Role;
 use crate::health::Probe;
 use http::Method;
 

@@ -1,6 +1,6 @@
 //! The HTTP server of the admin interface.
 //!
-//! Only operators and read-only clients are served ([`Door`](super::Door)). Every change is logged
+//! Only operators and read-only clients are served ([`Door`](super::Authenticator)). Every change is logged
 //! with its requester.
 //!
 //! A web page in an operator's browser can also send requests to loopback. [`origin`] refuses them
@@ -9,16 +9,16 @@
 //! CORS preflight to send those types, and preflights are never granted. The console's files are
 //! public because they contain no cluster data.
 
+use crate::auth::Principal;
+use crate::connection_limit::{AdminSlot, AdminSlots};
 use crate::console::events::Events;
 use crate::console::page::File;
-use crate::door::Visitor;
 use crate::health::Probe;
 use crate::routes::{self, Route};
-use crate::seats::{Seat, Seats};
 use crate::{Admin, AdminError, console, metrics, requests};
 use bookshop_certificates as certificates;
-use bookshop_ingress::accepting::Accepting;
-use bookshop_ingress::arrival::Arrival;
+use bookshop_ingress::accept_loop::AcceptLoop;
+use bookshop_ingress::first_request::FirstRequest;
 use bookshop_ingress::origin::{self, OriginError};
 use bookshop_os::clock::timeout;
 use bookshop_os::network::{TcpListener, TcpStream};
@@ -49,12 +49,12 @@ const TOGETHER_MAX: usize = 256;
 const JSON: &str = "application/json";
 
 /// A complete response or an event stream.
-type Answer = Response<Either<Full<Bytes>, Events>>;
+type ServerResponse = Response<Either<Full<Bytes>, Events>>;
 
 /// Authentication state of a connection.
 #[derive(Clone)]
-struct Coming {
-    known: Option<Visitor>,
+struct ConnectionAuth {
+    known: Option<Principal>,
     /// Whether the connection uses TLS.
     is_secured: bool,
 }
@@ -62,10 +62,10 @@ struct Coming {
 /// Serves the admin interface until `stopped`, then finishes the requests in flight.
 pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch::Receiver<bool>) {
     let mut open: Vec<Task<()>> = Vec::new();
-    let seats: Arc<Seats> = Arc::default();
+    let seats: Arc<AdminSlots> = Arc::default();
     let own = admin.config.host(admin.host.as_str());
     let is_remote = own.is_some_and(|own| !own.admin.ip().is_loopback());
-    let mut accepting = Accepting::new(listener, admin.os.clone(), admin.log.clone());
+    let mut accepting = AcceptLoop::new(listener, admin.os.clone(), admin.log.clone());
     let _console = console::start(&admin);
     let _monitoring = monitoring::start(&admin);
     loop {
@@ -110,11 +110,11 @@ pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch:
 async fn plain(
     admin: Arc<Admin>,
     stream: TcpStream,
-    known: Option<Visitor>,
-    _seat: Seat,
+    known: Option<Principal>,
+    _seat: AdminSlot,
     stopped: watch::Receiver<bool>,
 ) {
-    let coming = Coming {
+    let coming = ConnectionAuth {
         known,
         is_secured: false,
     };
@@ -125,8 +125,8 @@ async fn plain(
 async fn secured(
     admin: Arc<Admin>,
     stream: TcpStream,
-    known: Option<Visitor>,
-    mut seat: Seat,
+    known: Option<Principal>,
+    mut seat: AdminSlot,
     stopped: watch::Receiver<bool>,
 ) {
     let Some(credentials) = &admin.credentials else {
@@ -147,7 +147,7 @@ async fn secured(
             None => return,
         }
     }
-    let coming = Coming {
+    let coming = ConnectionAuth {
         known: certified.or(known),
         is_secured: true,
     };
@@ -158,12 +158,12 @@ async fn secured(
 async fn connection<S>(
     admin: Arc<Admin>,
     stream: S,
-    coming: Coming,
+    coming: ConnectionAuth,
     mut stopped: watch::Receiver<bool>,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let (arrival, clock) = (Arrival::default(), Arc::clone(&admin.os.clock));
+    let (arrival, clock) = (FirstRequest::default(), Arc::clone(&admin.os.clock));
     let arriving = arrival.clone();
     let until = stopped.clone();
     let header_timeout = match coming.known {
@@ -193,9 +193,9 @@ async fn connection<S>(
 async fn answer(
     admin: &Admin,
     request: Request<Incoming>,
-    coming: Coming,
+    coming: ConnectionAuth,
     stopped: watch::Receiver<bool>,
-) -> Answer {
+) -> ServerResponse {
     match respond(admin, request, coming, stopped).await {
         Ok(answer) => answer,
         Err(error) => {
@@ -214,9 +214,9 @@ async fn answer(
 async fn respond(
     admin: &Admin,
     request: Request<Incoming>,
-    Coming { known, is_secured }: Coming,
+    ConnectionAuth { known, is_secured }: ConnectionAuth,
     stopped: watch::Receiver<bool>,
-) -> Result<Answer, AdminError> {
+) -> Result<ServerResponse, AdminError> {
     let (method, uri) = (request.method().clone(), request.uri().clone());
     let file = File::of(&method, uri.path());
     let is_page = file.is_some_and(File::is_page);
@@ -297,7 +297,7 @@ fn no_route(method: &Method, path: &str) -> AdminError {
     }
 }
 
-fn text(status: StatusCode, media: &'static str, text: String) -> Answer {
+fn text(status: StatusCode, media: &'static str, text: String) -> ServerResponse {
     let mut response = Response::new(Either::Left(Full::new(Bytes::from(text))));
     *response.status_mut() = status;
     let media = HeaderValue::from_static(media);
@@ -305,7 +305,7 @@ fn text(status: StatusCode, media: &'static str, text: String) -> Answer {
     response
 }
 
-fn events(events: Events) -> Answer {
+fn events(events: Events) -> ServerResponse {
     let mut response = Response::new(Either::Right(events));
     for (name, value) in [
         (header::CONTENT_TYPE, "text/event-stream"),

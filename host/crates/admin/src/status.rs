@@ -1,7 +1,7 @@
 //! `GET /v1/status`: the cluster's hosts and services, aggregated over all hosts that respond.
 
-use crate::client::Place;
-use crate::groups::{self, ReplicaPart};
+use crate::client::AdminEndpoint;
+use crate::groups::{self, ReplicaStatus};
 use crate::parent::HostStatus;
 use crate::{Admin, chaos, client};
 use bookshop_control::rollout_status::RolloutStatus;
@@ -9,16 +9,16 @@ use bookshop_groups::discovery::LocalReplica;
 use bookshop_os::task::{self, Task};
 use bookshop_os::{Os, process};
 use bookshop_services::canary::Canary;
-use bookshop_services::daemon::{Condition, Phase};
+use bookshop_services::daemon::{DaemonState, Phase};
 use bookshop_services::{Slot, State};
 use bookshop_storage::volatile::Storage;
-use bookshop_telemetry::{CountersSnapshot, FiguresSnapshot, LogSnapshot};
+use bookshop_telemetry::{CallStatsSnapshot, CountersSnapshot, LogSnapshot};
 use bookshop_transport::peers::Health;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::time::Duration;
 
-mod merged;
+mod merge;
 pub(super) mod problems;
 mod readiness;
 
@@ -30,12 +30,12 @@ const PEER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// One host's status report. The host that handles the request aggregates these.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct HostPart {
+pub struct HostStatusReport {
     pub(super) host: HostStatus,
-    pub(super) services: Vec<ServicePart>,
-    pub(super) links: Vec<LinkPart>,
+    pub(super) services: Vec<ServiceStatus>,
+    pub(super) links: Vec<LinkStatus>,
     #[serde(default)]
-    pub(super) groups: Vec<ReplicaPart>,
+    pub(super) groups: Vec<ReplicaStatus>,
     /// Reasons why the host does not yet serve everything placed on it, after startup or an
     /// election.
     #[serde(default)]
@@ -55,16 +55,16 @@ pub struct HostPart {
     rollout: RolloutStatus,
 }
 
-impl HostPart {
+impl HostStatusReport {
     /// Returns the host's replicas.
-    pub fn groups(&self) -> impl Iterator<Item = &ReplicaPart> + Clone {
+    pub fn groups(&self) -> impl Iterator<Item = &ReplicaStatus> + Clone {
         self.groups.iter()
     }
 }
 
 /// One host's view of a peer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct LinkPart {
+pub struct LinkStatus {
     pub(super) from: String,
     pub(super) to: String,
     /// `up`, `down` (receives no calls from this host) or `unknown` (not probed yet).
@@ -84,7 +84,7 @@ pub struct LinkPart {
 
 /// Call counts of a canary and the stable version since the canary started.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct CanaryPart {
+pub struct CanaryStatus {
     /// SHA-256 of the canary's component.
     pub digest: String,
     /// The canary's share of the calls.
@@ -99,7 +99,7 @@ pub struct CanaryPart {
     pub stable_errors: u64,
 }
 
-impl CanaryPart {
+impl CanaryStatus {
     fn of(canary: &Canary) -> Self {
         let sides = &canary.sides;
         let (its, stable) = (sides.canary.snapshot(), sides.stable.snapshot());
@@ -130,26 +130,26 @@ impl CanaryPart {
 
 /// A service on one host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ServicePart {
+pub struct ServiceStatus {
     pub(super) name: String,
     pub(super) kind: String,
     pub(super) state: String,
     pub(super) reason: Option<String>,
-    pub(super) version: Option<VersionPart>,
+    pub(super) version: Option<VersionStatus>,
     /// The service's canary, if any.
     #[serde(default)]
-    pub(super) canary: Option<CanaryPart>,
+    pub(super) canary: Option<CanaryStatus>,
     /// Daemon status, if the service is a daemon.
-    pub(super) daemon: Option<DaemonPart>,
+    pub(super) daemon: Option<DaemonStatus>,
     /// Calls in flight.
     pub(super) running: u32,
     /// Calls waiting for admission.
     pub(super) waiting: u32,
     /// Call statistics since the host started.
-    pub(super) figures: FiguresSnapshot,
+    pub(super) figures: CallStatsSnapshot,
     /// Call statistics for the last `recent_s` seconds.
     #[serde(default)]
-    pub(super) recent: FiguresSnapshot,
+    pub(super) recent: CallStatsSnapshot,
     #[serde(default)]
     pub(super) recent_s: u64,
     /// Call counts for the last 10 to 20 seconds.
@@ -157,7 +157,7 @@ pub struct ServicePart {
     latest: CallCounts,
     /// Storage usage on this host.
     #[serde(default)]
-    pub(super) storage: Option<StoragePart>,
+    pub(super) storage: Option<StorageStatus>,
     /// Outbox messages abandoned since the host started.
     #[serde(default)]
     pub(super) given_up: u64,
@@ -180,7 +180,7 @@ struct CallCounts {
 
 /// A service's storage usage on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoragePart {
+pub struct StorageStatus {
     /// Bytes stored.
     pub(super) bytes: u64,
     /// The limit in bytes: `limits.storage`.
@@ -190,7 +190,7 @@ pub struct StoragePart {
     fullest_percent: u64,
 }
 
-impl StoragePart {
+impl StorageStatus {
     fn of(slot: &Slot) -> Option<Self> {
         let volatile = slot.service.storage.as_ref().map(Storage::bytes);
         let kept = slot.groups.iter().map(|it| Some(it.status()?.data_bytes));
@@ -210,7 +210,7 @@ impl StoragePart {
 
 /// A daemon's entry in the status.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct DaemonPart {
+pub struct DaemonStatus {
     /// `starting`, `running`, `waiting` (failed and will restart), `finished`, `stopping` or
     /// `stopped`.
     state: String,
@@ -224,17 +224,17 @@ pub struct DaemonPart {
 
 /// A version's entry in the status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VersionPart {
+pub struct VersionStatus {
     pub(super) digest: String,
     pub(super) ordinal: u32,
 }
 
 /// Returns this host's status report.
 #[must_use]
-pub fn own(admin: &Admin) -> HostPart {
+pub fn own(admin: &Admin) -> HostStatusReport {
     let now = admin.os.clock.monotonic();
     let uptime = now.saturating_sub(admin.started);
-    HostPart {
+    HostStatusReport {
         host: HostStatus {
             name: admin.host.to_string(),
             state: "running".into(),
@@ -264,7 +264,7 @@ pub fn own(admin: &Admin) -> HostPart {
     }
 }
 
-fn link(admin: &Admin, index: usize) -> LinkPart {
+fn link(admin: &Admin, index: usize) -> LinkStatus {
     let (peer, now) = (admin.peers.get(index), admin.os.clock.monotonic());
     let view = peer.view();
     let faults = chaos::faults(admin).map(|it| it.links).unwrap_or_default();
@@ -277,7 +277,7 @@ fn link(admin: &Admin, index: usize) -> LinkPart {
             Some(now.saturating_sub(*since).as_secs()),
         ),
     };
-    LinkPart {
+    LinkStatus {
         from: admin.host.to_string(),
         to: peer.name.to_string(),
         state: state.into(),
@@ -291,7 +291,7 @@ fn link(admin: &Admin, index: usize) -> LinkPart {
     }
 }
 
-fn daemon(condition: Condition, now: Duration) -> DaemonPart {
+fn daemon(condition: DaemonState, now: Duration) -> DaemonStatus {
     let since = match condition.phase {
         Phase::Running { since }
         | Phase::Waiting { since }
@@ -299,7 +299,7 @@ fn daemon(condition: Condition, now: Duration) -> DaemonPart {
         | Phase::Stopping { since } => Some(since),
         Phase::Absent | Phase::Starting | Phase::Stopped => None,
     };
-    DaemonPart {
+    DaemonStatus {
         state: condition.phase.name().into(),
         since_s: since.map(|since| now.saturating_sub(since).as_secs()),
         restarts: condition.restarts,
@@ -307,13 +307,13 @@ fn daemon(condition: Condition, now: Duration) -> DaemonPart {
     }
 }
 
-fn service(slot: &Slot, now: Duration) -> ServicePart {
+fn service(slot: &Slot, now: Duration) -> ServiceStatus {
     let state = slot.state();
     let condition = slot.daemon.condition();
     let (kind, version) = match &*state {
         State::Running(version) => (
             version.kind(),
-            Some(VersionPart {
+            Some(VersionStatus {
                 digest: version.digest.clone(),
                 ordinal: version.ordinal,
             }),
@@ -343,7 +343,7 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
     };
     let recent = slot.service.figures.recent(now);
     let latest = slot.service.figures.latest(now);
-    ServicePart {
+    ServiceStatus {
         name: slot.service.name.to_string(),
         kind: kind.into(),
         state: state.name().into(),
@@ -352,7 +352,7 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
         canary: slot
             .canary()
             .filter(|canary| !canary.is_former)
-            .map(|canary| CanaryPart::of(&canary)),
+            .map(|canary| CanaryStatus::of(&canary)),
         daemon: condition.map(|condition| daemon(condition, now)),
         running: slot.admission.running(),
         waiting: slot.admission.waiting(),
@@ -364,7 +364,7 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
             errors: latest.errors,
             faults: latest.faults,
         },
-        storage: StoragePart::of(slot),
+        storage: StorageStatus::of(slot),
         given_up_s: slot.service.figures.since_giving_up(now).as_secs(),
         given_up: slot.service.figures.given_up(),
         counters: slot.service.figures.counters.snapshot(),
@@ -373,13 +373,13 @@ fn service(slot: &Slot, now: Duration) -> ServicePart {
 
 /// Queries all hosts concurrently and returns the reports of those that respond, in configuration
 /// order.
-pub async fn parts(admin: &Admin) -> Vec<HostPart> {
+pub async fn parts(admin: &Admin) -> Vec<HostStatusReport> {
     let others = admin
         .config
         .hosts
         .iter()
         .filter(|host| host.name != admin.host);
-    let asked: Vec<Task<Option<HostPart>>> = others
+    let asked: Vec<Task<Option<HostStatusReport>>> = others
         .map(|host| {
             let (os, place, name) = (admin.os.clone(), admin.place(host), host.name.clone());
             task::spawn(async move { ask(&os, place, name.as_str()).await })
@@ -390,7 +390,7 @@ pub async fn parts(admin: &Admin) -> Vec<HostPart> {
         // A task that panicked counts as no response.
         parts.extend(task.await.ok().flatten());
     }
-    let place = |part: &HostPart| {
+    let place = |part: &HostStatusReport| {
         let hosts = &admin.config.hosts;
         hosts
             .iter()
@@ -400,11 +400,11 @@ pub async fn parts(admin: &Admin) -> Vec<HostPart> {
     parts
 }
 
-async fn ask(os: &Os, place: Place, name: &str) -> Option<HostPart> {
+async fn ask(os: &Os, place: AdminEndpoint, name: &str) -> Option<HostStatusReport> {
     let path = "/v1/status?scope=host";
     let answered = client::request(os, place, path, None, PEER_TIMEOUT).await;
     let (status, value) = answered.ok()?;
-    let part: HostPart = serde_json::from_value(value).ok()?;
+    let part: HostStatusReport = serde_json::from_value(value).ok()?;
     (status.is_success() && part.host.name == name).then_some(part)
 }
 
@@ -414,7 +414,7 @@ pub async fn cluster(admin: &Admin) -> serde_json::Value {
     let problems = problems::of(admin, parts.iter().collect()).await;
     let groups = groups::all(
         &admin.config.services,
-        parts.iter().flat_map(HostPart::groups),
+        parts.iter().flat_map(HostStatusReport::groups),
     );
     let all = admin.config.hosts.iter();
     let hosts: Vec<HostStatus> = all
@@ -443,7 +443,7 @@ pub async fn cluster(admin: &Admin) -> serde_json::Value {
         "control": admin.config.cluster.control,
         "problems": problems,
         "hosts": shown.collect::<Vec<_>>(),
-        "services": merged::services(&parts),
+        "services": merge::services(&parts),
         "links": parts.iter().flat_map(|part| &part.links).collect::<Vec<_>>(),
         "groups": groups,
     })

@@ -59,7 +59,7 @@ impl Entry {
 /// Body of `POST /v1/stores/NAME/list`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct List {
+pub struct ListRequest {
     /// Key prefix.
     pub prefix: String,
     /// The key to continue after.
@@ -70,7 +70,7 @@ pub struct List {
 
 /// Response of `POST /v1/stores/NAME/list`: one page of keys.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Listed {
+pub struct ListResponse {
     /// The entries, in byte order of their keys.
     pub entries: Vec<Entry>,
     /// The `after` value for the next page. `None` on the last page.
@@ -79,35 +79,35 @@ pub struct Listed {
 
 /// Body of `POST /v1/stores/NAME/get`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Wanted {
+pub struct GetRequest {
     /// The key.
     pub key: String,
 }
 
 /// Response of `POST /v1/stores/NAME/get`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Found {
+pub struct GetResponse {
     /// The key and its value. `None` if the key does not exist.
     pub entry: Option<Entry>,
 }
 
 /// Body of `POST /v1/stores/NAME/set`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Entries {
+pub struct SetRequest {
     /// Keys with their values.
     pub entries: Vec<Entry>,
 }
 
 /// Body of `POST /v1/stores/NAME/delete`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Named {
+pub struct DeleteRequest {
     /// The keys.
     pub keys: Vec<String>,
 }
 
 /// Response of `POST /v1/stores/NAME/set` and `/delete`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Changed {
+pub struct WriteResponse {
     /// Number of keys set, or of existing keys deleted.
     pub keys: u64,
 }
@@ -119,7 +119,11 @@ const KEYS_MAX: u32 = 1_000;
 ///
 /// # Errors
 /// See [`open`]. [`AdminError::Refused`]: the store does not respond.
-pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, AdminError> {
+pub async fn list(
+    admin: &Admin,
+    name: &str,
+    list: ListRequest,
+) -> Result<ListResponse, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
     let page = store.scan(&list.prefix, list.after, KEYS_MAX).await;
@@ -130,7 +134,7 @@ pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, Admin
             text: None,
             base64: None,
         };
-        return Ok(Listed {
+        return Ok(ListResponse {
             entries: page.keys.into_iter().map(key).collect(),
             next: page.next,
         });
@@ -142,7 +146,7 @@ pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, Admin
     let pairs = page.keys.into_iter().zip(values);
     // A key deleted since the scan has no value.
     let entries = pairs.filter_map(|(key, value)| Some(Entry::new(key, value?)));
-    Ok(Listed {
+    Ok(ListResponse {
         entries: entries.collect(),
         next: page.next,
     })
@@ -152,13 +156,13 @@ pub async fn list(admin: &Admin, name: &str, list: List) -> Result<Listed, Admin
 ///
 /// # Errors
 /// See [`list`].
-pub async fn get(admin: &Admin, name: &str, wanted: Wanted) -> Result<Found, AdminError> {
+pub async fn get(admin: &Admin, name: &str, wanted: GetRequest) -> Result<GetResponse, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
     let values = store.get(std::slice::from_ref(&wanted.key)).await;
     let value = values.map_err(refused)?.pop().flatten();
     let entry = value.map(|value| Entry::new(wanted.key, value));
-    Ok(Found { entry })
+    Ok(GetResponse { entry })
 }
 
 /// Sets the values of keys.
@@ -167,7 +171,11 @@ pub async fn get(admin: &Admin, name: &str, wanted: Wanted) -> Result<Found, Adm
 /// In addition to the errors of [`list`]:
 /// - [`AdminError::Invalid`]: an entry has no value.
 /// - [`AdminError::Refused`]: the store is full, or the entries are too large.
-pub async fn set(admin: &Admin, name: &str, entries: Entries) -> Result<Changed, AdminError> {
+pub async fn set(
+    admin: &Admin,
+    name: &str,
+    entries: SetRequest,
+) -> Result<WriteResponse, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
     let keys = entries.entries.len() as u64;
@@ -175,18 +183,22 @@ pub async fn set(admin: &Admin, name: &str, entries: Entries) -> Result<Changed,
     let pairs: Result<Vec<_>, String> = entries.entries.into_iter().map(pair).collect();
     let set = store.set(pairs.map_err(AdminError::Invalid)?).await;
     set.map_err(refused)?;
-    Ok(Changed { keys })
+    Ok(WriteResponse { keys })
 }
 
 /// Deletes keys.
 ///
 /// # Errors
 /// See [`list`].
-pub async fn delete(admin: &Admin, name: &str, named: Named) -> Result<Changed, AdminError> {
+pub async fn delete(
+    admin: &Admin,
+    name: &str,
+    named: DeleteRequest,
+) -> Result<WriteResponse, AdminError> {
     let mut operator = Operator(admin);
     let mut store = open(&mut operator, name)?;
     let keys = store.delete(named.keys).await.map_err(refused)?;
-    Ok(Changed { keys })
+    Ok(WriteResponse { keys })
 }
 
 /// Makes store calls through this host on behalf of an operator.

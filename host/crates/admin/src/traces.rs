@@ -2,21 +2,21 @@
 //! hosts retain.
 //!
 //! Hosts do not exchange spans while serving a call. The host that handles the request queries the
-//! others, and [`way`] assembles their responses.
+//! others, and [`call_tree`] assembles their responses.
 
 use crate::{Admin, AdminError, client, logs};
 use bookshop_os::clock::sleep;
 use bookshop_os::task;
 use bookshop_telemetry::traces::{Lists, Name, Span, TraceId, identity};
+use call_tree::CallTree;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use way::Way;
 
-pub mod way;
+pub mod call_tree;
 
 /// Timeout for a peer. Peers that time out are listed in the response.
 const WITHIN: Duration = Duration::from_secs(2);
@@ -32,7 +32,7 @@ const IDENTITY_BYTES_MAX: usize = 128;
 
 /// A trace, summarized by its root call.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Listed {
+pub struct TraceSummary {
     /// Trace ID.
     pub trace: TraceId,
     /// Start time, in Unix milliseconds.
@@ -51,7 +51,7 @@ pub struct Listed {
     pub error: Option<Cow<'static, str>>,
 }
 
-impl From<&Span> for Listed {
+impl From<&Span> for TraceSummary {
     fn from(span: &Span) -> Self {
         Self {
             trace: span.trace,
@@ -92,7 +92,7 @@ pub async fn list(
     let mut seen = BTreeSet::new();
     let each = spans.iter().filter(|span| seen.insert(span.span));
     let lists = Lists::of(each.collect(), limit_each);
-    let shown = |spans: &[Span]| spans.iter().map(Listed::from).collect::<Vec<_>>();
+    let shown = |spans: &[Span]| spans.iter().map(TraceSummary::from).collect::<Vec<_>>();
     Ok(json!({
         "latest": shown(&lists.latest),
         "slowest": shown(&lists.slowest),
@@ -120,7 +120,7 @@ pub fn own(admin: &Admin, id: &str, query: &BTreeMap<String, String>) -> Result<
 /// # Errors
 /// - [`AdminError::Invalid`]: the ID is malformed.
 /// - [`AdminError::NotFound`]: no host has a matching span.
-pub async fn way(admin: &Admin, id: &str) -> Result<Way, AdminError> {
+pub async fn call_tree(admin: &Admin, id: &str) -> Result<CallTree, AdminError> {
     let is_plain = |it: u8| it.is_ascii_alphanumeric() || b"-_.:".contains(&it);
     if !(1..=IDENTITY_BYTES_MAX).contains(&id.len()) || !id.bytes().all(is_plain) {
         return Err(AdminError::Invalid(format!(
@@ -147,7 +147,7 @@ pub async fn way(admin: &Admin, id: &str) -> Result<Way, AdminError> {
             "no host has a recorded call for {id}{silent}. Hosts record up to telemetry.traces-per-second traces per service and evict the oldest when telemetry.traces-memory is full"
         )));
     }
-    Ok(Way::new(id, spans, silent))
+    Ok(CallTree::new(id, spans, silent))
 }
 
 async fn gather(admin: &Admin, id: &str, traces: &[TraceId]) -> (Vec<Span>, Vec<String>) {

@@ -21,7 +21,7 @@ pub struct ServiceId(pub u32);
 
 /// Where a call may run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reach {
+pub enum CallLocality {
     /// On this host or, if the service does not run here, on another.
     Cluster,
     /// On this host only. Another host forwarded the call, and forwarding it again could create a
@@ -43,7 +43,7 @@ pub struct Invocation {
     /// The call's identity and limits.
     pub envelope: Envelope,
     /// Where the call may run.
-    pub reach: Reach,
+    pub reach: CallLocality,
 }
 
 /// The resolved destination of a message: a function of a service.
@@ -58,11 +58,11 @@ pub struct Address {
 }
 
 /// The future result of a call. Dropping it cancels the call.
-pub type Answer = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send>>;
+pub type CallFuture = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send>>;
 
 /// A request to wait until a replicated service's state changes.
 #[derive(Debug, Clone)]
-pub struct Wait {
+pub struct WaitRequest {
     /// The service name.
     pub service: String,
     /// The last position known to the caller.
@@ -75,12 +75,12 @@ pub struct Wait {
 
 /// Resolves to a service's new position, or to the known position after the timeout. Dropping it
 /// cancels the wait.
-pub type Position = Pin<Box<dyn Future<Output = Result<u64, CallError>> + Send>>;
+pub type PositionFuture = Pin<Box<dyn Future<Output = Result<u64, CallError>> + Send>>;
 
 /// Executes calls on this host or another.
 pub trait Dispatch: Send + Sync {
     /// Executes one call.
-    fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer;
+    fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture;
 
     /// Decides whether to record the trace that starts with a call to this service, if still
     /// undecided. Does nothing without tracing.
@@ -108,7 +108,7 @@ pub trait Dispatch: Send + Sync {
 
     /// Waits for a service's state to change, on whichever host stores it. The default
     /// implementation finds no service.
-    fn wait(self: Arc<Self>, wait: Wait) -> Position {
+    fn wait(self: Arc<Self>, wait: WaitRequest) -> PositionFuture {
         Box::pin(std::future::ready(Err(CallError::NotFound {
             service: wait.service,
             message: "no such service".into(),

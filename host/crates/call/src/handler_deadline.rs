@@ -19,7 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// The reason why a handler timed out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Over {
+pub enum HandlerTimeout {
     /// The response did not start in time.
     Late,
     /// The request body stalled.
@@ -31,7 +31,7 @@ pub enum Over {
 }
 
 /// Deadline state of one call, shared by all its participants.
-pub struct Pace {
+pub struct HandlerDeadline {
     clock: Arc<dyn Clock>,
     started: Duration,
     time: Duration,
@@ -70,7 +70,7 @@ enum Request {
     Broken,
 }
 
-impl Pace {
+impl HandlerDeadline {
     /// Creates the state for a call that began at `started` and must start its response by
     /// `deadline`. `time` and `stall` apply to the later stages.
     #[must_use]
@@ -209,14 +209,14 @@ impl Pace {
 
     /// Waits until the handler times out. `is_in_demand` returns whether other calls are waiting
     /// for its slot.
-    pub async fn over(&self, is_in_demand: impl Fn() -> bool) -> Over {
+    pub async fn over(&self, is_in_demand: impl Fn() -> bool) -> HandlerTimeout {
         loop {
             let (over, mut until) = self.end(&is_in_demand);
             let now = self.clock.monotonic();
             if until <= now {
                 return over;
             }
-            if over == Over::RequestStalled {
+            if over == HandlerTimeout::RequestStalled {
                 until = until.min(now.saturating_add(LOOK_EVERY));
             }
             tokio::select! {
@@ -227,21 +227,24 @@ impl Pace {
     }
 
     /// Returns the next timeout and its time, assuming no further progress.
-    fn end(&self, is_in_demand: &impl Fn() -> bool) -> (Over, Duration) {
+    fn end(&self, is_in_demand: &impl Fn() -> bool) -> (HandlerTimeout, Duration) {
         let state = self.lock();
         if let Request::Missing(since) = state.request {
             let stall = match is_in_demand() {
                 true => self.stall.min(STALL_IN_DEMAND_MAX),
                 false => self.stall,
             };
-            return (Over::RequestStalled, since.saturating_add(stall));
+            return (HandlerTimeout::RequestStalled, since.saturating_add(stall));
         }
         match state.stage {
-            Stage::Answering(until) => (Over::Late, until),
-            Stage::Sending(Some(since)) => (Over::AnswerStalled, since.saturating_add(self.stall)),
+            Stage::Answering(until) => (HandlerTimeout::Late, until),
+            Stage::Sending(Some(since)) => (
+                HandlerTimeout::AnswerStalled,
+                since.saturating_add(self.stall),
+            ),
             // The code that sends the response detects a stalled client.
-            Stage::Sending(None) => (Over::AnswerStalled, Duration::MAX),
-            Stage::Finishing(until) => (Over::Unfinished, until),
+            Stage::Sending(None) => (HandlerTimeout::AnswerStalled, Duration::MAX),
+            Stage::Finishing(until) => (HandlerTimeout::Unfinished, until),
         }
     }
 }
@@ -253,15 +256,15 @@ mod tests {
     use bookshop_os::task::yield_now;
 
     /// An action, preceded by a delay in half seconds.
-    type Step = (u64, fn(&Pace));
+    type Step = (u64, fn(&HandlerDeadline));
 
     const TIME: Duration = Duration::from_secs(5);
     const STALL: Duration = Duration::from_secs(60);
 
     /// Runs the steps, then checks the timeout and the seconds from the last step until it fires.
-    async fn check(steps: &[Step], is_in_demand: bool, expected: (Over, u64)) {
+    async fn check(steps: &[Step], is_in_demand: bool, expected: (HandlerTimeout, u64)) {
         let clock = Arc::new(ManualClock::default());
-        let pace = Pace::new(
+        let pace = HandlerDeadline::new(
             Arc::clone(&clock) as Arc<dyn Clock>,
             Duration::ZERO,
             TIME,
@@ -292,8 +295,13 @@ mod tests {
 
     #[tokio::test]
     async fn an_answer_has_to_begin_in_time() {
-        check(&[], false, (Over::Late, 5)).await;
-        check(&[(4, |pace| pace.request_moves())], false, (Over::Late, 3)).await;
+        check(&[], false, (HandlerTimeout::Late, 5)).await;
+        check(
+            &[(4, |pace| pace.request_moves())],
+            false,
+            (HandlerTimeout::Late, 3),
+        )
+        .await;
     }
 
     #[tokio::test]
@@ -304,9 +312,9 @@ mod tests {
             (0, |pace| pace.request_waits()),
             (100, |pace| pace.request_moves()),
         ];
-        check(slow, false, (Over::Late, 5)).await;
-        check(&slow[..1], false, (Over::RequestStalled, 60)).await;
-        check(&slow[..1], true, (Over::RequestStalled, 1)).await;
+        check(slow, false, (HandlerTimeout::Late, 5)).await;
+        check(&slow[..1], false, (HandlerTimeout::RequestStalled, 60)).await;
+        check(&slow[..1], true, (HandlerTimeout::RequestStalled, 1)).await;
     }
 
     #[tokio::test]
@@ -318,7 +326,7 @@ mod tests {
             (500, |pace| pace.answer_waits()),
             (100, |pace| pace.answer_ends()),
         ];
-        check(streams, true, (Over::Unfinished, 5)).await;
-        check(&streams[..2], true, (Over::AnswerStalled, 60)).await;
+        check(streams, true, (HandlerTimeout::Unfinished, 5)).await;
+        check(&streams[..2], true, (HandlerTimeout::AnswerStalled, 60)).await;
     }
 }

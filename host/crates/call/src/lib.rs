@@ -6,7 +6,7 @@
 pub mod call_error;
 pub mod dispatch;
 pub mod envelope;
-pub mod pace;
+pub mod handler_deadline;
 pub mod scope;
 pub mod signature;
 pub mod store;

@@ -8,13 +8,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// Maximum number of values per request. Further values are dropped.
 const THINGS_MAX: usize = 64;
 
-type Things = Mutex<Vec<Box<dyn Any + Send>>>;
+type ScopedValues = Mutex<Vec<Box<dyn Any + Send>>>;
 
 /// The scope of one request, shared by all its calls on this host. A scope is never looked up by a
 /// client-supplied ID: any client can choose a trace ID, and knowing one must not expose another
 /// request's values.
 #[derive(Clone, Default)]
-pub struct Scope(Option<Arc<Things>>);
+pub struct Scope(Option<Arc<ScopedValues>>);
 
 impl Scope {
     /// Creates the scope for a new request.

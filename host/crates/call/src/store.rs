@@ -6,7 +6,7 @@
 //! its own.
 
 use super::call_error::CallError;
-use super::dispatch::{Answer, Dispatch, Invocation, Reach, ServiceId};
+use super::dispatch::{CallFuture, CallLocality, Dispatch, Invocation, ServiceId};
 use super::envelope::Envelope;
 use bookshop_config::builtin::STORE_INTERFACE;
 use bookshop_types::interface::FunctionName;
@@ -253,7 +253,7 @@ impl<C: Caller> Store<'_, C> {
         function: &Arc<FunctionName>,
         envelope: Envelope,
         arguments: Vec<Val>,
-    ) -> Answer {
+    ) -> CallFuture {
         let invocation = Invocation {
             service: self.id,
             function: Arc::clone(function),
@@ -261,7 +261,7 @@ impl<C: Caller> Store<'_, C> {
             types: None,
             arguments: Payload::Values(arguments),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         };
         self.caller.dispatch().dispatch(invocation)
     }
@@ -355,7 +355,7 @@ mod tests {
     struct Forgetful(AtomicU32);
 
     impl Dispatch for Forgetful {
-        fn dispatch(self: Arc<Self>, _: Invocation) -> Answer {
+        fn dispatch(self: Arc<Self>, _: Invocation) -> CallFuture {
             self.0.fetch_add(1, Ordering::Relaxed);
             Box::pin(std::future::ready(Err(CallError::KeyExpired {
                 service: "counts".into(),

@@ -2,8 +2,8 @@
 //! machine.
 
 use super::CertificateError;
-use super::certificate::{Facts, moment};
-use super::folder::Folder;
+use super::certificate::{CertificateInfo, moment};
+use super::directory::CertificateDirectory;
 use super::identity::{Identity, Role};
 use super::pem;
 use super::revocation::List;
@@ -31,14 +31,14 @@ pub(super) const DAY: Duration = Duration::from_secs(86_400);
 /// A certificate authority.
 pub(super) struct Authority {
     pub certificate: CertificateDer<'static>,
-    pub facts: Facts,
+    pub facts: CertificateInfo,
     /// The certificate as stored in the file.
     pub pem: String,
     key: Option<KeyPair>,
 }
 
 /// A newly issued certificate and its private key.
-pub(super) struct Issued {
+pub(super) struct IssuedCertificate {
     pub certificate_pem: String,
     pub key_pem: String,
     /// Expiry time since the Unix epoch.
@@ -60,7 +60,7 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate()?;
         let certificate = params.self_signed(&key)?;
-        let facts = Facts::read(certificate.der()).map_err(CertificateError::Make)?;
+        let facts = CertificateInfo::read(certificate.der()).map_err(CertificateError::Make)?;
         Ok(Self {
             facts,
             pem: certificate.pem(),
@@ -74,7 +74,7 @@ impl Authority {
     ///
     /// # Errors
     /// A file is unreadable or invalid.
-    pub fn read_all(folder: &Folder) -> Result<Vec<Self>, CertificateError> {
+    pub fn read_all(folder: &CertificateDirectory) -> Result<Vec<Self>, CertificateError> {
         let text = |path: &Path| {
             let content = folder.read(path)?.unwrap_or_default();
             String::from_utf8(content).map_err(|_| unusable(path, "is not valid UTF-8"))
@@ -91,7 +91,7 @@ impl Authority {
         let read = |pem: &str| {
             let certificate = CertificateDer::from_pem_slice(pem.as_bytes())
                 .map_err(|error| unusable(&path, &pem::broken(&error)))?;
-            let facts = Facts::read(&certificate)
+            let facts = CertificateInfo::read(&certificate)
                 .map_err(|reason| unusable(&path, &format!("holds {reason}")))?;
             let fits = |key: &KeyPair| key.subject_public_key_info() == facts.public_key;
             Ok(Self {
@@ -132,9 +132,9 @@ impl Authority {
         who: &Identity,
         addresses: &[IpAddr],
         days: u32,
-        folder: &Folder,
+        folder: &CertificateDirectory,
         os: &Os,
-    ) -> Result<Issued, CertificateError> {
+    ) -> Result<IssuedCertificate, CertificateError> {
         let now = os.clock.wall();
         let ends = now
             .saturating_add(DAY.saturating_mul(days))
@@ -156,7 +156,7 @@ impl Authority {
         };
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &self.issuer(folder)?)?;
-        Ok(Issued {
+        Ok(IssuedCertificate {
             certificate_pem: certificate.pem(),
             key_pem: key.serialize_pem(),
             ends,
@@ -169,7 +169,7 @@ impl Authority {
         &self,
         list: Option<&List>,
         serial: &[u8],
-        folder: &Folder,
+        folder: &CertificateDirectory,
         os: &Os,
     ) -> Result<String, CertificateError> {
         let now = os.clock.wall();
@@ -200,7 +200,10 @@ impl Authority {
         Ok(params.signed_by(&self.issuer(folder)?)?.pem()?)
     }
 
-    fn issuer(&self, folder: &Folder) -> Result<Issuer<'_, &KeyPair>, CertificateError> {
+    fn issuer(
+        &self,
+        folder: &CertificateDirectory,
+    ) -> Result<Issuer<'_, &KeyPair>, CertificateError> {
         let Some(key) = &self.key else {
             return Err(CertificateError::NoKey {
                 authority: self.name().to_owned(),

@@ -9,7 +9,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 /// The parsed fields of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Facts {
+pub(super) struct CertificateInfo {
     /// The holder, or `None` for a CA.
     pub identity: Option<Identity>,
     /// The display name.
@@ -28,7 +28,7 @@ pub(super) struct Facts {
     pub ends: Duration,
 }
 
-impl Facts {
+impl CertificateInfo {
     /// Parses a certificate.
     ///
     /// # Errors
@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn rubbish_is_no_certificate() {
         for bytes in [&b""[..], b"\0", b"hello", &[0x30, 0x82, 0xff, 0xff]] {
-            assert!(Facts::read(&CertificateDer::from(bytes)).is_err());
+            assert!(CertificateInfo::read(&CertificateDer::from(bytes)).is_err());
         }
     }
 }

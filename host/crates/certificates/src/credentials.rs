@@ -3,12 +3,12 @@
 
 use super::CertificateError;
 use super::authority::DAY;
-use super::certificate::{Facts, date};
-use super::files::{self, Files, Usable};
-use super::folder::Folder;
+use super::certificate::{CertificateInfo, date};
+use super::directory::CertificateDirectory;
+use super::files::{self, Files, ValidatedFiles};
 use super::identity::Identity;
 use super::tls::{self, CONTROL, HTTP_1, HTTP_2, REPLICA};
-use super::verify::Admits;
+use super::verify::ClientPolicy;
 use arc_swap::ArcSwap;
 use bookshop_config::{ClusterName, HostName};
 use bookshop_os::Os;
@@ -34,20 +34,20 @@ pub(super) const WARN_BEFORE: Duration = Duration::from_secs(30 * DAY.as_secs())
 pub struct Credentials(Arc<Inner>);
 
 struct Inner {
-    folder: Folder,
+    folder: CertificateDirectory,
     cluster: ClusterName,
     who: Identity,
     os: Os,
-    current: ArcSwap<Current>,
+    current: ArcSwap<ActiveCredentials>,
     /// Serializes reloads, so that an older read cannot take effect last.
     looking: Mutex<()>,
     changes: watch::Sender<u64>,
 }
 
 /// The active files and TLS configurations.
-struct Current {
+struct ActiveCredentials {
     files: Files,
-    facts: Facts,
+    facts: CertificateInfo,
     is_revoked: bool,
     server: Arc<ServerConfig>,
     api_server: Arc<ServerConfig>,
@@ -72,8 +72,8 @@ impl Credentials {
         os: &Os,
     ) -> Result<Self, CertificateError> {
         let who = Identity::host(cluster, host);
-        Folder::check_name(&who)?;
-        let folder = Folder::new(folder, Arc::clone(&os.disk));
+        CertificateDirectory::check_name(&who)?;
+        let folder = CertificateDirectory::new(folder, Arc::clone(&os.disk));
         let now = os.clock.wall();
         let (files, usable) = files::look(&folder, &who, None, now)?
             .expect("the first load has no previous files to match");
@@ -84,7 +84,7 @@ impl Credentials {
         if usable.is_revoked {
             return Err(CertificateError::Revoked { who });
         }
-        let current = Current::make(files, usable, cluster, os)?;
+        let current = ActiveCredentials::make(files, usable, cluster, os)?;
         Ok(Self(Arc::new(Inner {
             folder,
             cluster: cluster.clone(),
@@ -186,7 +186,7 @@ impl Credentials {
         let Some((files, usable)) = look else {
             return Ok(false);
         };
-        let next = Current::make(files, usable, &inner.cluster, &inner.os)?;
+        let next = ActiveCredentials::make(files, usable, &inner.cluster, &inner.os)?;
         inner.current.store(Arc::new(next));
         inner.changes.send_modify(|changes| *changes += 1);
         Ok(true)
@@ -258,10 +258,10 @@ impl Credentials {
     }
 }
 
-impl Current {
+impl ActiveCredentials {
     fn make(
         files: Files,
-        usable: Usable,
+        usable: ValidatedFiles,
         cluster: &ClusterName,
         os: &Os,
     ) -> Result<Self, CertificateError> {
@@ -270,14 +270,14 @@ impl Current {
                 .map_err(CertificateError::Make)
         };
         let callers =
-            tls::callers(&usable, cluster, Admits::Hosts).map_err(CertificateError::Make)?;
+            tls::callers(&usable, cluster, ClientPolicy::Hosts).map_err(CertificateError::Make)?;
         let client = |protocol| {
             tls::client(&usable, cluster, protocol, &os.clock).map_err(CertificateError::Make)
         };
         Ok(Self {
-            server: server(Admits::Hosts, &[HTTP_2, CONTROL, REPLICA])?,
-            api_server: server(Admits::Everyone, &[HTTP_2, HTTP_1])?,
-            admin_server: server(Admits::Anybody, &[HTTP_1])?,
+            server: server(ClientPolicy::Hosts, &[HTTP_2, CONTROL, REPLICA])?,
+            api_server: server(ClientPolicy::Everyone, &[HTTP_2, HTTP_1])?,
+            admin_server: server(ClientPolicy::Anybody, &[HTTP_1])?,
             admin_client: client(HTTP_1)?,
             client: client(HTTP_2)?,
             control: client(CONTROL)?,

@@ -25,12 +25,12 @@ const KEY_ENDING: &str = "-key.pem";
 
 /// A certificate directory.
 #[derive(Clone)]
-pub(super) struct Folder {
+pub(super) struct CertificateDirectory {
     pub path: PathBuf,
     disk: Arc<dyn Disk>,
 }
 
-impl Folder {
+impl CertificateDirectory {
     pub fn new(path: &Path, disk: Arc<dyn Disk>) -> Self {
         Self {
             path: path.to_owned(),
@@ -182,7 +182,11 @@ mod tests {
             name: name.into(),
             role,
         };
-        assert_eq!(Folder::check_name(&who).is_ok(), is_allowed, "{who}");
+        assert_eq!(
+            CertificateDirectory::check_name(&who).is_ok(),
+            is_allowed,
+            "{who}"
+        );
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use super::CertificateError;
 use super::certificate::date;
+use super::directory::CertificateDirectory;
 use super::files;
-use super::folder::Folder;
 use super::identity::Identity;
 use super::tls;
 use bookshop_config::{ClusterName, HostName};
@@ -50,8 +50,8 @@ fn config(
     protocol: &[u8],
     os: &Os,
 ) -> Result<Arc<ClientConfig>, CertificateError> {
-    Folder::check_name(who)?;
-    let folder = Folder::new(folder, Arc::clone(&os.disk));
+    CertificateDirectory::check_name(who)?;
+    let folder = CertificateDirectory::new(folder, Arc::clone(&os.disk));
     let now = os.clock.wall();
     let (_, usable) = files::look(&folder, who, None, now)?
         .expect("the first load has no previous files to match");

@@ -2,8 +2,8 @@
 //! consistent.
 
 use super::CertificateError;
-use super::certificate::Facts;
-use super::folder::Folder;
+use super::certificate::CertificateInfo;
+use super::directory::CertificateDirectory;
 use super::identity::{Identity, Role};
 use super::pem;
 use super::revocation::List;
@@ -32,12 +32,12 @@ pub(super) struct Files {
 }
 
 /// A consistent set of files, parsed for TLS.
-pub(super) struct Usable {
+pub(super) struct ValidatedFiles {
     pub provider: Arc<CryptoProvider>,
     pub roots: Arc<RootCertStore>,
     pub lists: Vec<CertificateRevocationListDer<'static>>,
     pub own: Arc<CertifiedKey>,
-    pub facts: Facts,
+    pub facts: CertificateInfo,
     /// Whether the holder's own certificate is on a revocation list.
     pub is_revoked: bool,
 }
@@ -47,11 +47,11 @@ pub(super) struct Usable {
 /// # Errors
 /// A file is missing or unreadable, or the files are inconsistent.
 pub(super) fn look(
-    folder: &Folder,
+    folder: &CertificateDirectory,
     who: &Identity,
     in_effect: Option<&Files>,
     now: Duration,
-) -> Result<Option<(Files, Usable)>, CertificateError> {
+) -> Result<Option<(Files, ValidatedFiles)>, CertificateError> {
     let mut files = Files::read(folder, who)?;
     let mut looks = 1;
     loop {
@@ -73,7 +73,7 @@ pub(super) fn look(
 }
 
 impl Files {
-    fn read(folder: &Folder, who: &Identity) -> Result<Self, CertificateError> {
+    fn read(folder: &CertificateDirectory, who: &Identity) -> Result<Self, CertificateError> {
         let Some(authority) = folder.read(&folder.authority())? else {
             return Err(CertificateError::NoAuthority {
                 folder: folder.path.clone(),
@@ -95,10 +95,10 @@ impl Files {
 
     fn check(
         &self,
-        folder: &Folder,
+        folder: &CertificateDirectory,
         who: &Identity,
         now: Duration,
-    ) -> Result<Usable, CertificateError> {
+    ) -> Result<ValidatedFiles, CertificateError> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let authorities = certificates(&folder.authority(), &self.authority)?;
         let mut roots = RootCertStore::empty();
@@ -106,7 +106,8 @@ impl Files {
         for authority in authorities {
             let unusable = |reason: String| unusable(&folder.authority(), reason);
             anchors.push(
-                Facts::read(&authority).map_err(|reason| unusable(format!("holds {reason}")))?,
+                CertificateInfo::read(&authority)
+                    .map_err(|reason| unusable(format!("holds {reason}")))?,
             );
             roots.add(authority).map_err(|error| {
                 unusable(format!(
@@ -117,8 +118,8 @@ impl Files {
         let roots = Arc::new(roots);
         let path = folder.certificate(who);
         let chain = certificates(&path, &self.certificate)?;
-        let facts =
-            Facts::read(&chain[0]).map_err(|reason| unusable(&path, format!("holds {reason}")))?;
+        let facts = CertificateInfo::read(&chain[0])
+            .map_err(|reason| unusable(&path, format!("holds {reason}")))?;
         names(&path, &facts, who)?;
         let own = Arc::new(self.certified_key(folder, who, &chain, &provider)?);
         is_signed(&chain, &facts, who, &roots, &provider, now).map_err(|error| {
@@ -129,7 +130,7 @@ impl Files {
             unusable(&path, reason)
         })?;
         let lists = self.lists(folder, &anchors)?;
-        Ok(Usable {
+        Ok(ValidatedFiles {
             is_revoked: lists
                 .iter()
                 .any(|list| list.has(&facts.issuer, &facts.serial)),
@@ -145,7 +146,7 @@ impl Files {
     /// being replaced.
     fn certified_key(
         &self,
-        folder: &Folder,
+        folder: &CertificateDirectory,
         who: &Identity,
         chain: &[CertificateDer<'static>],
         provider: &CryptoProvider,
@@ -165,7 +166,11 @@ impl Files {
     }
 
     /// Returns the revocation lists of the trusted CAs. Lists of retired CAs are ignored.
-    fn lists(&self, folder: &Folder, anchors: &[Facts]) -> Result<Vec<List>, CertificateError> {
+    fn lists(
+        &self,
+        folder: &CertificateDirectory,
+        anchors: &[CertificateInfo],
+    ) -> Result<Vec<List>, CertificateError> {
         let path = folder.revoked();
         let Some(content) = &self.revoked else {
             return Ok(Vec::new());
@@ -203,7 +208,7 @@ impl CertificateError {
 /// checked elsewhere.
 fn is_signed(
     chain: &[CertificateDer<'_>],
-    facts: &Facts,
+    facts: &CertificateInfo,
     who: &Identity,
     roots: &Arc<RootCertStore>,
     provider: &Arc<CryptoProvider>,
@@ -241,7 +246,7 @@ fn certificates(
     Ok(read)
 }
 
-fn names(path: &Path, facts: &Facts, who: &Identity) -> Result<(), CertificateError> {
+fn names(path: &Path, facts: &CertificateInfo, who: &Identity) -> Result<(), CertificateError> {
     match &facts.identity {
         Some(identity) if identity == who => Ok(()),
         Some(identity) => {

@@ -1,7 +1,7 @@
 //! The identity in a certificate: a subject alternative name in a private DNS domain.
 
 use super::CertificateError;
-use super::certificate::Facts;
+use super::certificate::CertificateInfo;
 use bookshop_config::{ClusterName, HostName};
 use rustls::pki_types::{CertificateDer, ServerName};
 use std::fmt;
@@ -132,7 +132,7 @@ impl fmt::Display for Identity {
 /// have exactly one identity.
 pub fn identity(chain: &[CertificateDer<'_>]) -> Result<Identity, CertificateError> {
     let first = chain.first().ok_or(CertificateError::Unnamed)?;
-    let facts = Facts::read(first).map_err(|_| CertificateError::Unnamed)?;
+    let facts = CertificateInfo::read(first).map_err(|_| CertificateError::Unnamed)?;
     facts.identity.ok_or(CertificateError::Unnamed)
 }
 

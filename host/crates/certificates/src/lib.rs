@@ -15,12 +15,12 @@ use std::path::PathBuf;
 mod authority;
 mod certificate;
 mod credentials;
+mod directory;
 mod explain;
+mod external_client;
 mod files;
-mod folder;
 mod identity;
 mod listing;
-mod outside;
 mod pem;
 mod prepare;
 mod registrar;
@@ -33,11 +33,11 @@ mod tests;
 
 pub use credentials::Credentials;
 pub use explain::explain;
+pub use external_client::{admin_config, client_config};
 pub use identity::{Identity, Role, identity};
 pub use listing::{Entry, Kind, State, list};
-pub use outside::{admin_config, client_config};
-pub use prepare::{Prepared, complete, prepare};
-pub use registrar::{AUTHORITIES_MAX, DAYS_DEFAULT, DAYS_MAX, Registrar, Written};
+pub use prepare::{PreparedCertificates, complete, prepare};
+pub use registrar::{AUTHORITIES_MAX, DAYS_DEFAULT, DAYS_MAX, Registrar, WrittenCertificate};
 pub use tls::{Purpose, REPLICA, purpose};
 
 /// An error in certificates or their files.

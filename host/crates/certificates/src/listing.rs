@@ -2,9 +2,9 @@
 
 use super::CertificateError;
 use super::authority::Authority;
-use super::certificate::{Facts, date};
+use super::certificate::{CertificateInfo, date};
 use super::credentials::WARN_BEFORE;
-use super::folder::Folder;
+use super::directory::CertificateDirectory;
 use super::identity::{Identity, Role};
 use super::revocation::List;
 use bookshop_config::{ClusterName, HostName};
@@ -103,7 +103,7 @@ pub fn list(
     hosts: &[HostName],
     os: &Os,
 ) -> Result<Vec<Entry>, CertificateError> {
-    let folder = Folder::new(folder, Arc::clone(&os.disk));
+    let folder = CertificateDirectory::new(folder, Arc::clone(&os.disk));
     let authorities = Authority::read_all(&folder)?;
     if authorities.is_empty() {
         return Err(CertificateError::NoAuthority {
@@ -118,7 +118,7 @@ pub fn list(
         })?,
         None => Vec::new(),
     };
-    let known = Known {
+    let known = ListingContext {
         authorities: &authorities,
         lists: &lists,
         now: os.clock.wall(),
@@ -152,13 +152,13 @@ pub fn list(
 }
 
 /// The context for evaluating certificates.
-struct Known<'a> {
+struct ListingContext<'a> {
     authorities: &'a [Authority],
     lists: &'a [List],
     now: Duration,
 }
 
-impl Known<'_> {
+impl ListingContext<'_> {
     fn authority(&self, authority: &Authority) -> Entry {
         Entry {
             name: authority.name().to_owned(),
@@ -170,7 +170,7 @@ impl Known<'_> {
     }
 
     fn holder(&self, who: Identity, content: Option<&[u8]>) -> Entry {
-        let entry = |state, facts: Option<&Facts>| Entry {
+        let entry = |state, facts: Option<&CertificateInfo>| Entry {
             name: who.name.clone(),
             kind: match who.role {
                 Role::Host => Kind::Host,
@@ -187,7 +187,7 @@ impl Known<'_> {
         };
         let facts = CertificateDer::from_pem_slice(content)
             .ok()
-            .and_then(|certificate| Facts::read(&certificate).ok());
+            .and_then(|certificate| CertificateInfo::read(&certificate).ok());
         let Some(facts) = facts.filter(|facts| facts.identity.as_ref() == Some(&who)) else {
             return entry(State::Unusable, None);
         };
@@ -212,7 +212,7 @@ impl Known<'_> {
         }
     }
 
-    fn issuer(&self, facts: &Facts) -> Option<&Authority> {
+    fn issuer(&self, facts: &CertificateInfo) -> Option<&Authority> {
         self.authorities
             .iter()
             .find(|authority| authority.facts.subject == facts.issuer)

@@ -2,7 +2,7 @@
 //! machine.
 
 use super::CertificateError;
-use super::folder::Folder;
+use super::directory::CertificateDirectory;
 use super::identity::Identity;
 use super::registrar::{DAYS_DEFAULT, Registrar};
 use bookshop_config::{Config, HostName};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The items that [`prepare`] created. Displays as a log line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Prepared {
+pub struct PreparedCertificates {
     /// The certificate directory.
     pub folder: PathBuf,
     /// Whether a CA was created.
@@ -22,7 +22,7 @@ pub struct Prepared {
     pub hosts: Vec<HostName>,
 }
 
-impl Prepared {
+impl PreparedCertificates {
     /// Returns whether nothing was created, so that there is nothing to log.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -30,7 +30,7 @@ impl Prepared {
     }
 }
 
-impl fmt::Display for Prepared {
+impl fmt::Display for PreparedCertificates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let hosts: Vec<&str> = self.hosts.iter().map(HostName::as_str).collect();
         let hosts = hosts.join(", ");
@@ -57,9 +57,9 @@ impl fmt::Display for Prepared {
 /// # Errors
 /// [`CertificateError::NoAuthority`] if no CA exists and the hosts are reachable from other
 /// machines. Other errors if files cannot be read or written.
-pub fn prepare(config: &Config, os: &Os) -> Result<Prepared, CertificateError> {
+pub fn prepare(config: &Config, os: &Os) -> Result<PreparedCertificates, CertificateError> {
     let path = config.cluster.certificates_folder();
-    let folder = Folder::new(&path, Arc::clone(&os.disk));
+    let folder = CertificateDirectory::new(&path, Arc::clone(&os.disk));
     if folder.read(&folder.authority())?.is_none() && !is_on_this_machine(config) {
         return Err(CertificateError::NoAuthority {
             folder: path,
@@ -74,10 +74,10 @@ pub fn prepare(config: &Config, os: &Os) -> Result<Prepared, CertificateError> {
 ///
 /// # Errors
 /// Files cannot be read or written.
-pub fn complete(config: &Config, os: &Os) -> Result<Prepared, CertificateError> {
+pub fn complete(config: &Config, os: &Os) -> Result<PreparedCertificates, CertificateError> {
     let path = config.cluster.certificates_folder();
-    let folder = Folder::new(&path, Arc::clone(&os.disk));
-    let mut prepared = Prepared {
+    let folder = CertificateDirectory::new(&path, Arc::clone(&os.disk));
+    let mut prepared = PreparedCertificates {
         folder: path.clone(),
         authority: false,
         hosts: Vec::new(),
@@ -106,11 +106,14 @@ pub fn complete(config: &Config, os: &Os) -> Result<Prepared, CertificateError> 
 }
 
 /// Returns the configured hosts that have no certificate.
-fn missing(config: &Config, folder: &Folder) -> Result<Vec<HostName>, CertificateError> {
+fn missing(
+    config: &Config,
+    folder: &CertificateDirectory,
+) -> Result<Vec<HostName>, CertificateError> {
     let mut missing = Vec::new();
     for host in &config.hosts {
         let who = Identity::host(&config.cluster.name, &host.name);
-        Folder::check_name(&who)?;
+        CertificateDirectory::check_name(&who)?;
         if folder.read(&folder.certificate(&who))?.is_none() {
             missing.push(host.name.clone());
         }

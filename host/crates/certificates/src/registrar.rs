@@ -6,15 +6,15 @@
 
 use super::CertificateError;
 use super::authority::Authority;
-use super::certificate::{Facts, date};
-use super::folder::Folder;
+use super::certificate::{CertificateInfo, date};
+use super::directory::CertificateDirectory;
 use super::identity::{Identity, Role};
 use super::listing::{self, Entry, State};
 use super::pem;
 use super::revocation::List;
 use bookshop_config::{ClusterName, Config, Host, HostName};
 use bookshop_os::Os;
-use bookshop_os::disk::FolderLock;
+use bookshop_os::disk::DirectoryLock;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use std::collections::BTreeMap;
@@ -32,17 +32,17 @@ pub const AUTHORITIES_MAX: usize = 4;
 
 /// Issues one cluster's certificates in a directory, which it locks until dropped.
 pub struct Registrar {
-    folder: Folder,
+    folder: CertificateDirectory,
     cluster: ClusterName,
     /// Host addresses, by host name.
     addresses: BTreeMap<String, Vec<IpAddr>>,
     os: Os,
-    _lock: FolderLock,
+    _lock: DirectoryLock,
 }
 
 /// A newly written certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Written {
+pub struct WrittenCertificate {
     /// The certificate file.
     pub path: PathBuf,
     /// The expiry date.
@@ -56,7 +56,7 @@ impl Registrar {
     /// [`CertificateError::NoAuthority`] if the directory was never initialized, and
     /// [`CertificateError::Write`] if it cannot be locked. Other errors if a file cannot be read.
     pub fn open(folder: &Path, cluster: &ClusterName, os: &Os) -> Result<Self, CertificateError> {
-        let files = Folder::new(folder, Arc::clone(&os.disk));
+        let files = CertificateDirectory::new(folder, Arc::clone(&os.disk));
         if files.read(&files.authority())?.is_none() {
             return Err(no_authority(&files));
         }
@@ -76,7 +76,7 @@ impl Registrar {
                 source,
             })?;
         Ok(Self {
-            folder: Folder::new(folder, Arc::clone(&os.disk)),
+            folder: CertificateDirectory::new(folder, Arc::clone(&os.disk)),
             cluster: cluster.clone(),
             addresses: BTreeMap::new(),
             os: os.clone(),
@@ -121,7 +121,7 @@ impl Registrar {
             "run `bookshop-host certs rotate FILE` to replace certificates, or add --authority to replace the CA",
         )?;
         for host in &hosts {
-            Folder::check_name(host)?;
+            CertificateDirectory::check_name(host)?;
             is_there(
                 self.folder.certificate(host),
                 "it belongs to another CA; move it away first",
@@ -160,8 +160,8 @@ impl Registrar {
     /// # Errors
     /// [`CertificateError::Exists`], [`CertificateError::NoAuthority`],
     /// [`CertificateError::NoKey`], or other errors if a file cannot be read or written.
-    pub fn issue(&self, who: &Identity, days: u32) -> Result<Written, CertificateError> {
-        Folder::check_name(who)?;
+    pub fn issue(&self, who: &Identity, days: u32) -> Result<WrittenCertificate, CertificateError> {
+        CertificateDirectory::check_name(who)?;
         let path = self.folder.certificate(who);
         if self.folder.read(&path)?.is_some() {
             let option = match who.role {
@@ -185,8 +185,8 @@ impl Registrar {
     /// # Errors
     /// [`CertificateError::NoAuthority`], [`CertificateError::NoKey`], or other errors if a file
     /// cannot be read or written.
-    pub fn renew(&self, who: &Identity, days: u32) -> Result<Written, CertificateError> {
-        Folder::check_name(who)?;
+    pub fn renew(&self, who: &Identity, days: u32) -> Result<WrittenCertificate, CertificateError> {
+        CertificateDirectory::check_name(who)?;
         self.put(who, days)
     }
 
@@ -198,7 +198,7 @@ impl Registrar {
     /// [`CertificateError::NoKey`] if its CA's key is not here. Other errors if a file cannot be
     /// read or written.
     pub fn revoke(&self, who: &Identity) -> Result<bool, CertificateError> {
-        Folder::check_name(who)?;
+        CertificateDirectory::check_name(who)?;
         let path = self.folder.certificate(who);
         let unusable = |path: &Path, reason: String| CertificateError::Unusable {
             path: path.to_owned(),
@@ -210,7 +210,7 @@ impl Registrar {
             .ok_or_else(|| CertificateError::missing(who, path.clone()))?;
         let facts = CertificateDer::from_pem_slice(&content)
             .map_err(|error| error.to_string())
-            .and_then(|certificate| Facts::read(&certificate))
+            .and_then(|certificate| CertificateInfo::read(&certificate))
             .map_err(|error| unusable(&path, format!("holds no certificate ({error})")))?;
         let authorities = self.authorities()?;
         let authority = authorities
@@ -334,7 +334,7 @@ impl Registrar {
         Ok(authorities)
     }
 
-    fn put(&self, who: &Identity, days: u32) -> Result<Written, CertificateError> {
+    fn put(&self, who: &Identity, days: u32) -> Result<WrittenCertificate, CertificateError> {
         let authorities = self.authorities()?;
         let addresses = match who.role {
             Role::Host => self.addresses.get(&who.name),
@@ -352,7 +352,7 @@ impl Registrar {
         self.folder.write(&path, &issued.certificate_pem)?;
         self.folder
             .write_private(&key_path, &pem::file([new_key]))?;
-        Ok(Written {
+        Ok(WrittenCertificate {
             path,
             ends: date(issued.ends),
         })
@@ -372,7 +372,7 @@ impl Registrar {
     }
 }
 
-fn no_authority(folder: &Folder) -> CertificateError {
+fn no_authority(folder: &CertificateDirectory) -> CertificateError {
     CertificateError::NoAuthority {
         folder: folder.path.clone(),
         file: "FILE".to_owned(),

@@ -5,8 +5,8 @@
 //! since-revoked certificate could still open connections. Peer connections are also few and
 //! long-lived, so resumption would save little.
 
-use super::files::Usable;
-use super::verify::{Admits, Callees, Callers};
+use super::files::ValidatedFiles;
+use super::verify::{ClientPolicy, ClientVerifier, ServerVerifier};
 use bookshop_config::ClusterName;
 use bookshop_os::Clock;
 use rustls::client::{Resumption, WebPkiServerVerifier};
@@ -30,15 +30,15 @@ pub const REPLICA: &[u8] = b"bookshop-replica";
 pub(super) const HTTP_1: &[u8] = b"http/1.1";
 
 /// This host's wall clock, used to check certificate validity.
-struct Wall(Arc<dyn Clock>);
+struct WallClock(Arc<dyn Clock>);
 
-impl fmt::Debug for Wall {
+impl fmt::Debug for WallClock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Wall")
     }
 }
 
-impl TimeProvider for Wall {
+impl TimeProvider for WallClock {
     fn current_time(&self) -> Option<UnixTime> {
         Some(UnixTime::since_unix_epoch(self.0.wall()))
     }
@@ -49,16 +49,16 @@ impl TimeProvider for Wall {
 /// # Errors
 /// The TLS library rejects the files. The message gives the reason.
 pub(super) fn server(
-    usable: &Usable,
+    usable: &ValidatedFiles,
     cluster: &ClusterName,
-    admits: Admits,
+    admits: ClientPolicy,
     protocols: &[&[u8]],
     clock: &Arc<dyn Clock>,
 ) -> Result<Arc<ServerConfig>, String> {
     let verifier = callers(usable, cluster, admits)?;
     let mut config = ServerConfig::builder_with_details(
         Arc::clone(&usable.provider),
-        Arc::new(Wall(Arc::clone(clock))),
+        Arc::new(WallClock(Arc::clone(clock))),
     )
     .with_protocol_versions(&[&TLS13])
     .map_err(|error| error.to_string())?
@@ -75,9 +75,9 @@ pub(super) fn server(
 /// # Errors
 /// The TLS library rejects the files. The message gives the reason.
 pub(super) fn callers(
-    usable: &Usable,
+    usable: &ValidatedFiles,
     cluster: &ClusterName,
-    admits: Admits,
+    admits: ClientPolicy,
 ) -> Result<Arc<dyn ClientCertVerifier>, String> {
     let builder = WebPkiClientVerifier::builder_with_provider(
         Arc::clone(&usable.roots),
@@ -91,7 +91,7 @@ pub(super) fn callers(
         .allow_unknown_revocation_status()
         .build()
         .map_err(|error: VerifierBuilderError| error.to_string())?;
-    Ok(Arc::new(Callers {
+    Ok(Arc::new(ClientVerifier {
         webpki,
         cluster: cluster.clone(),
         admits,
@@ -137,7 +137,7 @@ pub fn purpose(mut bytes: &[u8]) -> Option<Purpose> {
 /// # Errors
 /// The TLS library rejects the files. The message gives the reason.
 pub(super) fn client(
-    usable: &Usable,
+    usable: &ValidatedFiles,
     cluster: &ClusterName,
     protocol: &[u8],
     clock: &Arc<dyn Clock>,
@@ -152,13 +152,13 @@ pub(super) fn client(
         .allow_unknown_revocation_status()
         .build()
         .map_err(|error| error.to_string())?;
-    let verifier = Callees {
+    let verifier = ServerVerifier {
         webpki,
         cluster: cluster.clone(),
     };
     let mut config = ClientConfig::builder_with_details(
         Arc::clone(&usable.provider),
-        Arc::new(Wall(Arc::clone(clock))),
+        Arc::new(WallClock(Arc::clone(clock))),
     )
     .with_protocol_versions(&[&TLS13])
     .map_err(|error| error.to_string())?

@@ -4,7 +4,7 @@
 //! No webpki check is skipped. The additions only reject more certificates and give operators
 //! clearer reasons.
 
-use super::certificate::Facts;
+use super::certificate::CertificateInfo;
 use super::identity::{Identity, Role};
 use bookshop_config::ClusterName;
 use rustls::client::WebPkiServerVerifier;
@@ -37,7 +37,7 @@ impl From<Refusal> for Error {
 
 /// The callers that a server admits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Admits {
+pub(super) enum ClientPolicy {
     /// Hosts of the cluster.
     Hosts,
     /// Hosts and clients of the cluster.
@@ -48,15 +48,15 @@ pub(super) enum Admits {
 
 /// Verifies client certificates.
 #[derive(Debug)]
-pub(super) struct Callers {
+pub(super) struct ClientVerifier {
     pub webpki: Arc<dyn ClientCertVerifier>,
     pub cluster: ClusterName,
-    pub admits: Admits,
+    pub admits: ClientPolicy,
 }
 
 /// Verifies server certificates.
 #[derive(Debug)]
-pub(super) struct Callees {
+pub(super) struct ServerVerifier {
     pub webpki: Arc<WebPkiServerVerifier>,
     pub cluster: ClusterName,
 }
@@ -64,7 +64,7 @@ pub(super) struct Callees {
 /// Reads a certificate's identity before verification. The unverified name is used only to reject,
 /// because "wrong cluster" is a more helpful error than "unknown CA".
 fn named(certificate: &CertificateDer<'_>, ours: &ClusterName) -> Result<Option<Identity>, Error> {
-    let facts = Facts::read(certificate)
+    let facts = CertificateInfo::read(certificate)
         .map_err(|_| Error::InvalidCertificate(CertificateError::BadEncoding))?;
     match facts.identity {
         Some(who) if who.cluster != ours.as_str() => Err(Refusal::OtherCluster {
@@ -76,7 +76,7 @@ fn named(certificate: &CertificateDer<'_>, ours: &ClusterName) -> Result<Option<
     }
 }
 
-impl ClientCertVerifier for Callers {
+impl ClientCertVerifier for ClientVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         // Send no hints, so that a client with a certificate from another CA presents it and gets a
         // specific error.
@@ -84,7 +84,7 @@ impl ClientCertVerifier for Callers {
     }
 
     fn client_auth_mandatory(&self) -> bool {
-        self.admits != Admits::Anybody && self.webpki.client_auth_mandatory()
+        self.admits != ClientPolicy::Anybody && self.webpki.client_auth_mandatory()
     }
 
     fn verify_client_cert(
@@ -99,8 +99,10 @@ impl ClientCertVerifier for Callers {
             .verify_client_cert(certificate, intermediates, now)?;
         let who = who.ok_or(Refusal::Unnamed)?;
         match (who.role, self.admits) {
-            (Role::Host, _) | (Role::Client, Admits::Everyone | Admits::Anybody) => Ok(verified),
-            (Role::Client, Admits::Hosts) => Err(Refusal::NotAHost { who }.into()),
+            (Role::Host, _) | (Role::Client, ClientPolicy::Everyone | ClientPolicy::Anybody) => {
+                Ok(verified)
+            }
+            (Role::Client, ClientPolicy::Hosts) => Err(Refusal::NotAHost { who }.into()),
         }
     }
 
@@ -129,7 +131,7 @@ impl ClientCertVerifier for Callers {
     }
 }
 
-impl ServerCertVerifier for Callees {
+impl ServerCertVerifier for ServerVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::error::{At, InvalidValue, Place};
+use super::error::{InvalidValue, KeyLocation, LocatedValue};
 use super::kind::Kind;
 use super::path;
 use super::section::Section;
@@ -31,7 +31,7 @@ pub struct BuildCommand {
 
 /// A [`Build`] whose paths have not been resolved yet.
 pub(super) enum RawBuild {
-    Cargo(At<String>),
+    Cargo(LocatedValue<String>),
     Command(RawCommand),
 }
 
@@ -57,7 +57,7 @@ impl RawBuild {
         let watch = section.list("watch", path::file);
         let install = section.text("install", not_empty);
         let has = |key: &str| section.place_if_present(key);
-        let problem = |place: &Place, message: &str| section.problem(place, message);
+        let problem = |place: &KeyLocation, message: &str| section.problem(place, message);
         let raw = match (has("cargo"), has("command")) {
             (Some(_), Some(command)) => {
                 problem(
@@ -83,7 +83,8 @@ impl RawBuild {
                         "is missing; name the file that the command writes, for example output = \"greeter.wasm\"",
                     );
                 }
-                let texts = |list: Vec<At<String>>| list.into_iter().map(|at| at.value).collect();
+                let texts =
+                    |list: Vec<LocatedValue<String>>| list.into_iter().map(|at| at.value).collect();
                 command.zip(output).map(|(command, output)| {
                     Self::Command(RawCommand {
                         command: command.value,

@@ -12,13 +12,13 @@ use std::time::Duration;
 use sha2::{Digest, Sha256};
 
 use super::callers::Callers;
+use super::environment::GuestEnvironment;
 use super::limits::Limits;
 use super::name::{HostName, ServiceName};
 use super::postgres::Databases;
 use super::replicated::{Query, Replicated};
 use super::section::Section;
 use super::service::{InstanceMode, ServiceConfig};
-use super::surroundings::Surroundings;
 use super::swap::Swap;
 use bookshop_types::interface::without_version;
 
@@ -124,7 +124,7 @@ pub(super) fn service(data: &Path, hosts: &[HostName]) -> ServiceConfig {
         },
         config: BTreeMap::new(),
         secrets: BTreeMap::new(),
-        surroundings: Surroundings::default(),
+        surroundings: GuestEnvironment::default(),
         grants: Vec::new(),
         databases: Databases::default(),
         links: BTreeMap::new(),

@@ -3,7 +3,7 @@
 //! [`Callers::refusal`] makes every decision. The router checks it on each call. The linker and
 //! `outbox` check it in advance.
 
-use super::error::At;
+use super::error::LocatedValue;
 use super::kind::Kind;
 use super::name::ServiceName;
 use super::section::Section;
@@ -79,7 +79,7 @@ impl Callers {
 }
 
 /// Reads `callers`. Returns `None` if all callers are allowed.
-pub(super) fn read(section: &Section<'_>) -> Option<Vec<At<ServiceName>>> {
+pub(super) fn read(section: &Section<'_>) -> Option<Vec<LocatedValue<ServiceName>>> {
     if !section.is_text("callers") {
         return section.list("callers", str::parse);
     }

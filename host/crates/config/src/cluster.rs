@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::error::At;
+use super::error::LocatedValue;
 use super::name::{ClusterName, HostName};
 use super::path;
 use super::section::Section;
@@ -64,7 +64,7 @@ pub const HEARTBEATS_MIN: u32 = 5;
 impl Cluster {
     /// Reads the section. Reports the problem and returns `None` if the name is missing or invalid.
     pub(super) fn read(section: Section<'_>, folder: &Path) -> Option<Self> {
-        let name: Option<At<ClusterName>> = section.text("name", str::parse);
+        let name: Option<LocatedValue<ClusterName>> = section.text("name", str::parse);
         let data = section.text_or_default("data", path::file);
         let certificates = section.text("certificates", path::file);
         let hops_max = section.count("hops-max");
@@ -83,7 +83,7 @@ impl Cluster {
             let names = section.list(key, str::parse).unwrap_or_default();
             names
                 .into_iter()
-                .map(|name: At<HostName>| name.value)
+                .map(|name: LocatedValue<HostName>| name.value)
                 .collect()
         };
         let (operators, readers) = (clients("operators"), clients("readers"));

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::error::{At, InvalidValue};
+use super::error::{InvalidValue, LocatedValue};
 use super::path;
 use super::secret::{Secret, Settings};
 use super::section::Section;
 
 /// A component's environment. `default()` is empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Surroundings {
+pub struct GuestEnvironment {
     /// Environment variables whose values are in the cluster file.
     pub env: BTreeMap<String, String>,
     /// Environment variables that each host reads from a secret.
@@ -23,16 +23,16 @@ pub struct Surroundings {
     pub files: Option<PathBuf>,
 }
 
-/// [`Surroundings`] whose paths have not been resolved yet.
+/// [`GuestEnvironment`] whose paths have not been resolved yet.
 #[derive(Default)]
-pub(super) struct RawSurroundings {
+pub(super) struct RawGuestEnvironment {
     env: Settings,
-    args: Vec<At<String>>,
-    stdin: Option<At<String>>,
-    files: Option<At<String>>,
+    args: Vec<LocatedValue<String>>,
+    stdin: Option<LocatedValue<String>>,
+    files: Option<LocatedValue<String>>,
 }
 
-impl RawSurroundings {
+impl RawGuestEnvironment {
     pub fn read(section: &Section<'_>) -> Self {
         let env = Settings::read(section, "env");
         if let Some(place) = section.place_if_present("env") {
@@ -51,9 +51,9 @@ impl RawSurroundings {
     }
 
     /// Resolves the paths against `folder`, the cluster file's directory.
-    pub fn complete(mut self, folder: &Path) -> Surroundings {
-        let at = |path: At<String>| path::at(folder, &path.value);
-        Surroundings {
+    pub fn complete(mut self, folder: &Path) -> GuestEnvironment {
+        let at = |path: LocatedValue<String>| path::at(folder, &path.value);
+        GuestEnvironment {
             env_secrets: self.env.secrets(folder),
             env: self.env.texts,
             args: self.args.into_iter().map(|arg| arg.value).collect(),

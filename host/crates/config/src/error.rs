@@ -102,7 +102,7 @@ pub struct InvalidValue(pub(super) String);
 
 /// A location in the file, with its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct KeyLocation {
     /// Dotted path of the key; empty for the file as a whole.
     pub key: String,
     /// Byte range in the file.
@@ -111,9 +111,9 @@ pub(super) struct Place {
 
 /// A value with its location.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct At<T> {
+pub(super) struct LocatedValue<T> {
     pub value: T,
-    pub place: Place,
+    pub place: KeyLocation,
 }
 
 /// The problems found so far in one file.
@@ -133,7 +133,7 @@ impl<'a> Report<'a> {
     }
 
     /// Records a problem. The message has the form "problem; fix".
-    pub fn add(&self, place: &Place, message: impl Into<String>) {
+    pub fn add(&self, place: &KeyLocation, message: impl Into<String>) {
         let (line, column) = self.position(place.span.start);
         self.problems.borrow_mut().push(Problem {
             file: self.file.to_owned(),
@@ -145,7 +145,7 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the line number of a location, starting at 1.
-    pub fn line(&self, place: &Place) -> usize {
+    pub fn line(&self, place: &KeyLocation) -> usize {
         self.position(place.span.start).0
     }
 

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::error::{At, InvalidValue};
+use super::error::{InvalidValue, LocatedValue};
 use super::name::HostName;
 use super::section::Section;
 
@@ -54,12 +54,12 @@ fn is_reserved(name: &str) -> bool {
 
 /// A partially parsed host.
 pub(super) struct RawHost {
-    pub name: Option<At<HostName>>,
-    pub http: Option<At<SocketAddr>>,
-    pub peer: Option<At<SocketAddr>>,
+    pub name: Option<LocatedValue<HostName>>,
+    pub http: Option<LocatedValue<SocketAddr>>,
+    pub peer: Option<LocatedValue<SocketAddr>>,
     pub machine: Option<String>,
-    pub api: Option<At<SocketAddr>>,
-    pub admin: Option<At<SocketAddr>>,
+    pub api: Option<LocatedValue<SocketAddr>>,
+    pub admin: Option<LocatedValue<SocketAddr>>,
 }
 
 impl RawHost {
@@ -104,10 +104,10 @@ impl RawHost {
             })
         });
         let (mut peer, machine) = match section.address_or_name("peer") {
-            Some(At {
+            Some(LocatedValue {
                 value: (value, machine),
                 place,
-            }) => (Some(At { value, place }), machine),
+            }) => (Some(LocatedValue { value, place }), machine),
             None => (None, None),
         };
         match (&mut peer, listen) {
@@ -131,14 +131,14 @@ impl RawHost {
     }
 
     /// Returns the addresses that parsed successfully.
-    pub fn addresses(&self) -> impl Iterator<Item = &At<SocketAddr>> {
+    pub fn addresses(&self) -> impl Iterator<Item = &LocatedValue<SocketAddr>> {
         [&self.http, &self.peer, &self.api, &self.admin]
             .into_iter()
             .flatten()
     }
 
     /// Returns whether `address` is this host's admin address.
-    pub fn is_admin(&self, address: &At<SocketAddr>) -> bool {
+    pub fn is_admin(&self, address: &LocatedValue<SocketAddr>) -> bool {
         self.admin
             .as_ref()
             .is_some_and(|admin| std::ptr::eq(admin, address))

@@ -9,7 +9,7 @@ use super::kind::Kind;
 /// The behavior when a key is omitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Absent {
+pub enum WhenOmitted {
     /// The key is required. Holds an example value.
     Refused(&'static str),
     /// This value is used.
@@ -26,7 +26,7 @@ pub struct KeyDoc {
     /// Type and unit.
     pub kind: Kind,
     /// The default, or whether the key is required or optional.
-    pub absent: Absent,
+    pub absent: WhenOmitted,
     /// Minimum and maximum, in cluster file syntax. `None` if every value of the type is accepted.
     pub range: Option<(&'static str, &'static str)>,
     /// Description of the key, in one or two sentences.
@@ -43,7 +43,7 @@ impl KeyDoc {
         Self {
             key,
             kind,
-            absent: Absent::Refused(example),
+            absent: WhenOmitted::Refused(example),
             range: None,
             meaning,
         }
@@ -53,7 +53,7 @@ impl KeyDoc {
         Self {
             key,
             kind,
-            absent: Absent::Unused,
+            absent: WhenOmitted::Unused,
             range: None,
             meaning,
         }
@@ -68,7 +68,7 @@ impl KeyDoc {
         Self {
             key,
             kind,
-            absent: Absent::Default(default),
+            absent: WhenOmitted::Default(default),
             range: None,
             meaning,
         }
@@ -94,9 +94,9 @@ impl fmt::Display for KeyDoc {
         let literal = |value| self.kind.literal(value);
         write!(f, "{}\n    {}", self.key, self.kind.describe())?;
         match self.absent {
-            Absent::Refused(_) => write!(f, ", required")?,
-            Absent::Default(default) => write!(f, ", default {}", literal(default))?,
-            Absent::Unused => write!(f, ", optional")?,
+            WhenOmitted::Refused(_) => write!(f, ", required")?,
+            WhenOmitted::Default(default) => write!(f, ", default {}", literal(default))?,
+            WhenOmitted::Unused => write!(f, ", optional")?,
         }
         if let Some((least, greatest)) = self.range {
             write!(f, ", from {} to {}", literal(least), literal(greatest))?;

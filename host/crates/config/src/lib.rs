@@ -19,6 +19,7 @@ mod chaos;
 mod cluster;
 mod collector;
 pub mod duration;
+mod environment;
 mod error;
 mod grant;
 mod host;
@@ -26,7 +27,6 @@ mod key_doc;
 mod kind;
 mod limits;
 mod name;
-mod nearest;
 mod partitions;
 mod path;
 pub mod postgres;
@@ -38,7 +38,7 @@ mod section;
 mod service;
 pub mod size;
 mod store;
-mod surroundings;
+mod suggestion;
 mod swap;
 mod telemetry;
 mod validate;
@@ -53,10 +53,11 @@ pub use callers::{API, Callers, HOST};
 pub use chaos::Chaos;
 pub use cluster::Cluster;
 pub use collector::{Collector, Protocol};
+pub use environment::GuestEnvironment;
 pub use error::{ConfigError, InvalidValue, Problem};
 pub use grant::Grant;
 pub use host::Host;
-pub use key_doc::{Absent, KeyDoc};
+pub use key_doc::{KeyDoc, WhenOmitted};
 pub use kind::Kind;
 pub use limits::Limits;
 pub use name::{ClusterName, HostName, InterfaceName, ServiceName};
@@ -65,13 +66,14 @@ pub use postgres::Databases;
 pub use reference::reference;
 pub use replicated::{Query, Replicated};
 pub use secret::Secret;
-pub use service::{Http, InstanceMode, Pinned, Pulled, ServiceConfig, StorageMode};
+pub use service::{
+    Http, InstanceMode, PinnedComponent, PulledComponent, ServiceConfig, StorageMode,
+};
 pub use store::{DEFAULT_BUCKET, Store};
-pub use surroundings::Surroundings;
 pub use swap::Swap;
 pub use telemetry::Telemetry;
 
-use error::{Place, Report};
+use error::{KeyLocation, Report};
 use host::RawHost;
 use section::Section;
 use service::RawService;
@@ -104,7 +106,7 @@ impl Config {
         read: impl FnOnce(&Path) -> io::Result<String>,
     ) -> Result<Self, ConfigError> {
         let text = read(path).map_err(|cause| ConfigError::unreadable(path, &cause))?;
-        Self::parse_as(path, &text, Written::Now)
+        Self::parse_as(path, &text, ConfigAge::Now)
     }
 
     /// Parses `text` as the content of the file at `path`. Relative paths resolve against that
@@ -113,14 +115,14 @@ impl Config {
     /// # Errors
     /// The text is invalid. The error lists every mistake found.
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        Self::parse_as(path, text, Written::Before)
+        Self::parse_as(path, text, ConfigAge::Before)
     }
 
-    fn parse_as(path: &Path, text: &str, written: Written) -> Result<Self, ConfigError> {
+    fn parse_as(path: &Path, text: &str, written: ConfigAge) -> Result<Self, ConfigError> {
         let report = Report::new(path, text);
         let (document, mistakes) = DeTable::parse_recoverable(text);
         for mistake in &mistakes {
-            let place = Place {
+            let place = KeyLocation {
                 key: String::new(),
                 span: mistake.span().unwrap_or_default(),
             };
@@ -142,7 +144,7 @@ impl Config {
         let folder = path.parent().unwrap_or(Path::new(""));
         let raw = RawConfig::read(Section::root(&report, document.get_ref()), folder);
         validate::check(&raw.hosts, &raw.services, &report);
-        if written == Written::Now {
+        if written == ConfigAge::Now {
             validate::check_grants(&raw.hosts, &raw.services, &report);
         }
         report.finish()?;
@@ -161,14 +163,14 @@ impl Config {
                 service.folder = builtin::folder(data);
             }
             if let Some(pulled) = &mut service.pulled {
-                *pulled = Pulled::new(pulled.artifact.clone(), data);
+                *pulled = PulledComponent::new(pulled.artifact.clone(), data);
             }
         }
     }
 
     /// Pins a service to `component`, overriding the cluster file. Does nothing if the service does
     /// not exist.
-    pub fn pin(&mut self, service: &str, component: Pinned) {
+    pub fn pin(&mut self, service: &str, component: PinnedComponent) {
         let mut services = self.services.iter_mut();
         if let Some(service) = services.find(|it| it.name.as_str() == service) {
             service.pinned = Some(component);
@@ -250,7 +252,7 @@ impl Config {
 /// Whether the text is new and can still be corrected. Later versions validate more strictly, but
 /// must still accept a file that was already active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Written {
+enum ConfigAge {
     Now,
     Before,
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use super::error::{At, InvalidValue, Place};
+use super::error::{InvalidValue, KeyLocation, LocatedValue};
 use super::kind::Kind;
 use super::name::{ServiceName, is_kebab};
 use super::replicated::{Query, read_functions};
@@ -43,7 +43,7 @@ impl Partitions {
             false => Err(Kind::Name.invalid(text, None)),
         });
         let across = read_functions(section, "across");
-        for At { value, place } in &across {
+        for LocatedValue { value, place } in &across {
             if !queries.iter().any(|query| query.covers(value)) {
                 let message = format!(
                     "\"{value}\" is not in queries; only read-only functions can be sent to all partitions, so add it to queries or remove it here"
@@ -60,7 +60,8 @@ impl Partitions {
             return None;
         }
         if count > 1 && is_written("by").is_none() {
-            let place: Place = is_written("partitions").unwrap_or_else(|| section.place.clone());
+            let place: KeyLocation =
+                is_written("partitions").unwrap_or_else(|| section.place.clone());
             let message = "by is missing: it names the argument that selects a call's partition; add by = \"order-id\", for example";
             section.problem(&place, message);
         }

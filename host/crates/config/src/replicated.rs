@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use super::error::{At, InvalidValue, Place};
+use super::error::{InvalidValue, KeyLocation, LocatedValue};
 use super::kind::Kind;
 use super::name::{InterfaceName, is_kebab};
 use super::partitions::Partitions;
@@ -121,7 +121,7 @@ fn meant(text: &str) -> Option<String> {
 
 /// A partially parsed section with its location. `replicas` is `None` if missing or invalid.
 pub(super) struct RawReplicated {
-    pub place: Place,
+    pub place: KeyLocation,
     pub replicas: Option<u32>,
     rest: Replicated,
 }
@@ -188,9 +188,9 @@ fn replicas(number: i128) -> Result<u32, InvalidValue> {
 }
 
 /// Reads a list of functions. Reports and drops duplicate or overlapping entries.
-pub(super) fn read_functions(section: &Section<'_>, key: &str) -> Vec<At<Query>> {
-    let mut queries: Vec<At<Query>> = Vec::new();
-    for At {
+pub(super) fn read_functions(section: &Section<'_>, key: &str) -> Vec<LocatedValue<Query>> {
+    let mut queries: Vec<LocatedValue<Query>> = Vec::new();
+    for LocatedValue {
         value: query,
         place,
     } in section.list(key, str::parse).unwrap_or_default()
@@ -198,7 +198,7 @@ pub(super) fn read_functions(section: &Section<'_>, key: &str) -> Vec<At<Query>>
         let others = queries.iter().map(|other| &other.value);
         let mut others = others.filter(|other| other.covers(&query) || query.covers(other));
         match others.next() {
-            None => queries.push(At {
+            None => queries.push(LocatedValue {
                 value: query,
                 place,
             }),

@@ -13,11 +13,11 @@ use std::str::FromStr;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
-use super::error::{InvalidValue, Place, Report};
-use super::key_doc::{Absent, KeyDoc};
+use super::error::{InvalidValue, KeyLocation, Report};
+use super::key_doc::{KeyDoc, WhenOmitted};
 use super::kind::Kind;
-use super::nearest::nearest;
 use super::reference;
+use super::suggestion::nearest;
 
 /// A key and a value with their spans in the file.
 pub(super) type Key<'a> = &'a Spanned<DeString<'a>>;
@@ -29,7 +29,7 @@ pub(super) struct Section<'a> {
     /// Path in the reference: `service.NAME`.
     pub(super) documented: String,
     /// The table's location and its path in the file: `service.fraud-detection`.
-    pub(super) place: Place,
+    pub(super) place: KeyLocation,
     /// `None` if the table was omitted. Every key then has its default, and no key counts as
     /// missing.
     table: Option<&'a DeTable<'a>>,
@@ -43,7 +43,7 @@ impl<'a> Section<'a> {
         Self::new(
             report,
             String::new(),
-            Place {
+            KeyLocation {
                 key: String::new(),
                 span: 0..0,
             },
@@ -56,7 +56,7 @@ impl<'a> Section<'a> {
         Self::new(
             report,
             documented.to_owned(),
-            Place {
+            KeyLocation {
                 key: String::new(),
                 span: 0..0,
             },
@@ -67,7 +67,7 @@ impl<'a> Section<'a> {
     fn new(
         report: &'a Report<'a>,
         documented: String,
-        place: Place,
+        place: KeyLocation,
         table: Option<&'a DeTable<'a>>,
     ) -> Self {
         Self {
@@ -80,7 +80,7 @@ impl<'a> Section<'a> {
     }
 
     /// Reports a problem at `place`.
-    pub fn problem(&self, place: &Place, message: impl Into<String>) {
+    pub fn problem(&self, place: &KeyLocation, message: impl Into<String>) {
         self.report.add(place, message);
     }
 
@@ -121,7 +121,7 @@ impl<'a> Section<'a> {
             return Vec::new();
         };
         let read = |value| {
-            let place = Place {
+            let place = KeyLocation {
                 key: place.key.clone(),
                 span: Spanned::span(value),
             };
@@ -154,7 +154,7 @@ impl<'a> Section<'a> {
         let documented = join(&join(&self.documented, name), called);
         let read = |(key, value): (Key<'a>, Value<'a>)| {
             let text: &str = key.get_ref();
-            let place = Place {
+            let place = KeyLocation {
                 key: join(&place.key, text),
                 span: key.span(),
             };
@@ -202,7 +202,7 @@ impl<'a> Section<'a> {
             let meant = meant
                 .map(|meant| format!("did you mean `{meant}`? "))
                 .unwrap_or_default();
-            let place = Place {
+            let place = KeyLocation {
                 key: join(&self.place.key, key.get_ref()),
                 span: key.span(),
             };
@@ -223,7 +223,7 @@ impl<'a> Section<'a> {
 
     /// Returns the documentation, location and value of a key. Returns `None` if the key was
     /// omitted, and reports that if it is required.
-    pub(super) fn value(&self, name: &str) -> Option<(&'static KeyDoc, Place, Value<'a>)> {
+    pub(super) fn value(&self, name: &str) -> Option<(&'static KeyDoc, KeyLocation, Value<'a>)> {
         let doc = reference::key(&self.documented, name);
         let table = self.table?;
         let found = table
@@ -233,7 +233,7 @@ impl<'a> Section<'a> {
         if first_time {
             self.asked.borrow_mut().push(doc.name());
         }
-        if let (true, None, Absent::Refused(example)) = (first_time, &found, doc.absent) {
+        if let (true, None, WhenOmitted::Refused(example)) = (first_time, &found, doc.absent) {
             let remedy = match doc.kind {
                 Kind::Table | Kind::Tables => format!("add a section {example}"),
                 kind => format!("add {name} = {}", kind.literal(example)),
@@ -249,7 +249,7 @@ impl<'a> Section<'a> {
     pub(super) fn as_table(
         &self,
         kind: Kind,
-        place: &Place,
+        place: &KeyLocation,
         value: Value<'a>,
     ) -> Option<&'a DeTable<'a>> {
         if let DeValue::Table(table) = value.get_ref() {
@@ -259,7 +259,7 @@ impl<'a> Section<'a> {
         None
     }
 
-    pub(super) fn mistyped(&self, kind: Kind, place: &Place, value: Value<'a>) {
+    pub(super) fn mistyped(&self, kind: Kind, place: &KeyLocation, value: Value<'a>) {
         let source = self.report.source(&value.span());
         let is_scalar = !matches!(value.get_ref(), DeValue::Array(_) | DeValue::Table(_));
         let meant = match kind {
@@ -278,7 +278,7 @@ impl<'a> Section<'a> {
     }
 
     /// Builds an example of the child table at `place` from its first key.
-    fn example_of_table(&self, place: &Place) -> Option<String> {
+    fn example_of_table(&self, place: &KeyLocation) -> Option<String> {
         let name = place.key.rsplit('.').next()?;
         let table = join(&self.documented, name);
         let doc = reference::reference().iter().find(|doc| {
@@ -287,25 +287,25 @@ impl<'a> Section<'a> {
                 .is_some_and(|rest| rest.starts_with('.'))
         })?;
         match doc.absent {
-            Absent::Refused(value) | Absent::Default(value) => Some(format!(
+            WhenOmitted::Refused(value) | WhenOmitted::Default(value) => Some(format!(
                 "{{ {} = {} }}",
                 doc.name(),
                 doc.kind.literal(value)
             )),
-            Absent::Unused => None,
+            WhenOmitted::Unused => None,
         }
     }
 
-    pub(super) fn place_of(&self, name: &str, span: Range<usize>) -> Place {
-        Place {
+    pub(super) fn place_of(&self, name: &str, span: Range<usize>) -> KeyLocation {
+        KeyLocation {
             key: join(&self.place.key, name),
             span,
         }
     }
 }
 
-pub(super) fn place_at(place: &Place, value: &Spanned<DeValue<'_>>) -> Place {
-    Place {
+pub(super) fn place_at(place: &KeyLocation, value: &Spanned<DeValue<'_>>) -> KeyLocation {
+    KeyLocation {
         key: place.key.clone(),
         span: value.span(),
     }

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use super::artifact::{Artifact, SCHEME};
 use super::build::{Build, RawBuild};
 use super::callers::{self, Callers};
-use super::error::{At, InvalidValue, Place};
+use super::environment::{GuestEnvironment, RawGuestEnvironment};
+use super::error::{InvalidValue, KeyLocation, LocatedValue};
 use super::grant::Grant;
 use super::kind::Kind;
 use super::limits::Limits;
@@ -17,7 +18,6 @@ use super::replicated::{RawReplicated, Replicated};
 use super::secret::{Secret, Settings};
 use super::section::Section;
 use super::store::{self, Store};
-use super::surroundings::{RawSurroundings, Surroundings};
 use super::swap::Swap;
 use bookshop_types::interface::FunctionName;
 
@@ -35,9 +35,9 @@ pub struct ServiceConfig {
     pub(super) folder: PathBuf,
     /// The component selected by the cluster's state, which overrides the file. `None` if the file
     /// decides.
-    pub pinned: Option<Pinned>,
+    pub pinned: Option<PinnedComponent>,
     /// The registry artifact and its local path, or `None` if `wasm` is a file.
-    pub pulled: Option<Pulled>,
+    pub pulled: Option<PulledComponent>,
     /// How the component is built, or `None` if it is built externally.
     pub build: Option<Build>,
     /// The hosts that run the service, in file order. Never empty.
@@ -61,7 +61,7 @@ pub struct ServiceConfig {
     /// The `wasi:config` values that each host reads from a secret.
     pub secrets: BTreeMap<String, Secret>,
     /// Environment variables, arguments, standard input and files.
-    pub surroundings: Surroundings,
+    pub surroundings: GuestEnvironment,
     /// Granted external resources, without duplicates.
     pub grants: Vec<Grant>,
     /// External databases, by name.
@@ -135,7 +135,7 @@ impl ServiceConfig {
 
 /// A component identified by its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Pinned {
+pub struct PinnedComponent {
     /// The sha256 digest in hexadecimal.
     pub digest: String,
     /// The component's path.
@@ -144,7 +144,7 @@ pub struct Pinned {
 
 /// A component from a registry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Pulled {
+pub struct PulledComponent {
     /// The reference in the cluster file.
     pub artifact: Artifact,
     /// The local path once the component has been fetched.
@@ -155,7 +155,7 @@ pub struct Pulled {
 /// cannot collide with a host's directory.
 const PULLED: &str = "pulled.d";
 
-impl Pulled {
+impl PulledComponent {
     /// Locates an artifact in the data directory `data`.
     #[must_use]
     pub fn new(artifact: Artifact, data: &Path) -> Self {
@@ -201,32 +201,32 @@ pub enum StorageMode {
 /// The `hosts` key, before it is resolved against the cluster's hosts.
 pub(super) enum RawHosts {
     All,
-    Named(Vec<At<HostName>>),
+    Named(Vec<LocatedValue<HostName>>),
 }
 
 /// A partially parsed service.
 pub(super) struct RawService {
     pub name: Option<ServiceName>,
-    pub wasm: Option<At<String>>,
+    pub wasm: Option<LocatedValue<String>>,
     pub build: Option<RawBuild>,
     pub hosts: RawHosts,
     /// The location of `hosts`, if present.
-    pub hosts_place: Option<Place>,
+    pub hosts_place: Option<KeyLocation>,
     /// `None` allows all callers.
-    pub callers: Option<Vec<At<ServiceName>>>,
+    pub callers: Option<Vec<LocatedValue<ServiceName>>>,
     pub instance: InstanceMode,
     pub storage: Option<StorageMode>,
     pub replicated: Option<RawReplicated>,
-    pub http: Option<At<Http>>,
+    pub http: Option<LocatedValue<Http>>,
     pub swap: Swap,
     pub limits: Limits,
     pub settings: Settings,
-    pub surroundings: RawSurroundings,
-    pub grants: Vec<At<Grant>>,
+    pub surroundings: RawGuestEnvironment,
+    pub grants: Vec<LocatedValue<Grant>>,
     pub databases: Settings,
-    pub links: Vec<(InterfaceName, At<ServiceName>)>,
+    pub links: Vec<(InterfaceName, LocatedValue<ServiceName>)>,
     pub store: Option<Store>,
-    pub stores: Vec<(String, At<ServiceName>)>,
+    pub stores: Vec<(String, LocatedValue<ServiceName>)>,
 }
 
 fn noun(store: Option<&Store>) -> &'static str {
@@ -264,7 +264,7 @@ impl RawService {
             swap: Swap::read(section.child("swap")),
             limits: Limits::read(section.child("limits")),
             settings: Settings::read(&section, "config"),
-            surroundings: RawSurroundings::read(&section),
+            surroundings: RawGuestEnvironment::read(&section),
             grants: read_grants(&section),
             databases: postgres::read(&section),
             links: section
@@ -311,7 +311,7 @@ impl RawService {
         let artifact = wasm.starts_with(SCHEME).then(|| wasm.parse());
         Some(ServiceConfig {
             pulled: match artifact {
-                Some(artifact) => Some(Pulled::new(artifact.ok()?, data)),
+                Some(artifact) => Some(PulledComponent::new(artifact.ok()?, data)),
                 None => None,
             },
             hosts: all.iter().filter(runs_on).cloned().collect(),
@@ -357,7 +357,7 @@ fn read_wasm(
     section: &Section<'_>,
     build: Option<&RawBuild>,
     makes_output: bool,
-) -> Option<At<String>> {
+) -> Option<LocatedValue<String>> {
     let named = section.text("wasm", |text| match text.starts_with(SCHEME) {
         true => text.parse::<Artifact>().map(|_| text.to_owned()),
         false => path::file(text),
@@ -369,7 +369,7 @@ fn read_wasm(
             None
         }
         (Some(_), false) => named,
-        (None, true) => build.and_then(RawBuild::wasm).map(|value| At {
+        (None, true) => build.and_then(RawBuild::wasm).map(|value| LocatedValue {
             value,
             place: section.place.clone(),
         }),
@@ -457,16 +457,16 @@ fn refuse_beside_replicated(section: &Section<'_>, has_grants: bool) {
     }
 }
 
-fn read_http(section: Section<'_>) -> At<Http> {
-    let At { value: path, place } = section.text_or_default("path", path::url_prefix);
+fn read_http(section: Section<'_>) -> LocatedValue<Http> {
+    let LocatedValue { value: path, place } = section.text_or_default("path", path::url_prefix);
     let deduplicate = section.boolean("deduplicate");
     section.finish();
     let value = Http { path, deduplicate };
-    At { value, place }
+    LocatedValue { value, place }
 }
 
-fn read_grants(section: &Section<'_>) -> Vec<At<Grant>> {
-    let mut grants: Vec<At<Grant>> = Vec::new();
+fn read_grants(section: &Section<'_>) -> Vec<LocatedValue<Grant>> {
+    let mut grants: Vec<LocatedValue<Grant>> = Vec::new();
     for grant in section
         .list("grants", str::parse::<Grant>)
         .unwrap_or_default()
@@ -485,7 +485,7 @@ fn read_grants(section: &Section<'_>) -> Vec<At<Grant>> {
 
 fn read_link(
     (interface, section): (Option<InterfaceName>, Section<'_>),
-) -> Option<(InterfaceName, At<ServiceName>)> {
+) -> Option<(InterfaceName, LocatedValue<ServiceName>)> {
     let to = section.text("to", str::parse::<ServiceName>);
     section.finish();
     Some((interface?, to?))

@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::callers::Callers;
-use super::error::{At, InvalidValue};
+use super::environment::RawGuestEnvironment;
+use super::error::{InvalidValue, LocatedValue};
 use super::limits::Limits;
 use super::name::ServiceName;
 use super::replicated::{RawReplicated, Replicated};
 use super::secret::Settings;
 use super::section::Section;
 use super::service::{InstanceMode, RawService, ServiceConfig, read_hosts};
-use super::surroundings::RawSurroundings;
 use super::swap::Swap;
 use super::{builtin, duration};
 
@@ -68,7 +68,7 @@ pub(super) fn read(name: Option<ServiceName>, section: Section<'_>) -> RawServic
     limits.finish();
     let store = RawService {
         name,
-        wasm: Some(At {
+        wasm: Some(LocatedValue {
             value: builtin::STORE.file().to_owned(),
             place: section.place.clone(),
         }),
@@ -89,7 +89,7 @@ pub(super) fn read(name: Option<ServiceName>, section: Section<'_>) -> RawServic
             ..Limits::default()
         },
         settings,
-        surroundings: RawSurroundings::default(),
+        surroundings: RawGuestEnvironment::default(),
         grants: Vec::new(),
         databases: Settings::default(),
         links: Vec::new(),
@@ -113,7 +113,7 @@ fn read_ttl(text: &str) -> Result<Duration, InvalidValue> {
 }
 
 /// Reads the `stores` key of a service.
-pub(super) fn read_stores(section: &Section<'_>) -> Vec<(String, At<ServiceName>)> {
+pub(super) fn read_stores(section: &Section<'_>) -> Vec<(String, LocatedValue<ServiceName>)> {
     let stores = section.texts("stores", str::parse);
     if let Some(place) = section.place_if_present("stores")
         && section.place_if_present("replicated").is_some()

@@ -334,7 +334,7 @@ fn both_ends_of_every_range_are_accepted_and_what_is_beyond_is_not() {
 #[test]
 fn writing_a_default_changes_nothing() {
     for doc in reference() {
-        let Absent::Default(default) = doc.absent else {
+        let WhenOmitted::Default(default) = doc.absent else {
             continue;
         };
         assert_eq!(

@@ -4,12 +4,12 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::callers::API;
-use super::error::{At, Report};
+use super::error::{LocatedValue, Report};
 use super::grant::Grant;
 use super::host::RawHost;
 use super::name::HostName;
-use super::nearest::nearest;
 use super::service::{RawHosts, RawService};
+use super::suggestion::nearest;
 
 /// Reports all inconsistencies. A partially parsed host or service still counts as defined, so that
 /// its mistake is not reported again at every reference to it.
@@ -28,7 +28,8 @@ pub(super) fn check(hosts: &[RawHost], services: &[RawService], report: &Report<
 }
 
 fn host_names_are_unique(hosts: &[RawHost], report: &Report<'_>) {
-    let names: Vec<&At<HostName>> = hosts.iter().filter_map(|host| host.name.as_ref()).collect();
+    let names: Vec<&LocatedValue<HostName>> =
+        hosts.iter().filter_map(|host| host.name.as_ref()).collect();
     for (index, name) in names.iter().enumerate() {
         if let Some(first) = names[..index]
             .iter()
@@ -45,9 +46,10 @@ fn host_names_are_unique(hosts: &[RawHost], report: &Report<'_>) {
 
 fn addresses_do_not_meet(hosts: &[RawHost], report: &Report<'_>) {
     let of_host = |host| RawHost::addresses(host).map(move |address| (host, address));
-    let addresses: Vec<(&RawHost, &At<SocketAddr>)> = hosts.iter().flat_map(of_host).collect();
+    let addresses: Vec<(&RawHost, &LocatedValue<SocketAddr>)> =
+        hosts.iter().flat_map(of_host).collect();
     for (index, (host, address)) in addresses.iter().enumerate() {
-        let meets = |(other, taken): &&(&RawHost, &At<SocketAddr>)| {
+        let meets = |(other, taken): &&(&RawHost, &LocatedValue<SocketAddr>)| {
             // Different machine names mean different machines. Admin addresses must still differ,
             // because the CLI on one machine looks for all of them locally.
             let is_here = std::ptr::eq(*other, *host) || other.machine == host.machine;

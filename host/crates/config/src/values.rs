@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use toml::de::{DeInteger, DeValue};
 
-use super::error::{At, InvalidValue, Place};
-use super::key_doc::Absent;
+use super::error::{InvalidValue, KeyLocation, LocatedValue};
+use super::key_doc::WhenOmitted;
 use super::kind::Kind;
 use super::reference;
 use super::section::{Key, Section, Value, join, place_at};
@@ -39,7 +39,7 @@ impl<'a> Section<'a> {
         &self,
         name: &str,
         parse: impl FnOnce(&str) -> Result<T, InvalidValue>,
-    ) -> Option<At<T>> {
+    ) -> Option<LocatedValue<T>> {
         let (doc, _, value) = self.value(name)?;
         let place = self.place_of(name, value.span());
         let DeValue::String(text) = value.get_ref() else {
@@ -47,7 +47,7 @@ impl<'a> Section<'a> {
             return None;
         };
         match parse(text) {
-            Ok(value) => Some(At { value, place }),
+            Ok(value) => Some(LocatedValue { value, place }),
             Err(error) => {
                 self.report.add(&place, error.to_string());
                 None
@@ -61,18 +61,18 @@ impl<'a> Section<'a> {
         &self,
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
-    ) -> At<T> {
+    ) -> LocatedValue<T> {
         let documented =
             || parse(self.default(name)).expect("defaults parse: a test reads them all");
         let read = self.text(name, &parse);
-        read.unwrap_or_else(|| At {
+        read.unwrap_or_else(|| LocatedValue {
             value: documented(),
             place: self.place.clone(),
         })
     }
 
     /// Reads a socket address.
-    pub fn address(&self, name: &str) -> Option<At<SocketAddr>> {
+    pub fn address(&self, name: &str) -> Option<LocatedValue<SocketAddr>> {
         self.text(name, |text| {
             // A host name or a bare port usually means this machine.
             let port = text
@@ -89,7 +89,10 @@ impl<'a> Section<'a> {
 
     /// Reads a socket address or a machine name with a port. For a name, returns the wildcard
     /// address with that port, and the name.
-    pub fn address_or_name(&self, name: &str) -> Option<At<(SocketAddr, Option<String>)>> {
+    pub fn address_or_name(
+        &self,
+        name: &str,
+    ) -> Option<LocatedValue<(SocketAddr, Option<String>)>> {
         let named = self
             .value(name)
             .and_then(|(_, _, value)| match value.get_ref() {
@@ -98,10 +101,12 @@ impl<'a> Section<'a> {
             });
         match named {
             Some(named) => self.text(name, |_| Ok(named)),
-            None => self.address(name).map(|At { value, place }| At {
-                value: (value, None),
-                place,
-            }),
+            None => self
+                .address(name)
+                .map(|LocatedValue { value, place }| LocatedValue {
+                    value: (value, None),
+                    place,
+                }),
         }
     }
 
@@ -132,7 +137,7 @@ impl<'a> Section<'a> {
         &self,
         name: &str,
         parse: impl FnOnce(i128) -> Result<T, InvalidValue>,
-    ) -> Option<At<T>> {
+    ) -> Option<LocatedValue<T>> {
         let (doc, _, value) = self.value(name)?;
         let place = self.place_of(name, value.span());
         let DeValue::Integer(number) = value.get_ref() else {
@@ -140,7 +145,7 @@ impl<'a> Section<'a> {
             return None;
         };
         match parse(integer(number)) {
-            Ok(value) => Some(At { value, place }),
+            Ok(value) => Some(LocatedValue { value, place }),
             Err(error) => {
                 self.report.add(&place, error.to_string());
                 None
@@ -162,7 +167,7 @@ impl<'a> Section<'a> {
     }
 
     /// Returns the key's location if it is present.
-    pub fn place_if_present(&self, name: &str) -> Option<Place> {
+    pub fn place_if_present(&self, name: &str) -> Option<KeyLocation> {
         self.value(name).map(|(_, place, _)| place)
     }
 
@@ -172,7 +177,7 @@ impl<'a> Section<'a> {
         &self,
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
-    ) -> Option<Vec<At<T>>> {
+    ) -> Option<Vec<LocatedValue<T>>> {
         let (doc, place, value) = self.value(name)?;
         let DeValue::Array(values) = value.get_ref() else {
             let (source, place) = (self.report.source(&value.span()), place_at(&place, value));
@@ -195,7 +200,7 @@ impl<'a> Section<'a> {
             let place = place_at(&place, value);
             match value.get_ref() {
                 DeValue::String(text) => match parse(text) {
-                    Ok(value) => read.push(At { value, place }),
+                    Ok(value) => read.push(LocatedValue { value, place }),
                     Err(error) => self.report.add(&place, error.to_string()),
                 },
                 _ => self.mistyped(
@@ -232,7 +237,7 @@ impl<'a> Section<'a> {
         };
         let read = |(key, value): (Key<'a>, Value<'a>)| {
             let key: &str = key.get_ref();
-            let place = || Place {
+            let place = || KeyLocation {
                 key: join(&place.key, key),
                 span: value.span(),
             };
@@ -260,7 +265,7 @@ impl<'a> Section<'a> {
         &self,
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
-    ) -> Vec<(String, At<T>)> {
+    ) -> Vec<(String, LocatedValue<T>)> {
         let Some((doc, place, value)) = self.value(name) else {
             return Vec::new();
         };
@@ -269,7 +274,7 @@ impl<'a> Section<'a> {
         };
         let read = |(key, value): (Key<'a>, Value<'a>)| {
             let key: &str = key.get_ref();
-            let place = Place {
+            let place = KeyLocation {
                 key: join(&place.key, key),
                 span: value.span(),
             };
@@ -278,7 +283,7 @@ impl<'a> Section<'a> {
                 return None;
             };
             match parse(text) {
-                Ok(value) => Some((key.to_owned(), At { value, place })),
+                Ok(value) => Some((key.to_owned(), LocatedValue { value, place })),
                 Err(error) => {
                     self.report.add(&place, error.to_string());
                     None
@@ -336,8 +341,8 @@ impl<'a> Section<'a> {
 
     fn default(&self, name: &str) -> &'static str {
         match reference::key(&self.documented, name).absent {
-            Absent::Default(default) => default,
-            Absent::Refused(_) | Absent::Unused => {
+            WhenOmitted::Default(default) => default,
+            WhenOmitted::Refused(_) | WhenOmitted::Unused => {
                 panic!("{name} of [{}] has no default", self.documented)
             }
         }

@@ -10,10 +10,10 @@ use std::fmt;
 
 mod keys;
 mod refusal;
-mod stored;
+mod stored_state;
 
-pub use refusal::{Losses, refusals};
-pub use stored::StoredService;
+pub use refusal::{DataLossPolicy, refusals};
+pub use stored_state::StoredService;
 
 const BEGINS_EMPTY: &str = "it begins empty";
 

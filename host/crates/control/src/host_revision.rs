@@ -6,7 +6,7 @@
 //! before it takes effect.
 
 use crate::registry::Value;
-use bookshop_config::{Config, ConfigError, Pinned};
+use bookshop_config::{Config, ConfigError, PinnedComponent};
 use bookshop_os::Os;
 use bookshop_runtime::depot;
 use serde::{Deserialize, Serialize};
@@ -54,14 +54,14 @@ pub enum RevisionError {
 
 /// The revisions that a host has adopted, is trying, or has failed to run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Taken {
+pub struct AdoptedRevisions {
     /// The revision that the host runs or would roll back to. `None` means the file that it is
     /// started with.
     pub value: Option<Value>,
     /// The revision on trial.
     pub trial: Option<Trial>,
     /// The last revision that the host failed to run. Cleared by the next revision.
-    pub failed: Option<Failed>,
+    pub failed: Option<FailedRevision>,
 }
 
 /// A revision that the host has not served with yet.
@@ -72,12 +72,12 @@ pub struct Trial {
     /// Number of process starts with this revision.
     pub beginnings: u32,
     /// The host's health before the trial.
-    pub before: Before,
+    pub before: HealthBaseline,
 }
 
 /// A host's health before a trial. Only something that was healthy can count as a regression.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Before {
+pub struct HealthBaseline {
     /// Services that were not running.
     pub ailing: Vec<String>,
     /// Groups whose local replica knew its leader. A new replica learns that only once the other
@@ -87,7 +87,7 @@ pub struct Before {
 
 /// A revision that the host could not run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Failed {
+pub struct FailedRevision {
     /// The revision number.
     pub revision: u64,
     /// The reason for the failure.
@@ -98,7 +98,7 @@ pub struct Failed {
     pub goes_back: bool,
 }
 
-impl Taken {
+impl AdoptedRevisions {
     /// Returns the number of the revision that the host runs or is trying, or 0 for the file that
     /// it was started with.
     #[must_use]
@@ -114,7 +114,7 @@ impl Taken {
         trial.or(self.value.as_ref())
     }
 
-    /// Records a process start, after which [`Taken::running`] gives the revision to run. Returns
+    /// Records a process start, after which [`AdoptedRevisions::running`] gives the revision to run. Returns
     /// whether anything changed.
     fn begin(&mut self) -> bool {
         let Some(trial) = &mut self.trial else {
@@ -131,7 +131,7 @@ impl Taken {
     }
 
     /// Puts `value` on trial for the next process start.
-    pub fn try_out(&mut self, value: Value, before: Before) {
+    pub fn try_out(&mut self, value: Value, before: HealthBaseline) {
         self.failed = None;
         self.trial = Some(Trial {
             value,
@@ -152,7 +152,7 @@ impl Taken {
     /// Marks the trial as failed. The next process starts with the previous revision.
     pub fn fail(&mut self, reason: String) {
         if let Some(trial) = self.trial.take() {
-            self.failed = Some(Failed {
+            self.failed = Some(FailedRevision {
                 revision: trial.value.revision,
                 reason,
                 goes_back: false,
@@ -166,7 +166,7 @@ pub struct RevisionFile {
     path: PathBuf,
     os: Os,
     /// The file's content.
-    pub taken: Taken,
+    pub taken: AdoptedRevisions,
 }
 
 impl RevisionFile {
@@ -183,7 +183,7 @@ impl RevisionFile {
                     reason: error.to_string(),
                 })?
             }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Taken::default(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => AdoptedRevisions::default(),
             Err(source) => return Err(RevisionError::Disk { path, source }),
         };
         Ok(Self {
@@ -254,7 +254,11 @@ pub fn give_up_trial(host_folder: &Path, reason: &str, os: &Os) -> Result<bool, 
 ///
 /// # Errors
 /// [`RevisionError::Config`].
-pub fn effective(file: &Config, host: &str, taken: &Taken) -> Result<Config, RevisionError> {
+pub fn effective(
+    file: &Config,
+    host: &str,
+    taken: &AdoptedRevisions,
+) -> Result<Config, RevisionError> {
     let Some(value) = taken.running() else {
         return Ok(file.clone());
     };
@@ -267,7 +271,7 @@ pub fn effective(file: &Config, host: &str, taken: &Taken) -> Result<Config, Rev
     config.keep_in(&file.cluster.data);
     let folder = file.cluster.data.join(host);
     for component in &value.components {
-        let pinned = Pinned {
+        let pinned = PinnedComponent {
             digest: component.digest.clone(),
             path: depot::path(&folder, &component.digest),
         };
@@ -291,7 +295,7 @@ mod tests {
     }
 
     /// Simulates `processes` starts, and returns the revision of each.
-    fn begun(taken: &mut Taken, processes: usize) -> Vec<u64> {
+    fn begun(taken: &mut AdoptedRevisions, processes: usize) -> Vec<u64> {
         let begin = |_| {
             taken.begin();
             taken.revision()
@@ -301,7 +305,7 @@ mod tests {
 
     #[test]
     fn what_was_settled_stays() {
-        let mut taken = Taken::default();
+        let mut taken = AdoptedRevisions::default();
         assert_eq!(begun(&mut taken, 2), [0, 0]);
         taken.settle(value(1));
         assert_eq!(begun(&mut taken, 2), [1, 1]);
@@ -309,9 +313,9 @@ mod tests {
 
     #[test]
     fn a_trial_that_no_process_survives_ends() {
-        let mut taken = Taken::default();
+        let mut taken = AdoptedRevisions::default();
         taken.settle(value(1));
-        taken.try_out(value(2), Before::default());
+        taken.try_out(value(2), HealthBaseline::default());
         assert_eq!(begun(&mut taken, 5), [2, 2, 2, 1, 1]);
         let failed = taken.failed.expect("the failure is recorded");
         assert_eq!(failed.revision, 2);
@@ -319,9 +323,9 @@ mod tests {
 
     #[test]
     fn a_trial_that_is_served_with_is_settled() {
-        let mut taken = Taken::default();
+        let mut taken = AdoptedRevisions::default();
         taken.settle(value(1));
-        taken.try_out(value(2), Before::default());
+        taken.try_out(value(2), HealthBaseline::default());
         assert_eq!(begun(&mut taken, 1), [2]);
         taken.settle(value(2));
         assert_eq!(begun(&mut taken, 2), [2, 2]);
@@ -330,13 +334,13 @@ mod tests {
 
     #[test]
     fn a_trial_that_fails_ends_at_once_and_the_next_may_be_tried() {
-        let mut taken = Taken::default();
-        taken.try_out(value(2), Before::default());
+        let mut taken = AdoptedRevisions::default();
+        taken.try_out(value(2), HealthBaseline::default());
         assert_eq!(begun(&mut taken, 1), [2]);
         taken.fail("no such import".into());
         assert_eq!(begun(&mut taken, 2), [0, 0]);
         assert_eq!(taken.failed.as_ref().map(|it| it.revision), Some(2));
-        taken.try_out(value(3), Before::default());
+        taken.try_out(value(3), HealthBaseline::default());
         assert_eq!(taken.failed, None);
         assert_eq!(begun(&mut taken, 1), [3]);
     }

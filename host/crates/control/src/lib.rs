@@ -15,6 +15,6 @@ pub mod host_revision;
 pub mod registry;
 pub mod rollout_status;
 
-mod first;
+mod first_revision;
 
-pub use first::first_value;
+pub use first_revision::first_value;

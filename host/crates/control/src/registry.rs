@@ -4,7 +4,7 @@
 //! `wit/control/registry.wit` documents each call and its size limits.
 
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_call::envelope::{Envelope, Recording};
 use bookshop_config::builtin::{CONTROL, INTERFACE};
 use bookshop_config::{HOST, HostName};
@@ -20,13 +20,13 @@ use serde_json::{Value as Json, json};
 use std::sync::Arc;
 use std::time::Duration;
 
-mod answer;
 mod lifecycle;
+mod rejection;
 mod withdrawal;
 
-use answer::{Answer, Refusal, TurnRefusal};
-pub use answer::{ApplyError, TurnError};
 pub use lifecycle::Lifecycle;
+pub use rejection::{ApplyError, LeaseError};
+use rejection::{JsonResult, LeaseRefusal, Refusal};
 pub use withdrawal::Withdrawal;
 
 /// Prefix of the author name when a host applies a revision itself, for a canary step or a
@@ -139,7 +139,7 @@ impl Value {
 
 /// A revision without its file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "withdrawal::ToldEntry")]
+#[serde(from = "withdrawal::WireRevisionEntry")]
 pub struct RevisionEntry {
     /// The revision number.
     pub revision: u64,
@@ -179,7 +179,7 @@ pub enum Outcome {
 
 /// A host's rollout progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
+pub struct HostProgress {
     /// The host.
     pub host: String,
     /// The revision that it last reported on.
@@ -193,7 +193,7 @@ pub struct Standing {
 
 /// The lease that allows one host to switch to a revision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Turn {
+pub struct RolloutLease {
     /// The host that holds the turn.
     pub host: String,
     /// The revision that the host is switching to.
@@ -303,7 +303,7 @@ impl Registry {
     ///
     /// # Errors
     /// See [`RegistryError`].
-    pub async fn standings(&self) -> Result<Vec<Standing>, RegistryError> {
+    pub async fn standings(&self) -> Result<Vec<HostProgress>, RegistryError> {
         self.call("standings", json!([])).await
     }
 
@@ -311,7 +311,7 @@ impl Registry {
     ///
     /// # Errors
     /// See [`RegistryError`].
-    pub async fn current_turn(&self) -> Result<Option<Turn>, RegistryError> {
+    pub async fn current_turn(&self) -> Result<Option<RolloutLease>, RegistryError> {
         self.call("current-turn", json!([])).await
     }
 
@@ -329,7 +329,7 @@ impl Registry {
             summary,
         } = application;
         let arguments = json!([base, config, components, by, summary]);
-        let answer: Answer<u64, Refusal> = self.call("apply", arguments).await?;
+        let answer: JsonResult<u64, Refusal> = self.call("apply", arguments).await?;
         answer.into_result()
     }
 
@@ -351,7 +351,7 @@ impl Registry {
         );
         let summary = &summary[..summary.floor_char_boundary(SUMMARY_BYTES_MAX)];
         let arguments = json!([base, config, components, by, summary, withdrawal]);
-        let answer: Answer<u64, Refusal> = match self.call("withdraw", arguments).await {
+        let answer: JsonResult<u64, Refusal> = match self.call("withdraw", arguments).await {
             Err(error) if error.is_of_earlier_version() => {
                 let arguments = json!([base, config, components, by, summary]);
                 self.call("apply", arguments).await?
@@ -364,10 +364,10 @@ impl Registry {
     /// Requests the turn for `host` to switch to `revision`.
     ///
     /// # Errors
-    /// See [`TurnError`].
-    pub async fn take_turn(&self, host: &HostName, revision: u64) -> Result<(), TurnError> {
+    /// See [`LeaseError`].
+    pub async fn take_turn(&self, host: &HostName, revision: u64) -> Result<(), LeaseError> {
         let arguments = json!([host.as_str(), revision]);
-        let answer: Answer<(), TurnRefusal> = self.call("take-turn", arguments).await?;
+        let answer: JsonResult<(), LeaseRefusal> = self.call("take-turn", arguments).await?;
         answer.into_result()
     }
 
@@ -427,7 +427,7 @@ impl Registry {
             types: Some(Arc::clone(&types.signature)),
             arguments: Payload::Values(values),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         });
         read(&types, answer.await?)
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 
 /// One write to the log.
-pub enum Piece<'a> {
+pub enum LogWrite<'a> {
     /// Drop all entries. The next entry follows this index.
     Restart(u64),
     /// The replica's identity record.
@@ -22,25 +22,25 @@ pub enum Piece<'a> {
 /// The error from `put`.
 pub fn write<E>(
     mut save: Save,
-    mut put: impl FnMut(Piece<'_>) -> Result<bool, E>,
+    mut put: impl FnMut(LogWrite<'_>) -> Result<bool, E>,
 ) -> Result<Option<Save>, E> {
     // Restart the log before writing the record that reflects the restart. After a crash in
     // between, the older record still refers to the state being installed, and the next start
     // finishes the job.
     if let Some(through) = save.restart {
-        if !put(Piece::Restart(through))? {
+        if !put(LogWrite::Restart(through))? {
             return Ok(Some(save));
         }
         save.restart = None;
     }
     if let Some(record) = &save.identity {
-        if !put(Piece::Identity(record))? {
+        if !put(LogWrite::Identity(record))? {
             return Ok(Some(save));
         }
         save.identity = None;
     }
     for (written, (index, record)) in save.entries.iter().enumerate() {
-        if !put(Piece::Entry(*index, record))? {
+        if !put(LogWrite::Entry(*index, record))? {
             save.entries.drain(..written);
             return Ok(Some(save));
         }
@@ -121,9 +121,9 @@ mod tests {
             }
             room -= 1;
             written.push(match piece {
-                Piece::Restart(through) => format!("restart {through}"),
-                Piece::Identity(_) => "identity".to_owned(),
-                Piece::Entry(index, _) => index.to_string(),
+                LogWrite::Restart(through) => format!("restart {through}"),
+                LogWrite::Identity(_) => "identity".to_owned(),
+                LogWrite::Entry(index, _) => index.to_string(),
             });
             Ok(true)
         });

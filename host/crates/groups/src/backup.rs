@@ -126,13 +126,13 @@ pub enum Item {
 
 /// Accumulates the totals of a service.
 #[derive(Default)]
-struct Adding {
+struct TotalAccumulator {
     pairs: u64,
     bytes: u64,
     hash: Sha256,
 }
 
-impl Adding {
+impl TotalAccumulator {
     fn add(&mut self, pairs: &[(Bytes, Bytes)]) {
         for (key, value) in pairs {
             self.pairs += 1;
@@ -170,7 +170,7 @@ pub struct Writer {
     target: Target,
     offset: u64,
     all: Sha256,
-    adding: Adding,
+    adding: TotalAccumulator,
 }
 
 impl Writer {
@@ -205,7 +205,7 @@ impl Writer {
             path: path.to_path_buf(),
             offset: 0,
             all: Sha256::default(),
-            adding: Adding::default(),
+            adding: TotalAccumulator::default(),
         };
         writer.put(MAGIC)?;
         writer.json(1, header)?;
@@ -217,7 +217,7 @@ impl Writer {
     /// # Errors
     /// [`BackupError::Io`].
     pub fn section(&mut self, section: &Section) -> Result<(), BackupError> {
-        self.adding = Adding::default();
+        self.adding = TotalAccumulator::default();
         self.json(2, section)
     }
 
@@ -310,7 +310,7 @@ pub struct Reader {
     length: u64,
     offset: u64,
     all: Sha256,
-    adding: Adding,
+    adding: TotalAccumulator,
     is_in_section: bool,
     header: Header,
 }
@@ -333,7 +333,7 @@ impl Reader {
             length,
             offset: 0,
             all: Sha256::default(),
-            adding: Adding::default(),
+            adding: TotalAccumulator::default(),
             is_in_section: false,
             header: Header {
                 format: FORMAT,
@@ -387,7 +387,7 @@ impl Reader {
         match (kind, self.is_in_section) {
             (2, false) => {
                 self.is_in_section = true;
-                self.adding = Adding::default();
+                self.adding = TotalAccumulator::default();
                 Ok(Item::Section(self.parse(&content)?))
             }
             (3, true) => {

@@ -1,21 +1,21 @@
 //! Bootstraps a replica into its group before it runs: surveys the other hosts and executes each
 //! [`Decision`].
 
-use super::discovery::{Question, Reply};
-use super::journal::Order;
-use super::replica_task::Parts;
+use super::discovery::{DiscoveryRequest, Reply};
+use super::journal::JournalCommand;
+use super::replica_task::TaskDependencies;
 use bookshop_call::call_error::CallError;
 use bookshop_config::HostName;
 use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::task;
-use bookshop_replica::discovery::{Born, Survey};
+use bookshop_replica::discovery::{ReportedBirth, Survey};
 use bookshop_replica::founding::decision::{Decision, Peer, Situation};
 use bookshop_replica::founding::{self, Founding, Lineage};
 use bookshop_replica::group;
 use bookshop_replica::identity::{Birth, Identity};
 use bookshop_replica::member::{Boot, MemberError, Record, Timing};
+use bookshop_replica::role::{Role, RoleStatus};
 use bookshop_replica::roster::Roster;
-use bookshop_replica::standing::{Role, Standing};
 use bookshop_services::group::Request;
 use bookshop_storage::state::View;
 use bookshop_types::error_chain::chain;
@@ -69,7 +69,7 @@ pub struct Origin {
 struct Stopped;
 
 /// Bootstraps a replica, without a timeout. Returns `None` if the host stops first.
-pub async fn boot(parts: &mut Parts) -> Result<Option<Boot>, MemberError> {
+pub async fn boot(parts: &mut TaskDependencies) -> Result<Option<Boot>, MemberError> {
     let Ok(identity) = until_member(parts).await else {
         return Ok(None);
     };
@@ -87,7 +87,7 @@ pub async fn boot(parts: &mut Parts) -> Result<Option<Boot>, MemberError> {
     }))
 }
 
-async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
+async fn until_member(parts: &mut TaskDependencies) -> Result<Identity, Stopped> {
     let (mut rounds, mut logged) = (0_u32, None);
     loop {
         let origin = &parts.origin;
@@ -95,7 +95,7 @@ async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
             .discovery
             .show(&parts.name, origin.identity.as_ref(), &origin.roster);
         let situation = survey(parts).await;
-        let is_removed = situation.own.birth == Some(Born::Removed);
+        let is_removed = situation.own.birth == Some(ReportedBirth::Removed);
         let decision = match situation.decide() {
             // A replica that yielded to another founding must not take over while that founding's
             // host restarts.
@@ -164,7 +164,7 @@ async fn until_member(parts: &mut Parts) -> Result<Identity, Stopped> {
 }
 
 /// Keeps a waiting replica from running while a host with another founding does not respond.
-fn held_by(parts: &Parts, situation: &Situation) -> Decision {
+fn held_by(parts: &TaskDependencies, situation: &Situation) -> Decision {
     let mut rivals = situation
         .peers
         .iter()
@@ -178,7 +178,7 @@ fn held_by(parts: &Parts, situation: &Situation) -> Decision {
 }
 
 /// Queries all other hosts about the group.
-async fn survey(parts: &mut Parts) -> Situation {
+async fn survey(parts: &mut TaskDependencies) -> Situation {
     let origin = &parts.origin;
     let is_member = origin.identity.as_ref().is_some_and(|identity| {
         identity.birth == Birth::Started && !origin.roster.is_alone(identity.id)
@@ -190,7 +190,7 @@ async fn survey(parts: &mut Parts) -> Situation {
     };
     let is_idle =
         origin.identity.is_none() && !(origin.is_configured && origin.hosts.contains(&parts.host));
-    let shared: &Parts = parts;
+    let shared: &TaskDependencies = parts;
     let asked = origin
         .peers
         .iter()
@@ -224,7 +224,7 @@ async fn survey(parts: &mut Parts) -> Situation {
 }
 
 /// Records whether `host` has a replica of another founding.
-pub(super) fn note_conflict(parts: &mut Parts, host: &HostName, is_foreign: bool) {
+pub(super) fn note_conflict(parts: &mut TaskDependencies, host: &HostName, is_foreign: bool) {
     let foreign = &mut parts.origin.foreign;
     let has_changed = match is_foreign {
         true => foreign.insert(host.clone()),
@@ -235,8 +235,14 @@ pub(super) fn note_conflict(parts: &mut Parts, host: &HostName, is_foreign: bool
     }
 }
 
-async fn ask(parts: &Parts, host: &HostName) -> Option<Survey> {
-    match question(parts, host, &Question::Survey(parts.name.to_string())).await? {
+async fn ask(parts: &TaskDependencies, host: &HostName) -> Option<Survey> {
+    match question(
+        parts,
+        host,
+        &DiscoveryRequest::Survey(parts.name.to_string()),
+    )
+    .await?
+    {
         Reply::Surveyed(survey) => Some(*survey),
         // An older host responds to every unknown request with all of its replicas.
         Reply::Known(mut known) => Some(Survey {
@@ -248,8 +254,18 @@ async fn ask(parts: &Parts, host: &HostName) -> Option<Survey> {
 }
 
 /// Requests a replica ID for this host from `leader`. The error describes why none was assigned.
-async fn join(parts: &Parts, leader: &HostName, founding: Founding) -> Result<u64, String> {
-    match question(parts, leader, &Question::Join(parts.name.to_string())).await {
+async fn join(
+    parts: &TaskDependencies,
+    leader: &HostName,
+    founding: Founding,
+) -> Result<u64, String> {
+    match question(
+        parts,
+        leader,
+        &DiscoveryRequest::Join(parts.name.to_string()),
+    )
+    .await
+    {
         Some(Reply::Joined(Ok(id))) if Founding::of(id).fits(founding) => {
             let (name, number) = (&parts.name, founding::number(id));
             let line =
@@ -265,7 +281,11 @@ async fn join(parts: &Parts, leader: &HostName, founding: Founding) -> Result<u6
     }
 }
 
-async fn question(parts: &Parts, host: &HostName, question: &Question) -> Option<Reply> {
+async fn question(
+    parts: &TaskDependencies,
+    host: &HostName,
+    question: &DiscoveryRequest,
+) -> Option<Reply> {
     let asking = parts.asking.as_ref()?;
     let bytes = Bytes::from(serde_json::to_vec(question).ok()?);
     let answer = asking.hello(host, bytes).await.ok()?;
@@ -273,7 +293,7 @@ async fn question(parts: &Parts, host: &HostName, question: &Question) -> Option
 }
 
 async fn prepare(
-    parts: &mut Parts,
+    parts: &mut TaskDependencies,
     founding: Founding,
     lineage: Option<Lineage>,
 ) -> Result<(), Stopped> {
@@ -291,7 +311,7 @@ async fn prepare(
 }
 
 /// Discards the host's previous replica, if any, and records a new one.
-async fn replace(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
+async fn replace(parts: &mut TaskDependencies, identity: Identity) -> Result<(), Stopped> {
     if let Some(former) = parts
         .origin
         .identity
@@ -306,7 +326,7 @@ async fn replace(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
 }
 
 /// Deletes the host's replica and frees its space.
-async fn delete(parts: &mut Parts, reason: &str) -> Result<(), Stopped> {
+async fn delete(parts: &mut TaskDependencies, reason: &str) -> Result<(), Stopped> {
     let known = parts.origin.identity.as_ref();
     let had_state = known.is_some_and(|it| it.birth != Birth::Prepared);
     let deleted = Identity::deleted(&parts.name);
@@ -324,7 +344,7 @@ async fn delete(parts: &mut Parts, reason: &str) -> Result<(), Stopped> {
 }
 
 /// Erases the replica's state and log, and leaves the record `void` in their place.
-async fn erase(parts: &mut Parts, void: Identity) -> Result<(), Stopped> {
+async fn erase(parts: &mut TaskDependencies, void: Identity) -> Result<(), Stopped> {
     let bytes = void.to_bytes();
     // After a crash, the next start finishes the work.
     record(parts, void).await?;
@@ -346,7 +366,9 @@ async fn erase(parts: &mut Parts, void: Identity) -> Result<(), Stopped> {
         return Err(Stopped);
     }
     let (done, noted) = oneshot::channel();
-    parts.journal.order(Order::Forget(parts.id, bytes, done));
+    parts
+        .journal
+        .order(JournalCommand::Forget(parts.id, bytes, done));
     noted.await.map_err(|_| Stopped)?;
     // Snapshots are found by index, and the next founding uses the same indexes.
     parts.pins.clear(&parts.name);
@@ -360,9 +382,9 @@ async fn erase(parts: &mut Parts, void: Identity) -> Result<(), Stopped> {
 }
 
 /// Makes the replica's record durable.
-async fn record(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
+async fn record(parts: &mut TaskDependencies, identity: Identity) -> Result<(), Stopped> {
     let (done, recorded) = oneshot::channel();
-    let order = Order::Record(parts.id, identity.to_bytes(), done);
+    let order = JournalCommand::Record(parts.id, identity.to_bytes(), done);
     parts.journal.order(order);
     recorded.await.map_err(|_| Stopped)?;
     parts.origin.identity = Some(identity);
@@ -370,16 +392,16 @@ async fn record(parts: &mut Parts, identity: Identity) -> Result<(), Stopped> {
 }
 
 /// Routes this host's calls to the replicas on other hosts.
-fn step_aside(parts: &Parts) {
-    parts.standing.send_replace(Standing {
+fn step_aside(parts: &TaskDependencies) {
+    parts.standing.send_replace(RoleStatus {
         role: Role::Removed,
         has_others: true,
-        ..Standing::default()
+        ..RoleStatus::default()
     });
 }
 
 /// Waits for the next round, and rejects requests in the meantime.
-async fn pause(parts: &mut Parts, round: Duration) -> Result<(), Stopped> {
+async fn pause(parts: &mut TaskDependencies, round: Duration) -> Result<(), Stopped> {
     let clock = std::sync::Arc::clone(&parts.os.clock);
     let is_removed = parts.standing.borrow().role == Role::Removed;
     let mut over = std::pin::pin!(sleep(clock.as_ref(), round));
@@ -396,7 +418,7 @@ async fn pause(parts: &mut Parts, round: Duration) -> Result<(), Stopped> {
     }
 }
 
-fn turn_away(parts: &mut Parts, request: Request) {
+fn turn_away(parts: &mut TaskDependencies, request: Request) {
     const REASON: &str = "its replicas are not ready yet";
     match request {
         Request::Command(command) => {

@@ -62,7 +62,7 @@ impl Causes {
 mod tests {
     use super::*;
     use bookshop_os::fake::SeededEntropy;
-    use bookshop_replica::work::{Effects, Message};
+    use bookshop_replica::transaction::{Effects, Message};
     use std::time::Duration;
 
     fn envelope(recording: Recording) -> Envelope {

@@ -1,12 +1,12 @@
 //! Periodically writes applied entries to the state store, which keeps the log short and startup
 //! fast.
 
-use super::journal::{Journal, Order};
+use super::journal::{Journal, JournalCommand};
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
 use bookshop_os::task;
-use bookshop_services::group::fatal::Fatal;
-use bookshop_services::group::{CheckpointAsked, Request};
+use bookshop_services::group::fatal::FatalSignal;
+use bookshop_services::group::{CheckpointRequest, Request};
 use bookshop_storage::state::{Fold, GroupId, Store, StoreError};
 use bookshop_telemetry::Log;
 use bookshop_types::error_chain::chain;
@@ -29,11 +29,11 @@ pub struct Checkpoints {
     /// Log growth, in bytes, that triggers a checkpoint.
     pub log_bytes: u64,
     /// Requests for an immediate checkpoint.
-    pub asked: mpsc::Receiver<CheckpointAsked>,
+    pub asked: mpsc::Receiver<CheckpointRequest>,
     /// The host's diagnostic log.
     pub log: Log,
     /// Reports errors that must stop the host.
-    pub fatal: Fatal,
+    pub fatal: FatalSignal,
     /// Access to the operating system.
     pub os: Os,
 }
@@ -50,7 +50,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
             Some(asked) = checkpoints.asked.recv() => Some(asked),
             () = sleep(clock.as_ref(), LOOK) => None,
         };
-        checkpoints.journal.order(Order::Mark);
+        checkpoints.journal.order(JournalCommand::Mark);
         let is_due = clock.monotonic().saturating_sub(last) >= checkpoints.interval;
         let written = checkpoints.journal.written_bytes();
         if asked.is_none() && !is_due && written.saturating_sub(saved) < checkpoints.log_bytes {
@@ -62,12 +62,14 @@ pub async fn run(mut checkpoints: Checkpoints) {
             // The caller may be gone.
             let _ = asked.send(match &made {
                 Ok(()) => Ok(()),
-                Err(Failed::Later(reason) | Failed::Broken(reason)) => Err(reason.clone()),
+                Err(CheckpointFailure::Later(reason) | CheckpointFailure::Broken(reason)) => {
+                    Err(reason.clone())
+                }
             });
         }
         match made {
             Ok(()) => (is_late, saved) = (false, written),
-            Err(Failed::Later(reason)) => {
+            Err(CheckpointFailure::Later(reason)) => {
                 if !is_late {
                     let line = format!(
                         "{reason}: the checkpoint failed; commands will be rejected once the log is full too"
@@ -76,7 +78,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
                 }
                 is_late = true;
             }
-            Err(Failed::Broken(reason)) => {
+            Err(CheckpointFailure::Broken(reason)) => {
                 checkpoints
                     .fatal
                     .report(&format!("the state store: {reason}"));
@@ -86,7 +88,7 @@ pub async fn run(mut checkpoints: Checkpoints) {
     }
 }
 
-enum Failed {
+enum CheckpointFailure {
     /// A transient failure, such as a full disk. Memory and the log still hold all data.
     Later(String),
     /// The host must stop.
@@ -94,7 +96,7 @@ enum Failed {
 }
 
 impl Checkpoints {
-    async fn make(&self) -> Result<(), Failed> {
+    async fn make(&self) -> Result<(), CheckpointFailure> {
         let mut folds = Vec::new();
         for (group, requests) in &self.groups {
             let Some(requests) = requests.upgrade() else {
@@ -127,11 +129,13 @@ impl Checkpoints {
         });
         if let Err(error) = thread {
             self.unfreeze(&groups).await;
-            return Err(Failed::Later(format!("cannot start a thread ({error})")));
+            return Err(CheckpointFailure::Later(format!(
+                "cannot start a thread ({error})"
+            )));
         }
         let folded = folded
             .await
-            .map_err(|_| Failed::Broken("the checkpoint thread panicked".into()))?;
+            .map_err(|_| CheckpointFailure::Broken("the checkpoint thread panicked".into()))?;
         match folded {
             Ok(()) => {
                 // Notify idle groups too. While any group holds the state of an earlier checkpoint,
@@ -140,16 +144,16 @@ impl Checkpoints {
                     let base = self
                         .store
                         .base(*group)
-                        .map_err(|error| Failed::Broken(chain(&error)))?;
+                        .map_err(|error| CheckpointFailure::Broken(chain(&error)))?;
                     self.tell(*group, Request::Folded(base)).await;
                 }
                 Ok(())
             }
             Err(StoreError::Full { .. }) => {
                 self.unfreeze(&groups).await;
-                Err(Failed::Later("the disk is full".into()))
+                Err(CheckpointFailure::Later("the disk is full".into()))
             }
-            Err(error) => Err(Failed::Broken(chain(&error))),
+            Err(error) => Err(CheckpointFailure::Broken(chain(&error))),
         }
     }
 

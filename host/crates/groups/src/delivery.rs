@@ -3,12 +3,12 @@
 
 use crate::causes::Causes;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_os::Os;
 use bookshop_os::executor::Tasks;
 use bookshop_replica::event::Outgoing;
-use bookshop_replica::work::Message;
+use bookshop_replica::transaction::Message;
 use bookshop_services::group::Request;
 use bookshop_services::{FunctionType, Services, address};
 use bookshop_types::interface::FunctionName;
@@ -27,7 +27,7 @@ const DEPARTURE_EVERY: Duration = Duration::from_millis(5);
 
 /// Sends the messages of one group. Dropping it cancels messages in flight, and the next courier
 /// resends them.
-pub struct Courier {
+pub struct OutboxSender {
     /// The services of this cluster.
     pub services: Arc<Services>,
     /// Dispatches the calls.
@@ -46,7 +46,7 @@ pub struct Courier {
     pub tasks: Tasks,
 }
 
-impl Courier {
+impl OutboxSender {
     /// Makes one attempt to deliver a message.
     pub fn send(&self, outgoing: Outgoing) {
         let id = outgoing.id;
@@ -149,7 +149,7 @@ pub async fn attempt(
         types: Some(Arc::clone(&types.signature)),
         arguments: Payload::Values(arguments),
         envelope,
-        reach: Reach::Cluster,
+        reach: CallLocality::Cluster,
     });
     match answer.await {
         Ok(Payload::Values(values)) => Some(Ok(json(&types, &values))),

@@ -5,12 +5,12 @@ use bookshop_config::builtin::CONTROL;
 use bookshop_config::{Config, GroupName, HostName};
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
-use bookshop_replica::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use bookshop_replica::discovery::{HostFacts, Layout, ReplicaReport, ReportedBirth, Survey};
 use bookshop_replica::founding::decision::Control;
 use bookshop_replica::identity::Identity;
-use bookshop_replica::network::{Answering, HelloSource, ReplicaRequests};
+use bookshop_replica::network::{HelloFuture, HelloSource, ReplicaRequests};
+use bookshop_replica::role::RoleStatus;
 use bookshop_replica::roster::Roster;
-use bookshop_replica::standing::Standing;
 use bookshop_services::group::Request;
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -28,7 +28,7 @@ const HASHES_MAX: usize = 4;
 
 /// A discovery request from one host to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Question {
+pub enum DiscoveryRequest {
     /// Requests a report on all of the host's replicas.
     Hello,
     /// Requests membership in a service's group, for a host that currently has no replica of it.
@@ -40,11 +40,11 @@ pub enum Question {
 /// A discovery response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// Response to [`Question::Hello`], keyed by service.
+    /// Response to [`DiscoveryRequest::Hello`], keyed by service.
     Known(BTreeMap<String, ReplicaReport>),
-    /// Response to [`Question::Join`]: the ID of the new replica, or the reason for refusal.
+    /// Response to [`DiscoveryRequest::Join`]: the ID of the new replica, or the reason for refusal.
     Joined(Result<u64, String>),
-    /// Response to [`Question::Survey`].
+    /// Response to [`DiscoveryRequest::Survey`].
     Surveyed(Box<Survey>),
 }
 
@@ -76,11 +76,14 @@ pub struct LocalReplica {
 
 impl LocalReplica {
     fn of(group: &str, report: &ReplicaReport) -> Self {
-        let has_started = matches!(report.birth, Some(Born::Started | Born::Removed));
+        let has_started = matches!(
+            report.birth,
+            Some(ReportedBirth::Started | ReportedBirth::Removed)
+        );
         Self {
             group: group.to_owned(),
             founding: has_started.then(|| report.founding().to_string()),
-            has_state: report.birth == Some(Born::Started) && !report.hosts.is_empty(),
+            has_state: report.birth == Some(ReportedBirth::Started) && !report.hosts.is_empty(),
             ..Self::default()
         }
     }
@@ -255,7 +258,7 @@ impl Registry {
     }
 
     /// Records a replica's current members and leader.
-    pub fn stand(&self, service: &str, roster: &Roster, standing: &Standing) {
+    pub fn stand(&self, service: &str, roster: &Roster, standing: &RoleStatus) {
         self.with(service, |entry| {
             entry.told.hosts = names(roster);
             entry.told.leader = standing.leader.as_ref().map(ToString::to_string);
@@ -288,21 +291,21 @@ impl Registry {
 
     async fn answer(&self, from: HostName, question: Bytes) -> Bytes {
         let reply = match serde_json::from_slice(&question) {
-            Ok(Question::Join(service)) => Reply::Joined(self.join(from, &service).await),
-            Ok(Question::Survey(group)) => {
+            Ok(DiscoveryRequest::Join(service)) => Reply::Joined(self.join(from, &service).await),
+            Ok(DiscoveryRequest::Survey(group)) => {
                 let (replica, facts) = self.describe(&group);
                 let host = Some(facts);
                 Reply::Surveyed(Box::new(Survey { replica, host }))
             }
             // An unknown request from a newer host gets the general report.
-            Ok(Question::Hello) | Err(_) => Reply::Known(self.known()),
+            Ok(DiscoveryRequest::Hello) | Err(_) => Reply::Known(self.known()),
         };
         serde_json::to_vec(&reply).unwrap_or_default().into()
     }
 }
 
 impl HelloSource for Registry {
-    fn hello(&self, from: HostName, question: Bytes) -> Answering<'_> {
+    fn hello(&self, from: HostName, question: Bytes) -> HelloFuture<'_> {
         Box::pin(self.answer(from, question))
     }
 }
@@ -314,7 +317,7 @@ pub async fn run(
     asking: Arc<dyn ReplicaRequests>,
     os: Os,
 ) {
-    let Ok(question) = serde_json::to_vec(&Question::Hello) else {
+    let Ok(question) = serde_json::to_vec(&DiscoveryRequest::Hello) else {
         return;
     };
     let question = Bytes::from(question);
@@ -395,7 +398,7 @@ mod tests {
                 registry.has_hash(&service, u64::MAX - index, &"f".repeat(32));
             }
         }
-        let question = serde_json::to_vec(&Question::Hello).expect("it is JSON");
+        let question = serde_json::to_vec(&DiscoveryRequest::Hello).expect("it is JSON");
         let answer = registry.hello(hosts[0].clone(), question.into()).await;
         assert!(answer.len() <= HELLO_BYTES_MAX, "{}", answer.len());
         // The limit should be no more than a few times the largest response.

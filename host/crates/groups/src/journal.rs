@@ -1,9 +1,9 @@
 //! The log thread. It appends the writes of all groups, and fsyncs once per batch.
 
-use super::backlog::{self, Backlog, Piece};
+use super::backlog::{self, Backlog, LogWrite};
 use bookshop_os::task;
 use bookshop_replica::member::Save;
-use bookshop_services::group::fatal::Fatal;
+use bookshop_services::group::fatal::FatalSignal;
 use bookshop_storage::state::GroupId;
 use bookshop_storage::wal::{AppendError, Log, SyncError};
 use bookshop_telemetry::LogCounters;
@@ -37,7 +37,7 @@ pub struct Progress {
 /// A command for the log thread. The channel is unbounded, but
 /// [`Group`](bookshop_replica::group::Group) and the leader's message window limit each group's bytes
 /// in flight.
-pub enum Order {
+pub enum JournalCommand {
     /// Persist a replica's save.
     Save(GroupId, Save),
     /// Persist a replica's identity record, then acknowledge.
@@ -56,7 +56,7 @@ pub enum Order {
 /// A handle to the log thread. The thread exits when the last handle is dropped.
 #[derive(Clone)]
 pub struct Journal {
-    orders: mpsc::UnboundedSender<Order>,
+    orders: mpsc::UnboundedSender<JournalCommand>,
     written_bytes: Arc<AtomicU64>,
 }
 
@@ -70,11 +70,11 @@ impl Journal {
         log: Log,
         groups: BTreeMap<GroupId, watch::Sender<Progress>>,
         counters: Arc<LogCounters>,
-        fatal: Fatal,
+        fatal: FatalSignal,
     ) -> io::Result<(Self, JoinHandle<()>)> {
         let (orders, receiver) = mpsc::unbounded_channel();
         let written_bytes = Arc::new(AtomicU64::new(log.written_bytes()));
-        let keeper = Keeper {
+        let keeper = JournalWriter {
             counted: (log.syncs(), log.written_bytes()),
             counters,
             log,
@@ -100,7 +100,7 @@ impl Journal {
     }
 
     /// Sends an order. Orders are ignored after the thread has failed.
-    pub fn order(&self, order: Order) {
+    pub fn order(&self, order: JournalCommand) {
         let _ = self.orders.send(order);
     }
 
@@ -111,7 +111,7 @@ impl Journal {
     }
 }
 
-struct Keeper {
+struct JournalWriter {
     log: Log,
     groups: BTreeMap<GroupId, watch::Sender<Progress>>,
     /// The last save of each group in the batch.
@@ -133,8 +133,8 @@ struct Keeper {
     counted: (u64, u64),
 }
 
-impl Keeper {
-    fn run(mut self, mut orders: mpsc::UnboundedReceiver<Order>) -> Result<(), String> {
+impl JournalWriter {
+    fn run(mut self, mut orders: mpsc::UnboundedReceiver<JournalCommand>) -> Result<(), String> {
         while let Some(order) = orders.blocking_recv() {
             let mut bytes = self.take(order)?;
             while bytes < BATCH_BYTES_MAX
@@ -201,9 +201,9 @@ impl Keeper {
         Ok(!is_stalled)
     }
 
-    fn take(&mut self, order: Order) -> Result<usize, String> {
+    fn take(&mut self, order: JournalCommand) -> Result<usize, String> {
         match order {
-            Order::Save(group, save) => {
+            JournalCommand::Save(group, save) => {
                 if let Some(stuck) = self.stuck.get_mut(&group) {
                     stuck.push(save);
                     return Ok(0);
@@ -215,13 +215,13 @@ impl Keeper {
                 }
                 Ok(bytes)
             }
-            Order::Record(group, record, done) => {
+            JournalCommand::Record(group, record, done) => {
                 let bytes = record.len();
                 self.records.push_back((group, record, done));
                 self.note_records()?;
                 Ok(bytes)
             }
-            Order::Forget(group, record, done) => {
+            JournalCommand::Forget(group, record, done) => {
                 self.stuck.remove(&group);
                 self.tell_room(group);
                 self.touched.remove(&group);
@@ -230,7 +230,7 @@ impl Keeper {
                 self.forget()?;
                 Ok(bytes)
             }
-            Order::Mark => {
+            JournalCommand::Mark => {
                 self.retry()?;
                 if !self.log.is_pending() {
                     let marked = self.log.mark();
@@ -238,7 +238,7 @@ impl Keeper {
                 }
                 Ok(0)
             }
-            Order::Compact(group, through, record) => {
+            JournalCommand::Compact(group, through, record) => {
                 let begins_anew = self.stuck.get(&group).is_some_and(Backlog::begins_anew);
                 // If the record does not fit, skip compaction until next time.
                 if !begins_anew && self.append(|log| log.set_state(group.0, &record))? {
@@ -260,9 +260,9 @@ impl Keeper {
         let (token, wanted) = (save.token, save.entries.len());
         let rest = backlog::write(save, |piece| {
             self.append(|log| match &piece {
-                Piece::Restart(through) => log.restart(group.0, *through),
-                Piece::Identity(record) => log.set_state(group.0, record),
-                Piece::Entry(index, record) => log.append(group.0, *index, record),
+                LogWrite::Restart(through) => log.restart(group.0, *through),
+                LogWrite::Identity(record) => log.set_state(group.0, record),
+                LogWrite::Entry(index, record) => log.append(group.0, *index, record),
             })
         })?;
         let left = rest.as_ref().map_or(0, |rest| rest.entries.len());

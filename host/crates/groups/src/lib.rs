@@ -27,4 +27,4 @@ pub mod run;
 pub mod snapshots;
 pub mod threads;
 
-pub use recovery::{Options, Recovered, RecoveryError, Running};
+pub use recovery::{Options, RecoveredReplicas, RecoveryError, RunningGroups};

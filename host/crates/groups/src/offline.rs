@@ -2,7 +2,7 @@
 //! restoring a backup.
 
 use super::backup::{Item, Pairs, Reader, Section, Total};
-use super::recovery::opening::Files;
+use super::recovery::open::Files;
 use super::recovery::{LOG_FOLDER, RecoveryError, STATE_FOLDER};
 use bookshop_config::{GroupName, HostName};
 use bookshop_os::Os;
@@ -79,7 +79,7 @@ pub enum OfflineError {
 
 /// The result of making a replica the only member of its group.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Forced {
+pub struct ForcedRecovery {
     /// The replica's previous number.
     pub was: u64,
     /// The replica's new number.
@@ -208,7 +208,7 @@ impl Survivor {
     ///
     /// # Errors
     /// See [`OfflineError`].
-    pub fn force(mut self, founding: Founding) -> Result<Forced, OfflineError> {
+    pub fn force(mut self, founding: Founding) -> Result<ForcedRecovery, OfflineError> {
         let (_, _, last) = self.state.committed();
         let was = self.identity.id;
         let id = next_generation(founding, number(self.roster.next_id).max(number(was)));
@@ -254,7 +254,7 @@ impl Survivor {
             })
             .collect();
         self.store.fold(&folds)?;
-        Ok(Forced {
+        Ok(ForcedRecovery {
             was: number(was),
             id: number(id),
             known,
@@ -311,7 +311,7 @@ pub fn discard(
 }
 
 /// A host to be restored from a backup.
-pub struct Beginner {
+pub struct RestoreTarget {
     /// The host's name.
     pub host: HostName,
     /// The host's directory.
@@ -320,7 +320,7 @@ pub struct Beginner {
     pub services: Vec<String>,
 }
 
-impl Beginner {
+impl RestoreTarget {
     /// Checks that the host has no data yet.
     ///
     /// # Errors
@@ -342,8 +342,8 @@ impl Beginner {
 }
 
 /// A host that is being restored.
-struct Filling<'a> {
-    beginner: &'a Beginner,
+struct RestoreWriter<'a> {
+    beginner: &'a RestoreTarget,
     store: bookshop_storage::state::Store,
     log: wal::Log,
 }
@@ -355,7 +355,7 @@ struct Filling<'a> {
 /// See [`OfflineError`]. Partially written data must be removed before a retry.
 pub fn restore(
     mut backup: Reader,
-    beginners: &[Beginner],
+    beginners: &[RestoreTarget],
     os: &Os,
     told: &mut dyn FnMut(&Section, &Total),
 ) -> Result<(), OfflineError> {
@@ -367,7 +367,7 @@ pub fn restore(
             host: beginner.host.clone(),
             source,
         })?;
-        hosts.push(Filling {
+        hosts.push(RestoreWriter {
             beginner,
             store: opened.store,
             log: opened.log,
@@ -376,7 +376,8 @@ pub fn restore(
     loop {
         match backup.item()? {
             Item::Section(section) => {
-                let is_for = |host: &Filling<'_>| host.beginner.services.contains(&section.service);
+                let is_for =
+                    |host: &RestoreWriter<'_>| host.beginner.services.contains(&section.service);
                 let is_wanted = hosts.iter().any(is_for);
                 let founding = Founding::draw(os.entropy.next());
                 let total = restore_service(&mut backup, &section, founding, &mut hosts)?;
@@ -395,9 +396,9 @@ fn restore_service(
     backup: &mut Reader,
     section: &Section,
     founding: Founding,
-    hosts: &mut [Filling<'_>],
+    hosts: &mut [RestoreWriter<'_>],
 ) -> Result<Total, OfflineError> {
-    let has_it = |host: &&mut Filling<'_>| host.beginner.services.contains(&section.service);
+    let has_it = |host: &&mut RestoreWriter<'_>| host.beginner.services.contains(&section.service);
     let mut filled: Vec<_> = hosts.iter_mut().filter(has_it).collect();
     let mut stagings: Vec<Staging> = Vec::new();
     for host in &filled {

@@ -1,4 +1,4 @@
-//! Recovers all replicas of a host from disk. [`running`] starts them.
+//! Recovers all replicas of a host from disk. [`startup`] starts them.
 
 use super::bootstrap::Origin;
 use super::discovery::Registry;
@@ -8,12 +8,12 @@ use bookshop_config::{Config, GroupName, HostName, ServiceConfig};
 use bookshop_os::{Os, task};
 use bookshop_replica::group;
 use bookshop_replica::member::{self, Timing};
-use bookshop_replica::published::Published;
+use bookshop_replica::published::PublishedState;
 use bookshop_replica::roster::Roster;
 use bookshop_replica::sessions::Bounds;
 use bookshop_replica::wit::EntryKind;
-use bookshop_services::group::fatal::Fatal;
-use bookshop_services::group::{CheckpointAsked, Ends, GroupHandle};
+use bookshop_services::group::fatal::FatalSignal;
+use bookshop_services::group::{CheckpointRequest, GroupHandle, TaskChannels};
 use bookshop_storage::state::{GroupId, Store, View};
 use bookshop_storage::wal::{self, Log};
 use bookshop_telemetry::{self as telemetry, LogCounters};
@@ -21,14 +21,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
-mod divided;
 mod error;
-pub mod opening;
-mod running;
+pub mod open;
+mod partition_check;
+mod startup;
 
 pub use error::RecoveryError;
-use opening::{Files, Opened};
-pub use running::{Network, Receive, Running, Surroundings};
+use open::{Files, OpenedStorage};
+pub use startup::{GroupDependencies, Network, Receive, RunningGroups};
 
 /// Directory of the log, relative to the host's directory.
 pub const LOG_FOLDER: &str = "log";
@@ -55,16 +55,16 @@ pub struct Options {
 }
 
 /// The recovered replicas, before they start.
-pub struct Recovered {
+pub struct RecoveredReplicas {
     /// `None` if the host stores no data.
     kept: Option<(Store, Log)>,
-    replicas: Vec<Found>,
+    replicas: Vec<RecoveredReplica>,
     options: Options,
     /// Channel for checkpoint requests.
-    asking: mpsc::Sender<CheckpointAsked>,
-    asked: mpsc::Receiver<CheckpointAsked>,
+    asking: mpsc::Sender<CheckpointRequest>,
+    asked: mpsc::Receiver<CheckpointRequest>,
     /// The combined published state of each partitioned service, by name.
-    wholes: BTreeMap<String, Published>,
+    wholes: BTreeMap<String, PublishedState>,
     /// Handles to the replicas, by group name.
     pub handles: BTreeMap<String, GroupHandle>,
     /// Other hosts that have replicas of the same groups, even if the configuration does not place
@@ -77,12 +77,12 @@ pub struct Recovered {
     /// Counters for writes to the log.
     pub log_counters: Arc<LogCounters>,
     /// Signals that the host must stop.
-    pub fatal: Fatal,
+    pub fatal: FatalSignal,
     /// Number of threads on which the groups will run.
     pub threads: usize,
 }
 
-struct Found {
+struct RecoveredReplica {
     id: GroupId,
     name: String,
     /// The service that the group belongs to.
@@ -90,7 +90,7 @@ struct Found {
     /// Index of the group's state thread.
     thread: usize,
     origin: Origin,
-    ends: Ends,
+    ends: TaskChannels,
 }
 
 /// Reads all of the host's stored data. A host without data and without replicated services creates
@@ -99,7 +99,7 @@ struct Found {
 /// # Errors
 /// See [`RecoveryError`]. Nothing has been changed, except that a torn end of the log may have been
 /// truncated.
-pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
+pub fn recover(options: Options) -> Result<RecoveredReplicas, RecoveryError> {
     let folder = options.config.cluster.data.join(options.host.as_str());
     let placed: Vec<String> = options
         .config
@@ -116,12 +116,12 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
         log_options: wal::Options::default(),
     };
     if placed.is_empty() && files.are_missing()? {
-        return Ok(Recovered::nothing(options));
+        return Ok(RecoveredReplicas::nothing(options));
     }
     let mut opened = files.open(&[])?;
-    divided::check(&options.config, &opened.groups, &opened.store)?;
+    partition_check::check(&options.config, &opened.groups, &opened.store)?;
     opened.add(&placed, &files)?;
-    let Opened {
+    let OpenedStorage {
         store,
         log,
         mut groups,
@@ -139,7 +139,7 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
         found.identity.take_if(|identity| identity.is_deleted());
     }
     groups.retain(|found| found.identity.is_some() || placed.contains(&found.name));
-    let mut recovered = Recovered::nothing(options);
+    let mut recovered = RecoveredReplicas::nothing(options);
     let configured = recovered.options.config.cluster.state_threads;
     recovered.threads = threads::count(configured, task::cores(), groups.len());
     for found in groups {
@@ -149,7 +149,7 @@ pub fn recover(options: Options) -> Result<Recovered, RecoveryError> {
     Ok(recovered)
 }
 
-impl Recovered {
+impl RecoveredReplicas {
     /// Creates the result for a host that stores no data.
     fn nothing(options: Options) -> Self {
         let (asking, asked) = mpsc::channel(CHECKPOINTS_ASKED_MAX);
@@ -168,7 +168,7 @@ impl Recovered {
                 options.is_new,
             ),
             log_counters: Arc::default(),
-            fatal: Fatal::default(),
+            fatal: FatalSignal::default(),
             threads: 1,
             options,
         }
@@ -183,8 +183,8 @@ impl Recovered {
             .collect()
     }
 
-    fn add(&mut self, store: &Store, found: opening::Found) -> Result<(), RecoveryError> {
-        let opening::Found {
+    fn add(&mut self, store: &Store, found: open::StoredGroup) -> Result<(), RecoveryError> {
+        let open::StoredGroup {
             id,
             name,
             identity,
@@ -270,9 +270,9 @@ impl Recovered {
         let service = service.map_or_else(|| name.clone(), |service| service.name.to_string());
         let published = match replicated {
             Some(replicated) if replicated.partitions.is_some() => {
-                Published::part_of(self.wholes.entry(service.clone()).or_default())
+                PublishedState::part_of(self.wholes.entry(service.clone()).or_default())
             }
-            Some(_) | None => Published::default(),
+            Some(_) | None => PublishedState::default(),
         };
         let (handle, ends) = GroupHandle::new(
             &service,
@@ -284,7 +284,7 @@ impl Recovered {
         );
         self.registry.add(&name, handle.weak_requests());
         self.handles.insert(name.clone(), handle);
-        self.replicas.push(Found {
+        self.replicas.push(RecoveredReplica {
             id,
             name,
             service,

@@ -5,7 +5,7 @@
 //! messages and durability notifications thus share one call into the Raft component.
 
 use super::bootstrap;
-use super::journal::{Order, Progress};
+use super::journal::{JournalCommand, Progress};
 use bookshop_call::call_error::CallError;
 use bookshop_call::signature::Signature;
 use bookshop_config::HostName;
@@ -15,9 +15,9 @@ use bookshop_replica::consensus::Engine;
 use bookshop_replica::event::{Action, CommandId, Event, Outcome};
 use bookshop_replica::keyspace::MessageId;
 use bookshop_replica::member::{Input, Member, MemberError, Output};
+use bookshop_replica::role::{Role, RoleStatus};
 use bookshop_replica::roster::Roster;
-use bookshop_replica::standing::{Role, Standing};
-use bookshop_replica::time::Now;
+use bookshop_replica::time::ClockReading;
 use bookshop_services::Slot;
 use bookshop_services::group::Command;
 use bookshop_types::error_chain::chain;
@@ -28,32 +28,32 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
-mod answer_budget;
-mod comparing;
+mod dependencies;
+mod divergence;
 mod handover;
 mod hashing;
 mod incoming_snapshot;
 mod install;
 mod intake;
 mod jobs;
+mod maintenance;
 mod members;
-mod parts;
 mod queue;
 mod reads;
 mod removal;
 mod requests;
-mod upkeep;
+mod result_budget;
 
+pub use dependencies::TaskDependencies;
 use incoming_snapshot::IncomingSnapshot;
 pub use jobs::refused;
 pub use members::BEHIND_MAX;
-pub use parts::Parts;
 
 /// Maximum delay before the newest state is published without a reader requesting it.
 const PUBLISHED_WITHIN: Duration = Duration::from_millis(100);
 
 /// A command that is queued, running or waiting for the disk.
-struct Waiting {
+struct PendingCommand {
     command: Command,
     types: Option<Arc<Signature>>,
     /// The results to return once the command is durable.
@@ -62,10 +62,10 @@ struct Waiting {
     room: usize,
 }
 
-type Running = Pin<Box<dyn Future<Output = Ran> + Send>>;
+type JobFuture = Pin<Box<dyn Future<Output = FinishedJob> + Send>>;
 
 /// The outcome of a job, and the command that it belongs to.
-struct Ran {
+struct FinishedJob {
     command: Option<CommandId>,
     /// The job's arguments, needed to rerun a command whose state was dropped while it ran.
     arguments: Vec<Val>,
@@ -77,28 +77,28 @@ type Reply<T> = oneshot::Sender<Result<T, String>>;
 
 /// The state of a replica's task.
 pub struct ReplicaTask {
-    parts: Parts,
+    parts: TaskDependencies,
     member: Member<Engine>,
     outputs: Vec<Output>,
-    commands: BTreeMap<CommandId, Waiting>,
+    commands: BTreeMap<CommandId, PendingCommand>,
     queue: queue::Queue,
     next_command: u64,
-    answer_budget: answer_budget::AnswerBudget,
+    answer_budget: result_budget::ResultBudget,
     /// Results of outbox messages, held until their handler has run.
     replies: BTreeMap<MessageId, Result<String, CallError>>,
-    running: Option<Running>,
+    running: Option<JobFuture>,
     seen: Progress,
     reads: reads::PendingReads,
     handover: Option<handover::Handover>,
     /// Pending membership changes.
-    changing: Vec<members::Changing>,
+    changing: Vec<members::PendingChange>,
     /// Hosts being added, each with its replica ID and the waiting requester.
     joining: Vec<(HostName, u64, Reply<u64>)>,
     /// The entry index of the checkpoint in progress.
     folding: Option<u64>,
     snapshot: IncomingSnapshot,
-    hashing: hashing::Hashing,
-    comparing: comparing::Comparing,
+    hashing: hashing::StateHasher,
+    comparing: divergence::DivergenceDetector,
     /// The membership last reported to other hosts.
     shown: Option<Roster>,
     /// The replica leaves the group as soon as it has no writes in progress.
@@ -110,7 +110,7 @@ pub struct ReplicaTask {
 }
 
 /// Why the task's loop ended.
-enum Ended {
+enum TaskExit {
     /// The group is no longer reachable.
     Alone,
     /// The replica has left the group. The host may get a new one.
@@ -119,14 +119,14 @@ enum Ended {
     Failed(MemberError),
 }
 
-impl From<MemberError> for Ended {
+impl From<MemberError> for TaskExit {
     fn from(error: MemberError) -> Self {
         Self::Failed(error)
     }
 }
 
 /// Runs the task of a replica until it is no longer reachable or the host must stop.
-pub async fn run(mut parts: Parts) {
+pub async fn run(mut parts: TaskDependencies) {
     let fatal = parts.fatal.clone();
     let failed = |error: &MemberError| {
         fatal.report(&format!("the state of a service: {}", chain(error)));
@@ -147,15 +147,15 @@ pub async fn run(mut parts: Parts) {
             Err(error) => return failed(&error),
         };
         parts = match ReplicaTask::new(parts, member, outputs).work().await {
-            (Ended::Alone, _) => return,
-            (Ended::Failed(error), _) => return failed(&error),
-            (Ended::Removed, parts) => parts,
+            (TaskExit::Alone, _) => return,
+            (TaskExit::Failed(error), _) => return failed(&error),
+            (TaskExit::Removed, parts) => parts,
         };
     }
 }
 
 impl ReplicaTask {
-    fn new(mut parts: Parts, member: Member<Engine>, outputs: Vec<Output>) -> Self {
+    fn new(mut parts: TaskDependencies, member: Member<Engine>, outputs: Vec<Output>) -> Self {
         // Ignore the progress of a previous replica on this host.
         let seen = *parts.progress.borrow_and_update();
         parts.fetching.send_replace(None);
@@ -166,7 +166,7 @@ impl ReplicaTask {
             commands: BTreeMap::new(),
             queue: queue::Queue::default(),
             next_command: 0,
-            answer_budget: answer_budget::AnswerBudget::default(),
+            answer_budget: result_budget::ResultBudget::default(),
             replies: BTreeMap::new(),
             running: None,
             seen,
@@ -176,8 +176,8 @@ impl ReplicaTask {
             joining: Vec::new(),
             folding: None,
             snapshot: IncomingSnapshot::new(),
-            hashing: hashing::Hashing::default(),
-            comparing: comparing::Comparing::default(),
+            hashing: hashing::StateHasher::default(),
+            comparing: divergence::DivergenceDetector::default(),
             shown: None,
             is_leaving: false,
             publish_at: None,
@@ -186,14 +186,14 @@ impl ReplicaTask {
         }
     }
 
-    async fn work(mut self) -> (Ended, Parts) {
+    async fn work(mut self) -> (TaskExit, TaskDependencies) {
         match self.run_loop().await {
             Ok(never) => match never {},
             Err(ended) => (ended, self.parts),
         }
     }
 
-    async fn run_loop(&mut self) -> Result<std::convert::Infallible, Ended> {
+    async fn run_loop(&mut self) -> Result<std::convert::Infallible, TaskExit> {
         self.publish();
         if self.seen.is_full {
             self.set_disk_full(true)?;
@@ -225,7 +225,7 @@ impl ReplicaTask {
     }
 
     /// Waits for the next event or timer.
-    async fn wait(&mut self) -> Result<(), Ended> {
+    async fn wait(&mut self) -> Result<(), TaskExit> {
         let now = self.now();
         let tick = self.member.next_tick(now).min(self.next_upkeep);
         let tick = self.publish_at.map_or(tick, |at| tick.min(at));
@@ -251,20 +251,20 @@ impl ReplicaTask {
             () = self.parts.readers.wait() => drop(self.take_readers()?),
             request = self.parts.requests.recv() => match request {
                 Some(request) => self.handle_request(request)?,
-                None => return Err(Ended::Alone),
+                None => return Err(TaskExit::Alone),
             },
             () = clock.sleep_until(tick) => {}
         }
         Ok(())
     }
 
-    fn log_ended(&self) -> Ended {
+    fn log_ended(&self) -> TaskExit {
         // If the log thread failed, it has already reported why, and the first report wins.
         self.parts.fatal.report("the log thread has exited");
-        Ended::Alone
+        TaskExit::Alone
     }
 
-    fn now(&self) -> Now {
+    fn now(&self) -> ClockReading {
         now(self.parts.os.clock.as_ref())
     }
 
@@ -294,7 +294,10 @@ impl ReplicaTask {
     fn perform(&mut self, output: Output) -> Option<Event> {
         match output {
             Output::Group(action) => return self.act(action),
-            Output::Save(save) => self.parts.journal.order(Order::Save(self.parts.id, save)),
+            Output::Save(save) => self
+                .parts
+                .journal
+                .order(JournalCommand::Save(self.parts.id, save)),
             Output::Pin { index, view } => {
                 let now = self.now().monotonic;
                 self.parts.pins.pin(&self.parts.name, index, *view, now);
@@ -308,7 +311,9 @@ impl ReplicaTask {
             }
             Output::ReadFailed(number) => {
                 self.reads.fail(number);
-                self.next_upkeep = self.next_upkeep.min(self.now().monotonic + upkeep::SOON);
+                self.next_upkeep = self
+                    .next_upkeep
+                    .min(self.now().monotonic + maintenance::SOON);
             }
             Output::Fetch { from, at } => self.fetch(from, at),
             Output::Standing(standing) => self.on_role_change(standing),
@@ -360,7 +365,7 @@ impl ReplicaTask {
         self.step(Input::Full(is_full))
     }
 
-    fn on_role_change(&mut self, standing: Standing) {
+    fn on_role_change(&mut self, standing: RoleStatus) {
         if self.publish_at.is_some() {
             // Readers of a sole replica do not request a read index, so publish now.
             self.publish();
@@ -425,9 +430,9 @@ impl ReplicaTask {
 
 /// Reads the monotonic and cluster clocks.
 #[must_use]
-pub fn now(clock: &dyn clock::Clock) -> Now {
+pub fn now(clock: &dyn clock::Clock) -> ClockReading {
     let cluster = clock::cluster::now(clock);
-    Now {
+    ClockReading {
         monotonic: clock.monotonic(),
         wall_ms: cluster.wall_ms,
         confirmation: cluster.confirmation,

@@ -7,8 +7,8 @@ use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::Signature;
 use bookshop_replica::event::Outcome;
 use bookshop_replica::keyspace::{KeyHash, Meta};
-use bookshop_replica::sessions::{Recorded, SessionKey};
-use bookshop_replica::work::{Effects, Work};
+use bookshop_replica::sessions::{SessionKey, StoredResult};
+use bookshop_replica::transaction::{CallTransaction, Effects};
 use bookshop_services::pool;
 use bookshop_services::version::Version;
 use bookshop_types::interface::FunctionName;
@@ -87,7 +87,7 @@ impl Call {
 pub async fn run(
     version: &Arc<Version>,
     call: &Call,
-    work: Work,
+    work: CallTransaction,
     dispatch: Arc<dyn Dispatch>,
 ) -> Result<(Vec<Val>, Outcome), CallError> {
     let Call {
@@ -123,7 +123,7 @@ pub async fn run(
                         message: format!("its result cannot be stored: {error}"),
                     }
                 })?;
-                Some(Recorded {
+                Some(StoredResult {
                     type_hash: types.types.results.hash().to_bytes(),
                     reply: reply.into(),
                 })

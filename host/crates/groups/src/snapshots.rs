@@ -4,8 +4,8 @@
 //! It is fetched in chunks that each start after a key, so an interrupted transfer can resume.
 
 use bookshop_os::Os;
-use bookshop_replica::network::{Chunk, ChunkError, ChunkRequest, SnapshotSource};
-use bookshop_replica::part;
+use bookshop_replica::network::{ChunkError, ChunkFuture, ChunkRequest, SnapshotSource};
+use bookshop_replica::snapshot_chunk;
 use bookshop_storage::state::View;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 mod fetch;
 
-pub use fetch::{Fetch, Staged, fetch};
+pub use fetch::{Fetch, StagedSnapshot, fetch};
 
 /// Maximum snapshots per service that were offered but not yet requested: one each for two replicas
 /// that lag at different entries. A leader repeats its offers, so older ones are obsolete.
@@ -33,12 +33,12 @@ struct Pin {
     is_fetched: bool,
 }
 
-type Kept = BTreeMap<String, Vec<Pin>>;
+type PinsByGroup = BTreeMap<String, Vec<Pin>>;
 
 /// The snapshots that other hosts may fetch. Shared by all clones.
 #[derive(Clone)]
 pub struct Pins {
-    pins: Arc<Mutex<Kept>>,
+    pins: Arc<Mutex<PinsByGroup>>,
     os: Os,
 }
 
@@ -52,7 +52,7 @@ impl Pins {
         }
     }
 
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn kept(&self) -> MutexGuard<'_, PinsByGroup> {
         self.pins.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -117,12 +117,12 @@ impl Pins {
     pub fn part(&self, service: &str, request: &ChunkRequest) -> Result<Bytes, ChunkError> {
         let view = self.view(service, request.index)?;
         // Unreadable state cannot be served. This host detects the read error separately.
-        part::read(&view, request).map_err(|_| ChunkError::NotServing)
+        snapshot_chunk::read(&view, request).map_err(|_| ChunkError::NotServing)
     }
 }
 
 impl SnapshotSource for Pins {
-    fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> Chunk<'a> {
+    fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> ChunkFuture<'a> {
         Box::pin(async move { self.part(service, &request) })
     }
 }

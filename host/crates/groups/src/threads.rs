@@ -2,7 +2,7 @@
 //! with many cores runs many groups in parallel. The first thread also owns the connections to
 //! other replicas. This module is independent of what runs on the threads.
 
-use bookshop_os::task::{self, Lane};
+use bookshop_os::task::{self, Spawner};
 use std::io;
 use std::thread::JoinHandle;
 use tokio::sync::oneshot;
@@ -26,21 +26,21 @@ pub fn count(configured: u32, cores: usize, groups: usize) -> usize {
 
 /// All state threads except the first. Dropping this stops them, whatever they are running.
 #[derive(Default)]
-pub struct Others {
+pub struct ExtraThreads {
     stops: Vec<oneshot::Sender<()>>,
     threads: Vec<JoinHandle<()>>,
 }
 
-impl Others {
+impl ExtraThreads {
     /// Starts `count` threads, and returns them with their lanes.
     ///
     /// # Errors
     /// The operating system cannot start a thread or runtime.
-    pub fn start(count: usize) -> io::Result<(Self, Vec<Lane>)> {
+    pub fn start(count: usize) -> io::Result<(Self, Vec<Spawner>)> {
         let (mut others, mut lanes) = (Self::default(), Vec::new());
         for number in 0..count {
             let runtime = task::runtime()?;
-            lanes.push(Lane::of(&runtime));
+            lanes.push(Spawner::of(&runtime));
             let (stop, stopped) = oneshot::channel::<()>();
             others.stops.push(stop);
             let name = format!("state-{}", number + 1);

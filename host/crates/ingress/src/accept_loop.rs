@@ -15,14 +15,14 @@ const PAUSE: Duration = Duration::from_millis(50);
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
 /// A listener with accept error handling.
-pub struct Accepting {
+pub struct AcceptLoop {
     listener: TcpListener,
     os: Os,
     log: Log,
     said: Option<Duration>,
 }
 
-impl Accepting {
+impl AcceptLoop {
     /// Wraps `listener`.
     #[must_use]
     pub fn new(listener: TcpListener, os: Os, log: Log) -> Self {

@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `POST /call/{interface or service}/{function}` | calls the function; see [`form`] for the encodings |
+//! | `POST /call/{interface or service}/{function}` | calls the function; see [`encoding`] for the encodings |
 //! | `GET /functions` | all callable functions, with signatures |
 //! | `GET /types/{interface or service}/{function}` | one function's signature, and its types for the binary encoding |
 //! | `GET /` | a description of the endpoint |
@@ -13,7 +13,7 @@
 //! [`Api::answer`].
 
 use crate::origin;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_call::envelope::trace;
 use bookshop_config::{API, Config, HostName};
@@ -27,8 +27,8 @@ use http_body_util::Full;
 use std::sync::Arc;
 use wasmtime::component::Val;
 
+pub mod encoding;
 pub mod error;
-pub mod form;
 pub mod server;
 
 mod body;
@@ -36,13 +36,13 @@ mod describe;
 mod find;
 mod options;
 mod path;
-mod patience;
+mod timeouts;
 
-use body::Room;
+use body::BodyBudget;
 use bookshop_call::call_error::CallError;
+use encoding::BodyEncoding;
 use error::ApiError;
-use find::Found;
-use form::Form;
+use find::ResolvedFunction;
 use options::Options;
 use path::Path;
 
@@ -65,7 +65,7 @@ pub struct Api {
     dispatch: Arc<dyn Dispatch>,
     /// The name of callers without a certificate.
     local: Arc<str>,
-    room: Room,
+    room: BodyBudget,
     os: Os,
 }
 
@@ -85,7 +85,7 @@ impl Api {
             services,
             dispatch,
             local: API.into(),
-            room: Room::default(),
+            room: BodyBudget::default(),
             os,
         }
     }
@@ -121,7 +121,7 @@ impl Api {
             }
         };
         match answered {
-            Ok(value) => form::json_response(&value),
+            Ok(value) => encoding::json_response(&value),
             Err(error) => error.response(),
         }
     }
@@ -129,7 +129,7 @@ impl Api {
     /// Handles a call. The response identifies the trace whether or not the call succeeded.
     async fn call<B>(
         &self,
-        found: &Found<'_>,
+        found: &ResolvedFunction<'_>,
         parts: &http::request::Parts,
         body: B,
         caller: &Caller,
@@ -146,7 +146,7 @@ impl Api {
         // Decide now, because the response reports whether the trace is sampled.
         self.dispatch.choose(found.slot.service.id, &mut envelope);
         let trace_parent = envelope.trace_parent().to_string();
-        let form = Form::of(&parts.headers);
+        let form = BodyEncoding::of(&parts.headers);
         let called = match self.carry_out(found, parts, &form, body, envelope).await {
             Ok(results) => form.response(found, &results),
             Err(error) => Err(error),
@@ -158,7 +158,12 @@ impl Api {
         response
     }
 
-    fn envelope(&self, found: &Found<'_>, options: Options, caller: &Caller) -> Envelope {
+    fn envelope(
+        &self,
+        found: &ResolvedFunction<'_>,
+        options: Options,
+        caller: &Caller,
+    ) -> Envelope {
         let limit = found.slot.service.config.limits.time;
         let time = options.timeout.map_or(limit, |asked| asked.min(limit));
         let name = match caller {
@@ -178,9 +183,9 @@ impl Api {
 
     async fn carry_out<B>(
         &self,
-        found: &Found<'_>,
+        found: &ResolvedFunction<'_>,
         parts: &http::request::Parts,
-        form: &Form,
+        form: &BodyEncoding,
         body: B,
         envelope: Envelope,
     ) -> Result<Vec<Val>, ApiError>
@@ -202,7 +207,7 @@ impl Api {
             types: Some(Arc::clone(&found.function.signature)),
             arguments: Payload::Values(arguments),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         };
         match Arc::clone(&self.dispatch).dispatch(invocation).await? {
             Payload::Values(results) => Ok(results),
@@ -215,7 +220,7 @@ impl Api {
     }
 }
 
-fn late(found: &Found<'_>) -> ApiError {
+fn late(found: &ResolvedFunction<'_>) -> ApiError {
     CallError::DeadlineExceeded {
         service: found.slot.service.name.to_string(),
         message: "the arguments did not arrive in time; the call was not started".into(),

@@ -2,7 +2,7 @@
 //! log and its peers.
 //!
 //! At the limit, a new connection evicts the longest-idle ones. Each connection reports through its
-//! [`Seat`] whether it is idle.
+//! [`ConnectionSlot`] whether it is idle.
 
 use bookshop_os::Clock;
 use bookshop_os::clock::timeout;
@@ -19,32 +19,32 @@ const LEAVE_WITHIN: Duration = Duration::from_millis(100);
 const LEAVING_SHARE: usize = 64;
 
 /// All client connections.
-pub struct Crowd {
+pub struct ConnectionLimiter {
     room: Arc<Semaphore>,
-    seats: Mutex<Seats>,
+    seats: Mutex<SlotTable>,
 }
 
 #[derive(Default)]
-struct Seats {
+struct SlotTable {
     next: u64,
-    taken: BTreeMap<u64, Arc<Place>>,
+    taken: BTreeMap<u64, Arc<SlotState>>,
 }
 
 /// One connection's slot, held until dropped.
-pub struct Seat {
-    crowd: Arc<Crowd>,
+pub struct ConnectionSlot {
+    crowd: Arc<ConnectionLimiter>,
     number: u64,
-    place: Arc<Place>,
+    place: Arc<SlotState>,
     _room: OwnedSemaphorePermit,
 }
 
-struct Place {
+struct SlotState {
     /// When the connection became idle, or `None` while a request is being handled.
     idle_since: Mutex<Option<Duration>>,
     asked_to_leave: Notify,
 }
 
-impl Place {
+impl SlotState {
     fn idle_since(&self) -> Option<Duration> {
         *self.lock()
     }
@@ -56,7 +56,7 @@ impl Place {
     }
 }
 
-impl Crowd {
+impl ConnectionLimiter {
     /// Creates a limit of `max` connections.
     #[must_use]
     pub fn new(max: usize) -> Arc<Self> {
@@ -67,7 +67,7 @@ impl Crowd {
     }
 
     /// Acquires a slot for a new connection. Returns `None` if all connections are busy.
-    pub async fn enter(self: &Arc<Self>, clock: &dyn Clock) -> Option<Seat> {
+    pub async fn enter(self: &Arc<Self>, clock: &dyn Clock) -> Option<ConnectionSlot> {
         let room = match Arc::clone(&self.room).try_acquire_owned() {
             Ok(room) => room,
             Err(_full) => {
@@ -76,7 +76,7 @@ impl Crowd {
                 timeout(clock, LEAVE_WITHIN, room).await.ok()?.ok()?
             }
         };
-        let place = Arc::new(Place {
+        let place = Arc::new(SlotState {
             idle_since: Mutex::new(Some(clock.monotonic())),
             asked_to_leave: Notify::new(),
         });
@@ -85,7 +85,7 @@ impl Crowd {
         let number = seats.next;
         seats.taken.insert(number, Arc::clone(&place));
         drop(seats);
-        Some(Seat {
+        Some(ConnectionSlot {
             crowd: Arc::clone(self),
             number,
             place,
@@ -106,12 +106,12 @@ impl Crowd {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Seats> {
+    fn lock(&self) -> MutexGuard<'_, SlotTable> {
         self.seats.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Seat {
+impl ConnectionSlot {
     /// Marks the connection as busy with a request.
     pub fn works(&self) {
         *self.place.lock() = None;
@@ -134,7 +134,7 @@ impl Seat {
     }
 }
 
-impl Drop for Seat {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         self.crowd.lock().taken.remove(&self.number);
     }
@@ -148,7 +148,7 @@ mod tests {
     #[tokio::test]
     async fn who_waits_the_longest_makes_room_and_who_works_stays() {
         let clock = ManualClock::default();
-        let crowd = Crowd::new(3);
+        let crowd = ConnectionLimiter::new(3);
         let mut seats = Vec::new();
         for _ in 0..3 {
             clock.advance(Duration::from_secs(1));
@@ -162,7 +162,7 @@ mod tests {
         };
         let (came, ()) = tokio::join!(crowd.enter(&clock), leaves);
         seats.push(came.expect("an idle connection was evicted"));
-        seats.iter().for_each(Seat::works);
+        seats.iter().for_each(ConnectionSlot::works);
         let refused = async {
             tokio::select! {
                 biased;

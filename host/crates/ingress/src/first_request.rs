@@ -17,9 +17,9 @@ const FIRST_REQUEST_WITHIN: Duration = Duration::from_millis(500);
 
 /// The first-request flag of one connection. Clones share it.
 #[derive(Clone, Default)]
-pub struct Arrival(Arc<(AtomicBool, Notify)>);
+pub struct FirstRequest(Arc<(AtomicBool, Notify)>);
 
-impl Arrival {
+impl FirstRequest {
     /// Records that a request has arrived.
     pub fn mark_first_request(&self) {
         let (has_come, waiting) = &*self.0;
@@ -54,7 +54,7 @@ mod tests {
     use bookshop_os::clock::RealClock;
 
     async fn check(comes_after: Option<Duration>, expected: std::ops::Range<Duration>) {
-        let (arrival, clock) = (Arrival::default(), RealClock::start());
+        let (arrival, clock) = (FirstRequest::default(), RealClock::start());
         let coming = arrival.clone();
         let comes = async {
             if let Some(after) = comes_after {
@@ -77,7 +77,7 @@ mod tests {
 
     #[tokio::test]
     async fn one_that_came_before_is_not_waited_for() {
-        let (arrival, clock) = (Arrival::default(), RealClock::start());
+        let (arrival, clock) = (FirstRequest::default(), RealClock::start());
         arrival.mark_first_request();
         arrival.mark_first_request();
         let started = clock.monotonic();

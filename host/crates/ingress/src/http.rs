@@ -2,14 +2,13 @@
 //! component's response.
 //!
 //! It uses HTTP/1.1, as browsers and load balancers do over plaintext. `api` and host-to-host
-//! traffic use HTTP/2. Each serving thread has a dedicated [`Front`], and runs [`connection`] for
+//! traffic use HTTP/2. Each serving thread has a dedicated [`HttpFrontend`], and runs [`connection`] for
 //! its connections. A request never leaves that thread. No service is called until the request's
 //! target is validated and, unless the body is large, the whole request has arrived.
 
-use crate::arrival::Arrival;
-use crate::crowd::Seat;
-use answer::Answer;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach, ServiceId};
+use crate::connection_limit::ConnectionSlot;
+use crate::first_request::FirstRequest;
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation, ServiceId};
 use bookshop_call::envelope::Envelope;
 use bookshop_config::Limits;
 use bookshop_os::Os;
@@ -23,19 +22,20 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use request::{Begun, ReadError};
+use request::{PrefetchedBody, ReadError};
+use response_body::ResponseBody;
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use stream::{Course, Stream};
+use stream::{ConnectionState, Stream};
 use tokio::sync::watch;
 use uploads::Uploads;
 
-mod answer;
 mod idempotency;
 pub mod refusal;
 mod request;
+mod response_body;
 mod stream;
 mod target;
 pub mod uploads;
@@ -59,7 +59,7 @@ pub struct Route {
     pub limits: Limits,
 }
 
-/// Settings for a [`Front`].
+/// Settings for a [`HttpFrontend`].
 pub struct Options {
     /// The routing table.
     pub routes: Vec<Route>,
@@ -78,22 +78,22 @@ pub struct Options {
 }
 
 /// State shared by all requests.
-pub struct Front {
+pub struct HttpFrontend {
     options: Options,
     function: Arc<FunctionName>,
     caller: Arc<str>,
 }
 
 /// The client connection of a request.
-struct Visitor {
+struct ClientConnection {
     address: IpAddr,
-    course: Course,
-    seat: Arc<Seat>,
+    course: ConnectionState,
+    seat: Arc<ConnectionSlot>,
     /// Becomes true when the host stops.
     stopped: watch::Receiver<bool>,
 }
 
-impl Front {
+impl HttpFrontend {
     /// Creates a front that passes requests for its routes to `dispatch`.
     #[must_use]
     pub fn new(mut options: Options) -> Self {
@@ -113,10 +113,14 @@ impl Front {
     }
 
     /// Handles a request, and marks the response if the connection cannot be reused.
-    async fn answer(&self, request: Request<Incoming>, visitor: &Visitor) -> Response<Body> {
+    async fn answer(
+        &self,
+        request: Request<Incoming>,
+        visitor: &ClientConnection,
+    ) -> Response<Body> {
         let answered = self.serve(request, visitor).await;
         let mut response = answered.unwrap_or_else(|refusal| *refusal);
-        answer::disable_proxy_buffering(response.headers_mut());
+        response_body::disable_proxy_buffering(response.headers_mut());
         if !visitor.course.is_whole() {
             // The rest of the request may never be read, and could not be distinguished from the
             // next request.
@@ -129,7 +133,7 @@ impl Front {
     async fn serve(
         &self,
         mut request: Request<Incoming>,
-        visitor: &Visitor,
+        visitor: &ClientConnection,
     ) -> Result<Response<Body>, Box<Response<Body>>> {
         // The connection reads until its buffer is full, so an oversized head may still arrive
         // whole.
@@ -167,7 +171,7 @@ impl Front {
             types: None,
             arguments: Payload::Request(request),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         };
         match Arc::clone(&self.options.dispatch)
             .dispatch(invocation)
@@ -184,14 +188,14 @@ impl Front {
         &self,
         request: Request<Incoming>,
         route: &Route,
-        visitor: &Visitor,
+        visitor: &ClientConnection,
     ) -> Result<Request<Body>, Box<Response<Body>>> {
         let (head, body) = request.into_parts();
         let (clock, time) = (self.options.os.clock.as_ref(), route.limits.stall);
         let begun = request::begin(body, &head.headers, &visitor.course, time, clock).await;
         let body = match begun {
-            Ok(Begun::Whole(body)) => body,
-            Ok(Begun::Large(coming)) => {
+            Ok(PrefetchedBody::Whole(body)) => body,
+            Ok(PrefetchedBody::Large(coming)) => {
                 let (uploads, places) = (&self.options.uploads, route.limits.concurrency);
                 let upload = uploads.begin(route.service, visitor.address, places);
                 let upload = upload.ok_or_else(|| {
@@ -226,9 +230,9 @@ impl Front {
 /// Serves one connection until it closes or is evicted, or until `stop` becomes true and its
 /// current request has completed.
 pub async fn connection(
-    front: Arc<Front>,
+    front: Arc<HttpFrontend>,
     stream: TcpStream,
-    seat: Seat,
+    seat: ConnectionSlot,
     mut stop: watch::Receiver<bool>,
 ) {
     let Ok(address) = stream.peer_addr() else {
@@ -236,12 +240,12 @@ pub async fn connection(
     };
     let (seat, clock) = (Arc::new(seat), Arc::clone(&front.options.os.clock));
     let (arrival, course) = (
-        Arrival::default(),
-        Course::new(clock.monotonic(), STALL_MAX),
+        FirstRequest::default(),
+        ConnectionState::new(clock.monotonic(), STALL_MAX),
     );
     let idle_timeout = front.options.idle_timeout;
     let stream = Stream::new(stream, Arc::clone(&clock), course.clone(), idle_timeout);
-    let visitor = Arc::new(Visitor {
+    let visitor = Arc::new(ClientConnection {
         address: address.ip(),
         course,
         seat: Arc::clone(&seat),
@@ -257,8 +261,10 @@ pub async fn connection(
             let response = front.answer(request, &visitor).await;
             let clock = Arc::clone(&front.options.os.clock);
             let stopped =
-                answer::is_event_stream(response.headers()).then(|| visitor.stopped.clone());
-            Ok::<_, Infallible>(response.map(|body| Answer::new(body, visitor, clock, stopped)))
+                response_body::is_event_stream(response.headers()).then(|| visitor.stopped.clone());
+            Ok::<_, Infallible>(
+                response.map(|body| ResponseBody::new(body, visitor, clock, stopped)),
+            )
         }
     });
     let mut builder = http1::Builder::new();

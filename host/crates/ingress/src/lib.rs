@@ -1,9 +1,9 @@
 //! Requests from outside the cluster: HTTP for services that handle it, and `api` for clients that
 //! call any function.
 
-pub mod accepting;
+pub mod accept_loop;
 pub mod api;
-pub mod arrival;
-pub mod crowd;
+pub mod connection_limit;
+pub mod first_request;
 pub mod http;
 pub mod origin;

@@ -18,14 +18,14 @@ const FILE: &str = "host.json";
 
 /// The identity of a host, independent of its name.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Whose {
+struct DataOwner {
     /// The cluster's name.
     cluster: String,
     /// The host's listen addresses.
     addresses: Vec<SocketAddr>,
 }
 
-impl Whose {
+impl DataOwner {
     fn of(config: &Config, host: &Host) -> Self {
         // Port 0 does not identify a host.
         let is_chosen = |address: &SocketAddr| address.port() != 0;
@@ -59,7 +59,7 @@ impl Whose {
 /// [`StartError::Data`].
 pub(super) fn note(config: &Config, host: &Host, os: &Os) -> Result<(), StartError> {
     let path = config.cluster.data.join(host.name.as_str()).join(FILE);
-    let note = serde_json::to_vec(&Whose::of(config, host)).expect("it contains only strings");
+    let note = serde_json::to_vec(&DataOwner::of(config, host)).expect("it contains only strings");
     if os.disk.read(&path).is_ok_and(|known| known == note) {
         return Ok(());
     }
@@ -78,7 +78,7 @@ pub(super) fn check(config: &Config, host: &Host, os: &Os) -> Result<(), StartEr
     if !has_state || keeps_something(&data.join(host.name.as_str()), os) {
         return Ok(());
     }
-    let own = Whose::of(config, host);
+    let own = DataOwner::of(config, host);
     // A missing data root has no directories to check.
     for folder in os.disk.list(data).unwrap_or_default() {
         let Some(name) = folder.file_name().and_then(|name| name.to_str()) else {
@@ -86,7 +86,7 @@ pub(super) fn check(config: &Config, host: &Host, os: &Os) -> Result<(), StartEr
         };
         if config.host(name).is_none()
             && keeps_something(&folder, os)
-            && Whose::noted(&folder, name, os).is_some_and(|other| other.is_same(&own))
+            && DataOwner::noted(&folder, name, os).is_some_and(|other| other.is_same(&own))
         {
             return Err(StartError::Renamed {
                 host: host.name.to_string(),
@@ -115,9 +115,9 @@ fn keeps_something(folder: &Path, os: &Os) -> bool {
 mod tests {
     use super::*;
 
-    fn whose(cluster: &str, ports: &[u16]) -> Whose {
+    fn whose(cluster: &str, ports: &[u16]) -> DataOwner {
         let address = |port: &u16| SocketAddr::from(([127, 0, 0, 1], *port));
-        Whose {
+        DataOwner {
             cluster: cluster.into(),
             addresses: ports.iter().map(address).collect(),
         }

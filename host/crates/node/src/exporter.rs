@@ -12,7 +12,7 @@ use bookshop_telemetry::Log;
 use bookshop_telemetry::traces::Traces;
 use bytes::Bytes;
 use prost::Message;
-use send::{Accepted, Failure};
+use send::{ExportResponse, Failure};
 use settings::Settings;
 use std::sync::Arc;
 use std::time::Duration;
@@ -165,8 +165,8 @@ impl Exporter {
         }
     }
 
-    fn accepted(&mut self, accepted: &Accepted) -> usize {
-        let Accepted { rejected, message } = accepted;
+    fn accepted(&mut self, accepted: &ExportResponse) -> usize {
+        let ExportResponse { rejected, message } = accepted;
         if *rejected > 0 {
             self.warn(
                 "rejected spans",

@@ -24,7 +24,7 @@ const FEW: u64 = 1_000;
 
 /// Connection limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Room {
+pub struct FdBudget {
     /// Maximum connections of HTTP clients.
     pub http: usize,
     /// Maximum connections of `api` clients.
@@ -32,7 +32,7 @@ pub struct Room {
     open_files: u64,
 }
 
-impl Room {
+impl FdBudget {
     /// Computes the limits for a host with `threads` serving threads and a limit of `open_files`
     /// descriptors.
     #[must_use]
@@ -82,7 +82,7 @@ mod tests {
         let hosts: String = (0..hosts).map(host).collect();
         let file = format!("[cluster]\nname = \"c\"\n{hosts}");
         let config = Config::parse(Path::new("c.toml"), &file).expect("a valid cluster file");
-        let room = Room::of(&config, threads, open_files);
+        let room = FdBudget::of(&config, threads, open_files);
         assert_eq!((room.http, room.api), expected);
     }
 

@@ -24,7 +24,7 @@ const LOOK: Duration = Duration::from_secs(1);
 const STEADY: Duration = Duration::from_secs(10);
 
 /// Dependencies of the leader balancing task.
-pub struct Leaders {
+pub struct LeaderBalancer {
     /// The services of this host.
     pub services: Arc<Services>,
     /// The known state of the other hosts.
@@ -37,7 +37,7 @@ pub struct Leaders {
 
 /// State carried between checks.
 #[derive(Default)]
-struct Seen {
+struct BalancerState {
     now: Duration,
     /// The time since which each peer has been up.
     up: BTreeMap<usize, Duration>,
@@ -46,11 +46,11 @@ struct Seen {
     led: BTreeMap<GroupName, (u64, Duration)>,
 }
 
-impl Leaders {
+impl LeaderBalancer {
     /// Balances leaders for as long as the host runs.
     pub async fn run(self) {
         let clock = self.os.clock.as_ref();
-        let mut seen = Seen::default();
+        let mut seen = BalancerState::default();
         loop {
             sleep(clock, LOOK).await;
             seen.now = clock.monotonic();
@@ -73,7 +73,13 @@ impl Leaders {
     }
 
     /// Transfers a group that this host leads to a better host, if one exists.
-    async fn balance(&self, slot: &Slot, name: GroupName, group: &GroupHandle, seen: &mut Seen) {
+    async fn balance(
+        &self,
+        slot: &Slot,
+        name: GroupName,
+        group: &GroupHandle,
+        seen: &mut BalancerState,
+    ) {
         if !group.serves() {
             return;
         }

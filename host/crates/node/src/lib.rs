@@ -6,43 +6,43 @@ use bookshop_call::dispatch::Dispatch;
 use bookshop_config::Config;
 use bookshop_groups as groups;
 use bookshop_os::Os;
-use bookshop_os::disk::FolderLock;
+use bookshop_os::disk::DirectoryLock;
 use bookshop_os::listeners::Listeners;
 use bookshop_os::task::Task;
 use bookshop_runtime::engine::Ticker;
 use bookshop_services::Services;
 use bookshop_services::daemon::Daemons;
-use bookshop_services::group::fatal::Fatal;
+use bookshop_services::group::fatal::FatalSignal;
 use bookshop_services::supervisor::Supervisor;
 use bookshop_telemetry::Log;
 use bookshop_transport::peers::Peers;
-use bookshop_transport::probe::{Intention, Introducer};
-use bookshop_transport::wire::Wire;
+use bookshop_transport::probe::{Intention, ProbeBuilder};
+use bookshop_transport::wire::PeerConnections;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use tokio::sync::watch;
 
+mod data_owner;
 mod drain;
 mod error;
 mod exporter;
+mod fd_budget;
 mod leaders;
 mod lifecycle;
-mod listening;
+mod listeners;
 mod migration;
 mod parts;
 mod peering;
-mod private;
+mod permissions;
 mod rollout;
-mod room;
 mod serving;
 mod shared;
 mod slices;
 mod start;
-mod whose;
 
-pub use bookshop_admin::restart_request::{Ending, Restart, RestartError};
+pub use bookshop_admin::restart_request::{Restart, RestartError, ShutdownReason};
 pub use error::StartError;
 pub use start::start;
 
@@ -93,16 +93,16 @@ pub struct Host {
     restart: Restart,
     /// Duplicates of the listening sockets, so that a restart in place can keep them open.
     listeners: Listeners,
-    wire: Arc<Wire>,
-    introducer: Arc<Introducer>,
+    wire: Arc<PeerConnections>,
+    introducer: Arc<ProbeBuilder>,
     administration: Task<()>,
     tasks: Vec<Task<()>>,
     threads: Vec<JoinHandle<()>>,
-    fatal: Fatal,
-    groups: Option<groups::Running>,
+    fatal: FatalSignal,
+    groups: Option<groups::RunningGroups>,
     daemons: Option<Daemons>,
     _ticker: Ticker,
-    _lock: FolderLock,
+    _lock: DirectoryLock,
 }
 
 impl Host {
@@ -114,12 +114,12 @@ impl Host {
 
     /// Waits for a fatal error, the external stop signal or a restart request, and returns which
     /// occurred. The caller then shuts the host down.
-    pub async fn ending(&self, told_to_stop: impl Future<Output = ()>) -> Ending {
+    pub async fn ending(&self, told_to_stop: impl Future<Output = ()>) -> ShutdownReason {
         tokio::select! {
             biased;
-            reason = self.failed() => Ending::Failed(reason),
-            () = told_to_stop => Ending::Stopped,
-            () = self.restart.asked() => Ending::RestartInPlace,
+            reason = self.failed() => ShutdownReason::Failed(reason),
+            () = told_to_stop => ShutdownReason::Stopped,
+            () = self.restart.asked() => ShutdownReason::RestartInPlace,
         }
     }
 

@@ -22,7 +22,7 @@ const FIRST_POLL: Duration = Duration::from_millis(50);
 
 /// Follows the registry for one host.
 #[derive(Clone)]
-pub struct Follower {
+pub struct RegistryWatcher {
     /// The cluster file that the host runs.
     pub config: Arc<Config>,
     /// The host.
@@ -37,7 +37,7 @@ pub struct Follower {
     pub os: Os,
 }
 
-impl Follower {
+impl RegistryWatcher {
     /// Runs as long as the host does.
     pub async fn run(self) {
         loop {

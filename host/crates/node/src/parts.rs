@@ -10,18 +10,18 @@ use bookshop_control::code;
 use bookshop_ingress::http::Route;
 use bookshop_os::Os;
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::engine::{self, Allocation, Room, Ticker};
+use bookshop_runtime::dns_cache::DnsCache;
+use bookshop_runtime::engine::{self, Allocation, PoolCapacity, Ticker};
 use bookshop_runtime::files::Files;
 use bookshop_runtime::imports::postgres::Pools;
-use bookshop_runtime::imports::sockets::udp::Strangers;
-use bookshop_runtime::names::Names;
+use bookshop_runtime::imports::sockets::udp::RecentSenders;
 use bookshop_runtime::secrets::Secrets;
 use bookshop_runtime::service::Service;
 use bookshop_services::group::GroupHandle;
 use bookshop_services::{Services, Slot, State, supervisor};
 use bookshop_storage::scratch::Scratch;
 use bookshop_storage::volatile::Storage;
-use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog, traces};
+use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog, traces};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -87,7 +87,7 @@ fn engine(config: &Config, host: &HostName, log: &Log) -> Result<(Engine, Ticker
             .iter()
             .filter(|service| service.is_placed_on(host))
     };
-    let room = Room {
+    let room = PoolCapacity {
         calls: placed().map(instances).sum::<u32>() + SPARE_CALLS,
         // Include remote services too: their code is mapped here for its types, and wasmtime
         // refuses to map code that could not run.
@@ -149,12 +149,12 @@ fn slots(
             secrets: Secrets::default(),
             is_typed: false,
             files: Files::default(),
-            names: Names::default(),
+            names: DnsCache::default(),
             databases: Pools::default(),
             stores: stores(config, service),
-            strangers: Strangers::default(),
+            strangers: RecentSenders::default(),
             closed: Arc::clone(closed),
-            figures: Figures::default(),
+            figures: CallStats::default(),
             callers: Callers::default(),
             metrics: Metrics::default(),
             scratch: Scratch::new(service.limits.scratch_bytes),

@@ -5,15 +5,15 @@
 //! thread. The purpose is in the first message of the handshake, which is peeked without being
 //! consumed.
 
-use crate::serving::{Entrance, Handovers, hand_over};
+use crate::serving::{HandoffSenders, ListenerKind, hand_over};
 use bookshop_certificates::{self as certificates, Purpose};
-use bookshop_ingress::accepting::Accepting;
+use bookshop_ingress::accept_loop::AcceptLoop;
 use bookshop_os::Os;
 use bookshop_os::clock::{sleep, timeout};
-use bookshop_os::network::{Accepted, TcpListener, TcpStream};
+use bookshop_os::network::{AcceptedStream, TcpListener, TcpStream};
 use bookshop_os::task::{self, Task};
 use bookshop_telemetry::Log;
-use bookshop_transport::greetings::CROWDED;
+use bookshop_transport::handshake_slots::CROWDED;
 use bookshop_transport::incoming::Incoming;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, watch};
 
 /// Limit for probe connections (one per host) plus connections whose purpose is not known yet. It
 /// is twice the separate limit for the latter
-/// ([`Greetings`](bookshop_transport::greetings::Greetings)).
+/// ([`Greetings`](bookshop_transport::handshake_slots::HandshakeSlots)).
 const CONNECTIONS_MAX: usize = 2048;
 /// A peer's first message arrives immediately. A silent connection goes to the serving threads,
 /// which time out its handshake.
@@ -36,9 +36,9 @@ const HELLO_BYTES_MAX: usize = 4 << 10;
 /// `replicas`, and all others to the threads behind `handovers`.
 pub async fn accept(
     listener: TcpListener,
-    handovers: Handovers,
+    handovers: HandoffSenders,
     control: Arc<Incoming>,
-    replicas: mpsc::Sender<Accepted>,
+    replicas: mpsc::Sender<AcceptedStream>,
     mut stopped: watch::Receiver<bool>,
     os: Os,
     log: Log,
@@ -46,7 +46,7 @@ pub async fn accept(
     let handovers = Arc::new(handovers);
     let mut open: Vec<Task<()>> = Vec::new();
     let mut turn = 0;
-    let mut accepting = Accepting::new(listener, os.clone(), log);
+    let mut accepting = AcceptLoop::new(listener, os.clone(), log);
     loop {
         let stream = tokio::select! {
             biased;
@@ -75,7 +75,7 @@ pub async fn accept(
             };
             drop(greeting);
             match purpose.unwrap_or(Purpose::Calls) {
-                Purpose::Calls => hand_over(&handovers, turn, Entrance::Peer, stream, None).await,
+                Purpose::Calls => hand_over(&handovers, turn, ListenerKind::Peer, stream, None).await,
                 Purpose::Control => control.connection(stream, stopped).await,
                 // If this host has no replicas or their queue is full, close the connection. The
                 // peer reconnects.

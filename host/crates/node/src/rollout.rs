@@ -12,9 +12,9 @@
 //! running its current revision.
 
 use crate::Restart;
-use crate::lifecycle::Follower;
+use crate::lifecycle::RegistryWatcher;
 use bookshop_config::{Config, HostName};
-use bookshop_control::host_revision::{Before, RevisionFile, effective};
+use bookshop_control::host_revision::{HealthBaseline, RevisionFile, effective};
 use bookshop_control::registry::{Component, Outcome, Registry, Value};
 use bookshop_control::rollout_status::RolloutStatus;
 use bookshop_os::Os;
@@ -24,7 +24,7 @@ use bookshop_services::Services;
 use bookshop_services::supervisor::Supervisor;
 use bookshop_services::version;
 use bookshop_telemetry::Log;
-use bookshop_transport::component_replication::{Spread, SpreadError};
+use bookshop_transport::component_replication::{ComponentReplicator, ReplicationError};
 use bookshop_transport::peers::Peers;
 use bookshop_types::error_chain::chain;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,18 +35,18 @@ use tokio::sync::watch::Sender;
 
 mod canary;
 mod comparison;
+mod dry_run;
 mod error;
-mod gather;
+mod lease;
 mod local_file;
-mod rehearsal;
 mod rollback;
 mod step;
+mod swap_order;
 mod trial;
-mod turn;
 mod watch;
 
 use comparison::Comparison;
-use error::{RolloutError, Unfit};
+use error::{RevisionFailure, RolloutError};
 use step::Step;
 
 /// Polling interval for a new revision, which is the delay that an operator sees after applying a
@@ -73,9 +73,9 @@ pub struct Rollout {
     /// The client of the `control` registry.
     pub registry: Registry,
     /// Deletes the replicas of removed services.
-    pub lifecycle: Follower,
+    pub lifecycle: RegistryWatcher,
     /// Distributes components between hosts.
-    pub spread: Spread,
+    pub spread: ComponentReplicator,
     /// Compiles components.
     pub compiler: Compiler,
     /// The services of this host.
@@ -267,7 +267,7 @@ impl Rollout {
     ) -> Result<(), RolloutError> {
         let revision = value.revision;
         let mut next = self.taken.taken.clone();
-        next.try_out(value.clone(), Before::default());
+        next.try_out(value.clone(), HealthBaseline::default());
         let config = match effective(&self.file, self.host.as_str(), &next) {
             Ok(config) => config,
             Err(error) => return self.refuse(value, chain(&error)).await,
@@ -375,7 +375,7 @@ impl Rollout {
             value.revision
         );
         self.log.error(None, &line);
-        self.taken.taken.try_out(value, Before::default());
+        self.taken.taken.try_out(value, HealthBaseline::default());
         self.taken.taken.fail(reason);
         Ok(self.taken.write()?)
     }
@@ -433,7 +433,7 @@ struct Progress {
     compared: BTreeMap<String, Comparison>,
 }
 
-fn with_service(component: &Component, source: SpreadError) -> RolloutError {
+fn with_service(component: &Component, source: ReplicationError) -> RolloutError {
     RolloutError::Spread {
         service: component.service.clone(),
         source,

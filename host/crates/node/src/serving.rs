@@ -2,13 +2,13 @@
 //! never leaves its thread.
 
 use bookshop_certificates::{self as certificates, Credentials};
-use bookshop_ingress::accepting::Accepting;
+use bookshop_ingress::accept_loop::AcceptLoop;
 use bookshop_ingress::api::{self, Api, Caller};
-use bookshop_ingress::crowd::{Crowd, Seat};
-use bookshop_ingress::http::{Front, refusal};
+use bookshop_ingress::connection_limit::{ConnectionLimiter, ConnectionSlot};
+use bookshop_ingress::http::{HttpFrontend, refusal};
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
-use bookshop_os::network::{Accepted, TcpListener, TcpStream};
+use bookshop_os::network::{AcceptedStream, TcpListener, TcpStream};
 use bookshop_os::task::{self, Task};
 use bookshop_telemetry::Log;
 use bookshop_transport::Refusals;
@@ -30,7 +30,7 @@ const REST_POLL: Duration = Duration::from_millis(5);
 
 /// The host address on which a connection arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Entrance {
+pub enum ListenerKind {
     /// Requests to services that have `http`.
     Http,
     /// Other hosts.
@@ -42,17 +42,17 @@ pub enum Entrance {
 }
 
 /// A connection being passed to a serving thread.
-pub struct Handover {
-    entrance: Entrance,
-    stream: Accepted,
+pub struct ConnectionHandoff {
+    entrance: ListenerKind,
+    stream: AcceptedStream,
     /// The client's connection slot. `None` for peers, which are always admitted.
-    seat: Option<Seat>,
+    seat: Option<ConnectionSlot>,
 }
 
 /// The request handlers of one thread.
-pub struct Doors {
+pub struct ThreadHandlers {
     /// Serves HTTP.
-    pub front: Arc<Front>,
+    pub front: Arc<HttpFrontend>,
     /// Serves other hosts.
     pub incoming: Arc<Incoming>,
     /// Serves external clients.
@@ -66,7 +66,7 @@ pub struct Doors {
 }
 
 /// Channels to the serving threads.
-pub type Handovers = Vec<mpsc::Sender<Handover>>;
+pub type HandoffSenders = Vec<mpsc::Sender<ConnectionHandoff>>;
 
 /// Starts one thread for each of `doors`. The threads exit once `stopped` is true and their
 /// connections have closed.
@@ -74,9 +74,9 @@ pub type Handovers = Vec<mpsc::Sender<Handover>>;
 /// # Errors
 /// The operating system cannot start a thread or runtime.
 pub fn start(
-    doors: Vec<Doors>,
+    doors: Vec<ThreadHandlers>,
     stopped: &watch::Receiver<bool>,
-) -> io::Result<(Handovers, Vec<JoinHandle<()>>)> {
+) -> io::Result<(HandoffSenders, Vec<JoinHandle<()>>)> {
     let (mut handovers, mut threads) = (Vec::new(), Vec::new());
     for (number, doors) in doors.into_iter().enumerate() {
         let (sender, receiver) = mpsc::channel(HANDOVER_MAX);
@@ -91,8 +91,8 @@ pub fn start(
 }
 
 async fn serve(
-    doors: Arc<Doors>,
-    mut connections: mpsc::Receiver<Handover>,
+    doors: Arc<ThreadHandlers>,
+    mut connections: mpsc::Receiver<ConnectionHandoff>,
     stop: watch::Receiver<bool>,
 ) {
     let mut open: Vec<Task<()>> = Vec::new();
@@ -109,7 +109,7 @@ async fn serve(
         if open.len() < CONNECTIONS_MAX
             && let Ok(stream) = TcpStream::from_std(handover.stream)
         {
-            let Handover { entrance, seat, .. } = handover;
+            let ConnectionHandoff { entrance, seat, .. } = handover;
             let connection = Arc::clone(&doors).connection(entrance, stream, seat, stop.clone());
             open.push(task::spawn(connection));
         }
@@ -125,26 +125,26 @@ async fn serve(
     }
 }
 
-impl Doors {
+impl ThreadHandlers {
     async fn connection(
         self: Arc<Self>,
-        entrance: Entrance,
+        entrance: ListenerKind,
         stream: TcpStream,
-        seat: Option<Seat>,
+        seat: Option<ConnectionSlot>,
         stop: watch::Receiver<bool>,
     ) {
         match entrance {
-            Entrance::Http => {
+            ListenerKind::Http => {
                 if let Some(seat) = seat {
                     let front = Arc::clone(&self.front);
                     bookshop_ingress::http::connection(front, stream, seat, stop).await;
                 }
             }
-            Entrance::Peer => Arc::clone(&self.incoming).connection(stream, stop).await,
-            Entrance::ApiInTheClear => {
+            ListenerKind::Peer => Arc::clone(&self.incoming).connection(stream, stop).await,
+            ListenerKind::ApiInTheClear => {
                 api::server::connection(Arc::clone(&self.api), stream, Caller::Local, stop).await;
             }
-            Entrance::ApiCertified => self.certified(stream, stop).await,
+            ListenerKind::ApiCertified => self.certified(stream, stop).await,
         }
     }
 
@@ -187,10 +187,10 @@ impl Doors {
 /// Accepts connections on one address, up to the limit of `crowd`, and distributes them round-robin
 /// to the serving threads. With few connections, the kernel's own balancing would leave cores idle.
 pub async fn accept(
-    entrance: Entrance,
+    entrance: ListenerKind,
     (listener, address): (TcpListener, std::net::SocketAddr),
-    handovers: Handovers,
-    crowd: Arc<Crowd>,
+    handovers: HandoffSenders,
+    crowd: Arc<ConnectionLimiter>,
     mut stopped: watch::Receiver<bool>,
     os: Os,
     log: Log,
@@ -199,12 +199,12 @@ pub async fn accept(
     // A socket from a service manager may listen on more addresses than the cluster file allows.
     let is_wider = listener
         .local_addr()
-        .is_ok_and(|own| super::listening::is_wider(own, address));
+        .is_ok_and(|own| super::listeners::is_wider(own, address));
     let is_allowed = |stream: &TcpStream| {
         let to = stream.local_addr().map(|to| to.ip().to_canonical());
         to.is_ok_and(|to| to == address.ip().to_canonical())
     };
-    let mut accepting = Accepting::new(listener, os.clone(), log);
+    let mut accepting = AcceptLoop::new(listener, os.clone(), log);
     loop {
         let stream = tokio::select! {
             biased;
@@ -219,7 +219,7 @@ pub async fn accept(
                 turn += 1;
                 hand_over(&handovers, turn, entrance, stream, Some(seat)).await;
             }
-            None if entrance == Entrance::Http => {
+            None if entrance == ListenerKind::Http => {
                 // Best effort: a rejected connection is not worth waiting for.
                 let _ = stream.try_write(refusal::NO_ROOM.as_bytes());
             }
@@ -231,11 +231,11 @@ pub async fn accept(
 /// Passes a connection to the thread selected by `turn`, or to the next one if that thread's queue
 /// is full.
 pub async fn hand_over(
-    handovers: &Handovers,
+    handovers: &HandoffSenders,
     turn: usize,
-    entrance: Entrance,
+    entrance: ListenerKind,
     stream: TcpStream,
-    seat: Option<Seat>,
+    seat: Option<ConnectionSlot>,
 ) {
     let (turn, next) = (turn % handovers.len(), (turn + 1) % handovers.len());
     // Only fails when the process has no file descriptors left; the client sees a closed
@@ -243,7 +243,7 @@ pub async fn hand_over(
     let Ok(stream) = stream.into_std() else {
         return;
     };
-    let handover = Handover {
+    let handover = ConnectionHandoff {
         entrance,
         stream,
         seat,

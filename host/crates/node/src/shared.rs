@@ -1,15 +1,15 @@
 //! Builds the per-thread parts of a host that make or serve calls.
 
 use super::parts;
-use super::serving::Doors;
+use super::serving::ThreadHandlers;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_certificates::Credentials;
 use bookshop_config::{Config, HostName};
 use bookshop_ingress::api::Api;
 use bookshop_ingress::http::uploads::Uploads;
-use bookshop_ingress::http::{self, Front};
+use bookshop_ingress::http::{self, HttpFrontend};
 use bookshop_os::Os;
-use bookshop_os::network::Accepted;
+use bookshop_os::network::AcceptedStream;
 use bookshop_router::Router;
 use bookshop_runtime::depot::SharedDepot;
 use bookshop_services::Services;
@@ -17,13 +17,13 @@ use bookshop_telemetry::Log;
 use bookshop_telemetry::traces::Traces;
 use bookshop_transport::Refusals;
 use bookshop_transport::chaos::Chaos;
-use bookshop_transport::greetings::Greetings;
+use bookshop_transport::handshake_slots::HandshakeSlots;
 use bookshop_transport::incoming::Incoming;
 use bookshop_transport::outgoing::Outgoing;
 use bookshop_transport::peers::Peers;
-use bookshop_transport::probe::Introducer;
+use bookshop_transport::probe::ProbeBuilder;
 use bookshop_transport::replicas::{self, Sources};
-use bookshop_transport::wire::Wire;
+use bookshop_transport::wire::PeerConnections;
 use bookshop_types::interface::FunctionName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,10 +36,10 @@ pub(super) struct Shared {
     pub(super) peers: Arc<Peers>,
     pub(super) credentials: Credentials,
     pub(super) chaos: Chaos,
-    pub(super) introducer: Arc<Introducer>,
+    pub(super) introducer: Arc<ProbeBuilder>,
     pub(super) uploads: Uploads,
     pub(super) refusals: Arc<Refusals>,
-    pub(super) greetings: Arc<Greetings>,
+    pub(super) greetings: Arc<HandshakeSlots>,
     pub(super) handle: Arc<FunctionName>,
     pub(super) replicas: Option<Sources>,
     pub(super) components: Option<SharedDepot>,
@@ -50,8 +50,8 @@ pub(super) struct Shared {
 
 impl Shared {
     /// Creates a router with dedicated connections for one thread.
-    pub(super) fn router(&self) -> (Arc<Wire>, Arc<dyn Dispatch>) {
-        let wire = Arc::new(Wire::new(
+    pub(super) fn router(&self) -> (Arc<PeerConnections>, Arc<dyn Dispatch>) {
+        let wire = Arc::new(PeerConnections::new(
             Arc::clone(&self.peers),
             self.credentials.clone(),
             self.chaos.clone(),
@@ -85,12 +85,12 @@ impl Shared {
     /// `wire`.
     pub(super) fn replicas(
         &self,
-        wire: Arc<Wire>,
-        accepted: mpsc::Receiver<Accepted>,
+        wire: Arc<PeerConnections>,
+        accepted: mpsc::Receiver<AcceptedStream>,
         mut partners: BTreeSet<HostName>,
-    ) -> replicas::Parts {
+    ) -> replicas::ReplicasOptions {
         partners.extend(replicas::partners(&self.config, &self.host));
-        replicas::Parts {
+        replicas::ReplicasOptions {
             peers: Arc::clone(&self.peers),
             partners: partners.into_iter().collect(),
             wire,
@@ -105,14 +105,14 @@ impl Shared {
     }
 
     /// Creates the handlers of one serving thread.
-    pub(super) fn doors(&self) -> Doors {
+    pub(super) fn doors(&self) -> ThreadHandlers {
         let (_, dispatch) = self.router();
         let deduplicating = self.services.iter().filter(|slot| {
             let http = slot.service.config.http.as_ref();
             http.is_some_and(|http| http.deduplicate)
         });
-        Doors {
-            front: Arc::new(Front::new(http::Options {
+        ThreadHandlers {
+            front: Arc::new(HttpFrontend::new(http::Options {
                 routes: parts::routes(&self.config, &self.host),
                 deduplicating: deduplicating.map(|slot| slot.service.id).collect(),
                 dispatch: Arc::clone(&dispatch),

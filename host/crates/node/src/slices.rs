@@ -6,7 +6,7 @@ use bookshop_control::registry::{Outcome, Registry, RegistryError};
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
 use bookshop_replica::draft::DraftError;
-use bookshop_replica::published::Published;
+use bookshop_replica::published::PublishedState;
 use bookshop_replica::slices::moves::Siblings;
 use bookshop_services::group::GroupHandle;
 use bookshop_services::{Services, Slot};
@@ -26,7 +26,7 @@ const WAIT_PAUSE: Duration = Duration::from_millis(100);
 const SETTLED_PAUSE: Duration = Duration::from_secs(5);
 
 /// Dependencies of the slice rebalancing task.
-pub struct Mover {
+pub struct SliceRebalancer {
     /// The services of this host.
     pub services: Arc<Services>,
     /// The client of the `control` registry, if enabled.
@@ -35,7 +35,7 @@ pub struct Mover {
     pub os: Os,
 }
 
-impl Mover {
+impl SliceRebalancer {
     /// Rebalances one service for as long as the host runs.
     pub async fn run(self, service: ServiceId) {
         let Some(slot) = self.services.get(service) else {
@@ -64,7 +64,11 @@ impl Mover {
 
     async fn settle(&self, slot: &Slot, count: &AtomicU32) -> Result<(), DraftError> {
         // While their position is watched, replicas publish each entry immediately.
-        let _watch = slot.service.published.as_ref().map(Published::position);
+        let _watch = slot
+            .service
+            .published
+            .as_ref()
+            .map(PublishedState::position);
         loop {
             let shown = slot.groups.iter().map(|group| group.published().asked());
             let count = count.load(Ordering::Relaxed);

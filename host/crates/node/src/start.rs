@@ -1,25 +1,25 @@
 //! Host startup, in stages that each depend on the previous ones: files, addresses, services, peer
 //! connections, accept loops.
 
-use super::room::Room;
-use super::serving::{self, Entrance};
+use super::fd_budget::FdBudget;
+use super::serving::{self, ListenerKind};
 use super::{Host, Options, StartError, peering};
-use bookshop_ingress::crowd::Crowd;
+use bind::{BoundAddresses, Sockets};
+use bookshop_ingress::connection_limit::ConnectionLimiter;
 use bookshop_os::network::TcpListener;
 use bookshop_os::task::{self, Task};
 use bookshop_transport::replicas;
-use bound::{Bound, Sockets};
-use loaded::Loaded;
-use opened::Opened;
+use load::LoadedServices;
+use open::OpenedHost;
 use std::sync::Arc;
 use tokio::sync::mpsc;
-use wired::Wired;
+use wiring::WiredHost;
 
-mod bound;
-mod loaded;
-mod opened;
-mod tended;
-mod wired;
+mod background;
+mod bind;
+mod load;
+mod open;
+mod wiring;
 
 /// Starts a host, which is serving when this returns. Services that failed to load are reported in
 /// its status and its log.
@@ -35,20 +35,20 @@ pub async fn start(options: Options) -> Result<Host, StartError> {
         restart,
         os,
     } = options;
-    let (opened, operation) = Opened::open(&config, &name, &os)?;
+    let (opened, operation) = OpenedHost::open(&config, &name, &os)?;
     // Bind before loading, so that a port in use is detected immediately. Early clients wait in the
     // kernel's backlog.
-    let (bound, sockets) = Bound::bind(&opened)?;
-    let (loaded, recovered) = Loaded::load(&opened, &bound, program).await?;
+    let (bound, sockets) = BoundAddresses::bind(&opened)?;
+    let (loaded, recovered) = LoadedServices::load(&opened, &bound, program).await?;
     let (replicas, accepted) = mpsc::channel(replicas::ACCEPTED_MAX);
-    let wired = Wired::wire(&opened, &bound, &loaded, recovered, accepted)?;
+    let wired = WiredHost::wire(&opened, &bound, &loaded, recovered, accepted)?;
     let Sockets {
         http,
         peer,
         api,
         admin,
     } = sockets;
-    let tended = tended::start(&opened, &loaded, &wired, operation, admin, parent, &restart);
+    let tended = background::start(&opened, &loaded, &wired, operation, admin, parent, &restart);
     let mut tasks = tended.tasks;
     tasks.push(loaded.supervising);
     tasks.push(task::spawn(peering::accept(
@@ -99,21 +99,21 @@ pub async fn start(options: Options) -> Result<Host, StartError> {
 
 /// Starts accepting HTTP and `api` connections.
 fn accept(
-    opened: &Opened,
-    bound: &Bound,
-    wired: &Wired,
+    opened: &OpenedHost,
+    bound: &BoundAddresses,
+    wired: &WiredHost,
     http: TcpListener,
     api: TcpListener,
 ) -> [Task<()>; 2] {
-    let room = Room::of(&opened.config, wired.threads.len(), opened.open_files);
+    let room = FdBudget::of(&opened.config, wired.threads.len(), opened.open_files);
     room.warn(&opened.log);
     let api_entrance = if bound.api.ip().is_loopback() {
-        Entrance::ApiInTheClear
+        ListenerKind::ApiInTheClear
     } else {
-        Entrance::ApiCertified
+        ListenerKind::ApiCertified
     };
     [
-        (Entrance::Http, (http, bound.http), room.http),
+        (ListenerKind::Http, (http, bound.http), room.http),
         (api_entrance, (api, bound.api), room.api),
     ]
     .map(|(entrance, listener, connections_max)| {
@@ -121,7 +121,7 @@ fn accept(
             entrance,
             listener,
             wired.handovers.clone(),
-            Crowd::new(connections_max),
+            ConnectionLimiter::new(connections_max),
             wired.stop.subscribe(),
             opened.os.clone(),
             opened.log.clone(),

@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 
 /// A failure to connect.
 #[derive(Debug, thiserror::Error)]
-pub enum NotConnected {
+pub enum ConnectFailure {
     /// The name resolves to a host's admin interface, which is closed to components.
     #[error("{0} is the admin interface of a host")]
     Closed(SocketAddr),
@@ -20,19 +20,19 @@ pub enum NotConnected {
 /// without brackets.
 ///
 /// # Errors
-/// See [`NotConnected`].
+/// See [`ConnectFailure`].
 pub async fn connect(
     network: &dyn Network,
     closed: &[SocketAddr],
     host: &str,
     port: u16,
-) -> Result<TcpStream, NotConnected> {
+) -> Result<TcpStream, ConnectFailure> {
     let mut failed = io::Error::from(io::ErrorKind::NotFound);
     for address in addresses(network, host).await? {
         let address = SocketAddr::new(address, port);
         // A name may resolve to an admin address even if the configuration does not mention it.
         if is_closed(closed, address) {
-            return Err(NotConnected::Closed(address));
+            return Err(ConnectFailure::Closed(address));
         }
         match network.connect(address).await {
             Ok(stream) => return Ok(stream),

@@ -1,6 +1,6 @@
 //! Console I/O, with escaping of characters that could control a terminal.
 
-use super::structured;
+use super::json_stderr;
 use std::borrow::Cow;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 
@@ -92,8 +92,8 @@ pub fn visible_with_looks(text: &str) -> Cow<'_, str> {
 
 /// Writes one line to standard error. If standard error is closed, the line is silently lost.
 pub fn line(text: &str) {
-    if structured::is_on() {
-        return structured::say(text);
+    if json_stderr::is_on() {
+        return json_stderr::say(text);
     }
     let text = match is_watched() {
         true => visible_with_looks(text),

@@ -45,7 +45,7 @@ pub trait Disk: Send + Sync {
     ///
     /// # Errors
     /// `PermissionDenied` if another user owns the directory, or any other OS error.
-    fn restrict(&self, folder: &Path, others: Others) -> io::Result<()>;
+    fn restrict(&self, folder: &Path, others: OtherUserAccess) -> io::Result<()>;
 
     /// Returns the user ID of a file's owner.
     ///
@@ -88,14 +88,14 @@ pub trait Disk: Send + Sync {
     ///
     /// # Errors
     /// `WouldBlock` if another process holds the lock, or any other OS error.
-    fn lock(&self, folder: &Path) -> io::Result<FolderLock>;
+    fn lock(&self, folder: &Path) -> io::Result<DirectoryLock>;
 
     /// Like [`lock`](Self::lock), but blocks the thread while another process holds the lock. Use
     /// it only for locks that are held just long enough to write a few files.
     ///
     /// # Errors
     /// Any OS error.
-    fn lock_waiting(&self, folder: &Path) -> io::Result<FolderLock>;
+    fn lock_waiting(&self, folder: &Path) -> io::Result<DirectoryLock>;
 }
 
 /// Returns the canonical path, or the absolute path if `path` does not exist.
@@ -107,7 +107,7 @@ pub fn resolved(path: &Path) -> PathBuf {
 
 /// The access that other users may have to a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Others {
+pub enum OtherUserAccess {
     /// No access.
     Nothing,
     /// Their existing access, except for writing.
@@ -131,7 +131,7 @@ pub enum Entry {
 }
 
 /// A lock on a directory, released on drop.
-pub struct FolderLock {
+pub struct DirectoryLock {
     _file: fs::File,
 }
 
@@ -158,7 +158,7 @@ impl Disk for RealDisk {
         create_private(path)
     }
 
-    fn restrict(&self, folder: &Path, others: Others) -> io::Result<()> {
+    fn restrict(&self, folder: &Path, others: OtherUserAccess) -> io::Result<()> {
         /// Read, write and execute bits for the group and for others.
         const ALL: u32 = 0o077;
         const WRITE: u32 = 0o022;
@@ -168,9 +168,9 @@ impl Disk for RealDisk {
         create_private(folder)?;
         let mode = fs::metadata(folder)?.mode();
         let taken = match others {
-            Others::Nothing => ALL,
-            Others::Read if mode & STICKY != 0 => 0,
-            Others::Read => WRITE,
+            OtherUserAccess::Nothing => ALL,
+            OtherUserAccess::Read if mode & STICKY != 0 => 0,
+            OtherUserAccess::Read => WRITE,
         };
         if mode & taken == 0 {
             return Ok(());
@@ -218,19 +218,19 @@ impl Disk for RealDisk {
         })
     }
 
-    fn lock(&self, folder: &Path) -> io::Result<FolderLock> {
+    fn lock(&self, folder: &Path) -> io::Result<DirectoryLock> {
         let file = lock_file(folder)?;
         match file.try_lock() {
-            Ok(()) => Ok(FolderLock { _file: file }),
+            Ok(()) => Ok(DirectoryLock { _file: file }),
             Err(fs::TryLockError::WouldBlock) => Err(io::ErrorKind::WouldBlock.into()),
             Err(fs::TryLockError::Error(source)) => Err(source),
         }
     }
 
-    fn lock_waiting(&self, folder: &Path) -> io::Result<FolderLock> {
+    fn lock_waiting(&self, folder: &Path) -> io::Result<DirectoryLock> {
         let file = lock_file(folder)?;
         file.lock()?;
-        Ok(FolderLock { _file: file })
+        Ok(DirectoryLock { _file: file })
     }
 }
 
@@ -347,16 +347,22 @@ mod tests {
         let (old, file) = (root.join("old"), root.join("old/taken.json"));
         fs::create_dir_all(&old).expect("made");
         set(&old, 0o775);
-        RealDisk.restrict(&old, Others::Nothing).expect("ours");
+        RealDisk
+            .restrict(&old, OtherUserAccess::Nothing)
+            .expect("ours");
         RealDisk.write_atomic(&file, b"secret").expect("written");
         assert_eq!((mode(&old), mode(&file)), (0o700, 0o600));
         let new = root.join("new/below");
-        RealDisk.restrict(&new, Others::Nothing).expect("made");
+        RealDisk
+            .restrict(&new, OtherUserAccess::Nothing)
+            .expect("made");
         assert_eq!((mode(&root.join("new")), mode(&new)), (0o700, 0o700));
         // A shared directory stays readable, but other users lose write access.
         for (before, after) in [(0o777, 0o755), (0o750, 0o750), (0o1777, 0o1777)] {
             set(&old, before);
-            RealDisk.restrict(&old, Others::Read).expect("ours");
+            RealDisk
+                .restrict(&old, OtherUserAccess::Read)
+                .expect("ours");
             assert_eq!(mode(&old), after);
         }
         fs::remove_dir_all(root).expect("removed");

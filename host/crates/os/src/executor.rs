@@ -13,17 +13,17 @@ const SWEEP_AT_MIN: usize = 64;
 
 /// The tasks of a connection. Dropping this aborts them at their next await.
 #[derive(Default)]
-pub struct Tasks(Arc<Mutex<Open>>);
+pub struct Tasks(Arc<Mutex<TaskSet>>);
 
 #[derive(Default)]
-struct Open {
+struct TaskSet {
     tasks: Vec<Task<()>>,
     sweep_at: usize,
 }
 
 /// Spawns tasks owned by a [`Tasks`]. Does nothing once the owner is dropped.
 #[derive(Clone)]
-pub struct Executor(Weak<Mutex<Open>>);
+pub struct Executor(Weak<Mutex<TaskSet>>);
 
 impl Tasks {
     /// Returns an executor that spawns into this set.

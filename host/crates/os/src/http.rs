@@ -26,7 +26,7 @@ use std::time::{Duration, UNIX_EPOCH};
 mod connector;
 mod proxies;
 
-pub use connector::{ConnectError, Ends};
+pub use connector::{ConnectError, SocketAddresses};
 pub use proxies::{Proxies, is_loopback};
 
 /// The `User-Agent` of the host's own requests.
@@ -100,7 +100,7 @@ impl Client {
     }
 
     /// Sends a request to an absolute URL and returns once the response headers have arrived. The
-    /// caller is responsible for the timeout. The response extensions contain the [`Ends`] of the
+    /// caller is responsible for the timeout. The response extensions contain the [`SocketAddresses`] of the
     /// connection.
     ///
     /// # Errors

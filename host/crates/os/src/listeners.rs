@@ -1,7 +1,7 @@
 //! Listening sockets that stay open across an exec of this process.
 //!
 //! The old process image holds the sockets ([`Listeners`]), clears close-on-exec, and lists them in
-//! [`VARIABLE`]. The new image adopts them ([`Inherited`]) and accepts the connections that the
+//! [`VARIABLE`]. The new image adopts them ([`InheritedListeners`]) and accepts the connections that the
 //! kernel queued in between. The variable starts with the PID, which an exec preserves, so a child
 //! process that inherits the variable ignores it.
 //!
@@ -58,9 +58,9 @@ impl Listeners {
 
 /// Inherited listening sockets that have not been claimed yet.
 #[derive(Default)]
-pub struct Inherited(Mutex<Vec<(SocketAddr, TcpListener)>>);
+pub struct InheritedListeners(Mutex<Vec<(SocketAddr, TcpListener)>>);
 
-impl Inherited {
+impl InheritedListeners {
     /// Adopts the sockets that this process inherited. Only the first call in a process gets them.
     /// Later calls return an empty set.
     #[must_use]
@@ -251,7 +251,7 @@ mod tests {
             adopt(descriptor).is_none(),
             "the descriptor already has an owner"
         );
-        let inherited = Inherited(Mutex::new(vec![(address, adopted)]));
+        let inherited = InheritedListeners(Mutex::new(vec![(address, adopted)]));
         assert!(inherited.take(address).is_some());
         assert!(inherited.take(address).is_none());
     }

@@ -1,6 +1,6 @@
 //! Sockets. Callers implement the protocols (HTTP, and TLS between hosts).
 
-use super::listeners::Inherited;
+use super::listeners::InheritedListeners;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -10,13 +10,13 @@ pub use tokio::net::{TcpListener, TcpStream};
 
 /// A connection in transit from the accepting thread to the serving thread. A socket belongs to one
 /// runtime at a time.
-pub type Accepted = std::net::TcpStream;
+pub type AcceptedStream = std::net::TcpStream;
 
 /// A pending connection attempt.
-pub type Connecting = Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>;
+pub type ConnectFuture = Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>;
 
 /// A pending name lookup.
-pub type Resolving = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
+pub type ResolveFuture = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
 
 /// Sockets of one host.
 pub trait Network: Send + Sync {
@@ -34,11 +34,11 @@ pub trait Network: Send + Sync {
     fn close_inherited(&self);
 
     /// Connects to `address`.
-    fn connect(&self, address: SocketAddr) -> Connecting;
+    fn connect(&self, address: SocketAddr) -> ConnectFuture;
 
     /// Resolves `name` to at least one address with the system resolver. An IP literal resolves to
     /// itself.
-    fn resolve(&self, name: &str) -> Resolving;
+    fn resolve(&self, name: &str) -> ResolveFuture;
 
     /// Returns the UID that owns the remote end of each local connection, given as
     /// `(theirs, ours)`. A closed connection yields `None`. May scan all of the machine's
@@ -51,7 +51,7 @@ pub trait Network: Send + Sync {
 
 /// The real network.
 pub struct RealNetwork {
-    inherited: Inherited,
+    inherited: InheritedListeners,
 }
 
 impl RealNetwork {
@@ -59,7 +59,7 @@ impl RealNetwork {
     #[must_use]
     pub fn of_this_process() -> Self {
         Self {
-            inherited: Inherited::of_this_process(),
+            inherited: InheritedListeners::of_this_process(),
         }
     }
 }
@@ -94,7 +94,7 @@ impl Network for RealNetwork {
         self.inherited.close();
     }
 
-    fn connect(&self, address: SocketAddr) -> Connecting {
+    fn connect(&self, address: SocketAddr) -> ConnectFuture {
         Box::pin(async move {
             let stream = TcpStream::connect(address).await?;
             stream.set_nodelay(true)?;
@@ -102,7 +102,7 @@ impl Network for RealNetwork {
         })
     }
 
-    fn resolve(&self, name: &str) -> Resolving {
+    fn resolve(&self, name: &str) -> ResolveFuture {
         let name = name.to_owned();
         Box::pin(async move {
             // Runs on a separate thread, because the resolver may take many seconds.

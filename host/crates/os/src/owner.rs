@@ -1,6 +1,6 @@
 //! Finds the user that owns the remote end of a local connection.
 //!
-//! The first choice is a [kernel query](asked). Where that is unavailable, as in some containers,
+//! The first choice is a [kernel query](sock_diag). Where that is unavailable, as in some containers,
 //! the fallback is `/proc/self/net/tcp` and `tcp6`, which list one TCP socket per line with its
 //! UID. A closed socket stays listed for a while as owned by root, with inode 0. A client that
 //! sends a request and closes immediately must not be mistaken for root.
@@ -11,7 +11,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
-mod asked;
+mod sock_diag;
 
 const VERSION_4: &str = "/proc/self/net/tcp";
 const VERSION_6: &str = "/proc/self/net/tcp6";
@@ -30,13 +30,13 @@ pub const NOBODY: u32 = 65_534;
 /// # Errors
 /// The kernel does not provide this information.
 pub fn owners(connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>> {
-    asked::owners(connections).or_else(|_| look_up(connections))
+    sock_diag::owners(connections).or_else(|_| look_up(connections))
 }
 
 /// Fallback that reads the `/proc` tables. One scan serves all connections, because its cost grows
 /// with the machine's total connection count.
 fn look_up(connections: &[(SocketAddr, SocketAddr)]) -> io::Result<Vec<Option<u32>>> {
-    let mut wanted = Wanted::of(connections);
+    let mut wanted = OwnerQuery::of(connections);
     for _ in 0..TRIES {
         wanted.look_in(open(VERSION_4)?)?;
         if wanted.are_found() {
@@ -59,13 +59,13 @@ fn open(path: &str) -> io::Result<impl BufRead> {
 }
 
 /// The connections whose owners are being looked up.
-struct Wanted {
+struct OwnerQuery {
     /// Index into `users`, keyed by both endpoints in `/proc` format.
     places: BTreeMap<String, usize>,
     users: Vec<Option<u32>>,
 }
 
-impl Wanted {
+impl OwnerQuery {
     fn of(connections: &[(SocketAddr, SocketAddr)]) -> Self {
         let each = connections.iter().enumerate();
         let places = each.flat_map(|(place, &(theirs, ours))| {
@@ -157,7 +157,7 @@ mod tests {
     #[track_caller]
     fn check(theirs: &str, ours: &str, expected: Option<u32>) {
         let [theirs, ours] = [theirs, ours].map(|text| text.parse().expect("an address"));
-        let mut wanted = Wanted::of(&[(ours, ours), (theirs, ours)]);
+        let mut wanted = OwnerQuery::of(&[(ours, ours), (theirs, ours)]);
         wanted.look_in(LIST.as_bytes()).expect("read");
         assert_eq!(wanted.users, [None, expected]);
     }

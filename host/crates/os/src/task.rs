@@ -39,9 +39,9 @@ where
 /// A handle for spawning tasks on a thread from other threads. Keeps neither the thread nor its
 /// tasks alive.
 #[derive(Clone)]
-pub struct Lane(tokio::runtime::Handle);
+pub struct Spawner(tokio::runtime::Handle);
 
-impl Lane {
+impl Spawner {
     /// Returns the lane of `runtime`, which some thread drives now or later.
     #[must_use]
     pub fn of(runtime: &tokio::runtime::Runtime) -> Self {

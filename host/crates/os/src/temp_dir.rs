@@ -10,9 +10,9 @@ const NAMES_MAX: u32 = 1_000;
 
 /// A directory private to this user, which is removed recursively on drop.
 #[derive(Debug)]
-pub struct TemporaryFolder(PathBuf);
+pub struct TemporaryDirectory(PathBuf);
 
-impl TemporaryFolder {
+impl TemporaryDirectory {
     /// Creates a directory under the system's temporary directory.
     ///
     /// # Errors
@@ -39,7 +39,7 @@ impl TemporaryFolder {
     }
 }
 
-impl Drop for TemporaryFolder {
+impl Drop for TemporaryDirectory {
     fn drop(&mut self) {
         // Leftover files only waste space, and the system eventually removes them.
         let _ = fs::remove_dir_all(&self.0);
@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn each_is_another_and_goes_with_what_is_in_it() {
-        let (one, other) = (TemporaryFolder::new(), TemporaryFolder::new());
+        let (one, other) = (TemporaryDirectory::new(), TemporaryDirectory::new());
         let (one, other) = (one.expect("made"), other.expect("made"));
         assert_ne!(one.path(), other.path());
         fs::write(one.path().join("file"), "text").expect("written");

@@ -9,7 +9,7 @@ use bytes::Bytes;
 /// The input is not a valid record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the record is damaged")]
-pub struct Unreadable;
+pub struct InvalidRecord;
 
 /// Encodes a record.
 #[derive(Default)]
@@ -76,9 +76,9 @@ impl Reader {
     /// Reads a byte.
     ///
     /// # Errors
-    /// [`Unreadable`] at the end of the input.
-    pub fn byte(&mut self) -> Result<u8, Unreadable> {
-        let byte = *self.0.first().ok_or(Unreadable)?;
+    /// [`InvalidRecord`] at the end of the input.
+    pub fn byte(&mut self) -> Result<u8, InvalidRecord> {
+        let byte = *self.0.first().ok_or(InvalidRecord)?;
         let _ = self.0.split_to(1);
         Ok(byte)
     }
@@ -86,30 +86,30 @@ impl Reader {
     /// Reads an integer.
     ///
     /// # Errors
-    /// [`Unreadable`] if it is truncated or exceeds 64 bits.
-    pub fn number(&mut self) -> Result<u64, Unreadable> {
+    /// [`InvalidRecord`] if it is truncated or exceeds 64 bits.
+    pub fn number(&mut self) -> Result<u64, InvalidRecord> {
         let mut number = 0_u64;
         for shift in (0..64).step_by(7) {
             let byte = self.byte()?;
             let part = u64::from(byte & 0x7f);
             if shift == 63 && part > 1 {
-                return Err(Unreadable);
+                return Err(InvalidRecord);
             }
             number |= part << shift;
             if byte & 0x80 == 0 {
                 return Ok(number);
             }
         }
-        Err(Unreadable)
+        Err(InvalidRecord)
     }
 
     /// Reads exactly `bytes` bytes.
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is too short.
-    pub fn raw(&mut self, bytes: usize) -> Result<Bytes, Unreadable> {
+    /// [`InvalidRecord`] if the input is too short.
+    pub fn raw(&mut self, bytes: usize) -> Result<Bytes, InvalidRecord> {
         if bytes > self.0.len() {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         Ok(self.0.split_to(bytes))
     }
@@ -117,27 +117,27 @@ impl Reader {
     /// Reads exactly `N` bytes into an array.
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is too short.
-    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], Unreadable> {
+    /// [`InvalidRecord`] if the input is too short.
+    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], InvalidRecord> {
         let bytes = self.raw(N)?;
-        bytes.as_ref().try_into().map_err(|_| Unreadable)
+        bytes.as_ref().try_into().map_err(|_| InvalidRecord)
     }
 
     /// Reads length-prefixed bytes.
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is too short.
-    pub fn text(&mut self) -> Result<Bytes, Unreadable> {
-        let bytes = usize::try_from(self.number()?).map_err(|_| Unreadable)?;
+    /// [`InvalidRecord`] if the input is too short.
+    pub fn text(&mut self) -> Result<Bytes, InvalidRecord> {
+        let bytes = usize::try_from(self.number()?).map_err(|_| InvalidRecord)?;
         self.raw(bytes)
     }
 
     /// Reads a length-prefixed string.
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is too short or is not UTF-8.
-    pub fn string(&mut self) -> Result<String, Unreadable> {
-        String::from_utf8(self.text()?.into()).map_err(|_| Unreadable)
+    /// [`InvalidRecord`] if the input is too short or is not UTF-8.
+    pub fn string(&mut self) -> Result<String, InvalidRecord> {
+        String::from_utf8(self.text()?.into()).map_err(|_| InvalidRecord)
     }
 
     /// Whether everything was read.
@@ -189,7 +189,7 @@ mod tests {
         let check = |bytes: &[u8]| {
             assert_eq!(
                 Reader::new(Bytes::copy_from_slice(bytes)).text(),
-                Err(Unreadable)
+                Err(InvalidRecord)
             );
         };
         check(&[]);

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaReport {
     /// The replica's lifecycle stage, or `None` if the host has no replica.
-    pub birth: Option<Born>,
+    pub birth: Option<ReportedBirth>,
     /// The group's intended founders, or its current hosts.
     pub hosts: Vec<String>,
     /// The leader's host, if known.
@@ -44,14 +44,14 @@ impl ReplicaReport {
     #[must_use]
     pub fn replaces(&self, founding: Founding) -> bool {
         let mut predecessors = self.lineage.iter().flat_map(|it| &it.predecessors);
-        self.birth == Some(Born::Started) && predecessors.any(|it| it.fits(founding))
+        self.birth == Some(ReportedBirth::Started) && predecessors.any(|it| it.fits(founding))
     }
 
     /// Whether this report proves that `other` is no longer a member. Reported members are
     /// committed, and IDs are never reused.
     #[must_use]
     pub fn has_lost(&self, other: &Self) -> bool {
-        let was_removed = self.birth == Some(Born::Started)
+        let was_removed = self.birth == Some(ReportedBirth::Started)
             && self.founding().fits(other.founding())
             && !self.members.is_empty()
             && number(other.id) < number(self.next_id)
@@ -64,7 +64,7 @@ impl ReplicaReport {
     #[must_use]
     pub fn conflicts_with(&self, other: &Self) -> bool {
         let (own, theirs) = (self.founding(), other.founding());
-        [self.birth, other.birth] == [Some(Born::Started); 2]
+        [self.birth, other.birth] == [Some(ReportedBirth::Started); 2]
             && !own.fits(theirs)
             && !self.replaces(theirs)
             && !other.replaces(own)
@@ -126,7 +126,7 @@ impl Layout {
 
 /// See [`Birth`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Born {
+pub enum ReportedBirth {
     /// The replica exists and is waiting for the other founders.
     Prepared,
     /// The replica participates in the group.
@@ -135,7 +135,7 @@ pub enum Born {
     Removed,
 }
 
-impl From<Birth> for Born {
+impl From<Birth> for ReportedBirth {
     fn from(birth: Birth) -> Self {
         match birth {
             Birth::Prepared => Self::Prepared,

@@ -1,6 +1,6 @@
 //! The writes of a log entry under construction, layered over the state that the entry applies to.
 
-use super::bytes::Unreadable;
+use super::bytes::InvalidRecord;
 use super::entry::Write;
 use super::keyspace::Meta;
 use bookshop_storage::state::{ReadError, View};
@@ -15,7 +15,7 @@ pub enum DraftError {
     Read(#[from] ReadError),
     /// The state contains a record that no host could have written.
     #[error("the state contains a group record that cannot be decoded")]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] InvalidRecord),
 }
 
 /// The writes of an entry under construction.

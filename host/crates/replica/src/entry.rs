@@ -4,7 +4,7 @@
 //! between versions. Sessions, timers and messages are ordinary keys (see
 //! [`keyspace`](super::keyspace)).
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use bytes::Bytes;
 
 /// The only format so far. A host reads all formats up to its own.
@@ -49,7 +49,7 @@ pub enum EntryError {
     /// The bytes passed their checksum but are not an entry: either a bug, or data from other
     /// software.
     #[error(transparent)]
-    Unreadable(#[from] Unreadable),
+    Unreadable(#[from] InvalidRecord),
     /// A newer host version wrote the entry.
     #[error(
         "the entry has format {0}, but this binary reads formats up to {FORMAT}; run the newer binary"
@@ -106,7 +106,7 @@ impl Entry {
             1 => Kind::Timer,
             2 => Kind::Reply,
             3 => Kind::Move,
-            _ => return Err(Unreadable.into()),
+            _ => return Err(InvalidRecord.into()),
         };
         let time_ms = reader.number()?;
         let version = reader.array()?;
@@ -117,14 +117,14 @@ impl Entry {
             let value = match reader.number()? {
                 0 => None,
                 more => {
-                    let length = usize::try_from(more - 1).map_err(|_| Unreadable)?;
+                    let length = usize::try_from(more - 1).map_err(|_| InvalidRecord)?;
                     Some(reader.raw(length)?)
                 }
             };
             writes.push((key, value));
         }
         if !reader.is_at_end() {
-            return Err(Unreadable.into());
+            return Err(InvalidRecord.into());
         }
         Ok(Self {
             kind,
@@ -171,7 +171,7 @@ mod tests {
         for length in 0..bytes.len() {
             assert_eq!(
                 Entry::from_bytes(bytes.slice(..length)),
-                Err(Unreadable.into()),
+                Err(InvalidRecord.into()),
                 "{length}"
             );
         }

@@ -2,9 +2,9 @@
 
 use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{KeyHash, MessageId, Meta};
-use super::sessions::{Recorded, SessionKey};
+use super::sessions::{SessionKey, StoredResult};
 use super::slices::moves::Siblings;
-use super::work::{Effects, Message};
+use super::transaction::{Effects, Message};
 use bookshop_storage::state::View;
 use bookshop_types::slice::Slice;
 use bytes::Bytes;
@@ -66,7 +66,7 @@ pub enum Outcome {
         /// The job's changes.
         effects: Effects,
         /// The result to store, if the caller gave an idempotency key.
-        answer: Option<Recorded>,
+        answer: Option<StoredResult>,
         /// SHA-256 prefix of the component that ran.
         version: [u8; 8],
     },
@@ -102,20 +102,20 @@ pub enum Job {
 
 /// The response to a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum CommandResponse {
     /// The results of running the caller's own command.
     Own,
     /// The stored results of an earlier run.
-    Recorded(Recorded),
+    Recorded(StoredResult),
     /// The command was not executed.
     Refused(Refusal),
     /// The command was executed, but this replica does not know whether it takes effect.
-    Unsure(Doubt),
+    Unsure(UnknownOutcome),
 }
 
 /// The reason a command's outcome is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Doubt {
+pub enum UnknownOutcome {
     /// Another replica is now the leader.
     #[error("the leader changed before this replica could confirm that the call took effect")]
     Deposed,
@@ -198,7 +198,7 @@ pub enum Action {
         /// The caller's command.
         id: CommandId,
         /// The response.
-        answer: Answer,
+        answer: CommandResponse,
     },
     /// Send a message and report the result with [`Event::Delivered`].
     Deliver(Outgoing),

@@ -15,14 +15,14 @@
 
 use super::draft::DraftError;
 use super::entry::{Entry, EntryError, Write};
-use super::event::{Action, Answer, CommandId, Delivery, Doubt, Event, Refusal};
+use super::event::{Action, CommandId, CommandResponse, Delivery, Event, Refusal, UnknownOutcome};
 use super::keyspace::{META, MessageId, Meta};
 use super::mutant::Mutant;
 use super::published::Snapshot;
 use super::schedule::Schedule;
-use super::sessions::{Bounds, Oldest, SessionKey};
+use super::sessions::{Bounds, OldestSession, SessionKey};
 use super::slices::moves::Siblings;
-use super::time::{GroupTime, Now};
+use super::time::{ClockReading, GroupTime};
 use bookshop_config::GroupName;
 use bookshop_storage::state::View;
 use bookshop_types::slice::Slice;
@@ -33,10 +33,10 @@ use std::time::Duration;
 
 mod checkpoints;
 mod execution;
-mod leading;
+mod leadership;
 mod members;
-mod moving;
-mod unfinished;
+mod pending_work;
+mod slice_moves;
 
 /// Maximum queued commands. Admission already enforces the service's limits, so this only guards
 /// against a bug there.
@@ -81,14 +81,14 @@ pub struct Options {
 }
 
 /// A proposed entry that is not yet committed.
-struct Pending {
+struct PendingEntry {
     index: u64,
     bytes: usize,
     meta: Meta,
     writes: Vec<Write>,
     cause: Cause,
     /// Responses to send once the entry is committed.
-    answers: Vec<(CommandId, Answer)>,
+    answers: Vec<(CommandId, CommandResponse)>,
 }
 
 /// The origin of an entry.
@@ -104,14 +104,14 @@ enum Cause {
 }
 
 /// A queued job.
-enum Waiting {
+enum QueuedJob {
     Command(CommandId, Option<SessionKey>, Option<Slice>),
     Timer((u64, Bytes)),
     Reply(MessageId),
 }
 
-struct Running {
-    waiting: Waiting,
+struct RunningJob {
+    waiting: QueuedJob,
     time_ms: u64,
     /// The state that the job reads has been dropped, so the job must be rerun.
     is_stale: bool,
@@ -128,10 +128,10 @@ pub struct Group {
     /// Each entry is applied to both views in place. With a single multi-version map, every write
     /// would copy its ancestor nodes.
     speculative: Option<View>,
-    pending: VecDeque<Pending>,
+    pending: VecDeque<PendingEntry>,
     pending_bytes: usize,
-    queue: VecDeque<Waiting>,
-    running: Option<Running>,
+    queue: VecDeque<QueuedJob>,
+    running: Option<RunningJob>,
     /// This replica is the only voter, so it cannot be deposed without knowing.
     is_alone: bool,
     /// The log is full, so the changes of a command could not be stored.
@@ -141,7 +141,7 @@ pub struct Group {
     timers: Schedule<(u64, Bytes)>,
     messages: Schedule<MessageId>,
     /// The oldest session in the speculative state.
-    oldest_session: Oldest,
+    oldest_session: OldestSession,
     /// The partition number, if the service is partitioned.
     partition: Option<u32>,
     /// The state of the other partitions, held until the running job finishes.
@@ -170,7 +170,7 @@ impl Group {
             is_closing: false,
             timers: Schedule::default(),
             messages: Schedule::default(),
-            oldest_session: Oldest::default(),
+            oldest_session: OldestSession::default(),
             partition: options
                 .name
                 .parse()
@@ -239,7 +239,7 @@ impl Group {
 
     /// Returns the monotonic time by which the next [`Event::Tick`] is due, or `None` if nothing is
     /// scheduled.
-    pub fn next_tick(&mut self, now: Now) -> Option<Duration> {
+    pub fn next_tick(&mut self, now: ClockReading) -> Option<Duration> {
         if !self.leads() || self.is_closing || self.is_full {
             return None;
         }
@@ -310,7 +310,7 @@ impl Group {
     /// See [`GroupError`]. The actions must be discarded in that case.
     pub fn step(
         &mut self,
-        now: Now,
+        now: ClockReading,
         event: Event,
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
@@ -321,10 +321,10 @@ impl Group {
                     key.hash[0] = slice.byte();
                 }
                 if let Some(refusal) = self.refusal() {
-                    let answer = Answer::Refused(refusal);
+                    let answer = CommandResponse::Refused(refusal);
                     actions.push(Action::Answer { id, answer });
                 } else {
-                    self.queue.push_back(Waiting::Command(id, key, slice));
+                    self.queue.push_back(QueuedJob::Command(id, key, slice));
                 }
             }
             Event::Siblings(siblings) => self.see(siblings),
@@ -332,13 +332,13 @@ impl Group {
             Event::Leads => self.lead(),
             Event::Follows => self.follow(actions),
             Event::Refused(index) => self.refuse(index, actions),
-            Event::Stuck => self.doubt(Doubt::DiskFull, actions),
+            Event::Stuck => self.doubt(UnknownOutcome::DiskFull, actions),
             Event::Tick => {}
             // Sent during an earlier leadership of this replica. The current leader resends the
             // message.
             Event::Delivered { .. } if !self.leads() => {}
             Event::Delivered { id, delivery } => match delivery {
-                Delivery::Done => self.queue.push_back(Waiting::Reply(id)),
+                Delivery::Done => self.queue.push_back(QueuedJob::Reply(id)),
                 Delivery::Failed if self.has(Mutant::SendOnce) => self.messages.remove(&id),
                 Delivery::Failed => self.messages.failed(&id, now.monotonic),
             },
@@ -355,7 +355,7 @@ impl Group {
 
     /// Whether the group may use the time of `now`. A host that has just started can win an
     /// election before it has read another host's clock.
-    fn knows_time(&self, now: Now) -> bool {
+    fn knows_time(&self, now: ClockReading) -> bool {
         now.confirmation.suffices(!self.is_alone)
     }
 
@@ -378,7 +378,7 @@ impl Group {
     }
 
     /// Responds to a caller once everything that its command read is committed.
-    fn answer(&mut self, id: CommandId, answer: Answer, actions: &mut Vec<Action>) {
+    fn answer(&mut self, id: CommandId, answer: CommandResponse, actions: &mut Vec<Action>) {
         let is_hasty = self.has(Mutant::AnswerBeforeCommit);
         match self.pending.back_mut() {
             Some(pending) if !is_hasty => pending.answers.push((id, answer)),

@@ -4,7 +4,7 @@
 //! It is one small record, written whole together with the entries that it describes. The log keeps
 //! the latest one.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::founding::{Founding, Lineage, PREDECESSORS_MAX};
 use super::roster::Roster;
 use super::wit::HardState;
@@ -168,22 +168,22 @@ impl Identity {
     /// Decodes the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is not a valid record.
-    pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
+    /// [`InvalidRecord`] if the input is not a valid record.
+    pub fn from_bytes(bytes: Bytes) -> Result<Self, InvalidRecord> {
         let mut reader = Reader::new(bytes);
         let format = reader.byte()?;
         if !matches!(format, FORMAT | FORMAT_WITH_LINEAGE) {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         let service = reader.text()?;
-        let service = std::str::from_utf8(&service).map_err(|_| Unreadable)?;
+        let service = std::str::from_utf8(&service).map_err(|_| InvalidRecord)?;
         let id = reader.number()?;
         let birth = match reader.byte()? {
             0 => Birth::Prepared,
             1 => Birth::Started,
             2 => Birth::Removed,
             3 => Birth::Void,
-            _ => return Err(Unreadable),
+            _ => return Err(InvalidRecord),
         };
         let first = Roster::from_bytes(reader.text()?)?;
         let mut number = || reader.number();
@@ -192,7 +192,7 @@ impl Identity {
             vote: number()?,
             commit: number()?,
         };
-        let mut position = || -> Result<Position, Unreadable> {
+        let mut position = || -> Result<Position, InvalidRecord> {
             Ok(Position {
                 index: number()?,
                 term: number()?,
@@ -202,7 +202,7 @@ impl Identity {
         let lineage = (format == FORMAT_WITH_LINEAGE).then(|| read_lineage(&mut reader));
         let lineage = lineage.transpose()?;
         if !reader.is_at_end() {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         Ok(Self {
             service: service.to_owned(),
@@ -217,10 +217,10 @@ impl Identity {
     }
 }
 
-fn read_lineage(reader: &mut Reader) -> Result<Lineage, Unreadable> {
+fn read_lineage(reader: &mut Reader) -> Result<Lineage, InvalidRecord> {
     let (revision, count) = (reader.number()?, reader.number()?);
     if count > PREDECESSORS_MAX as u64 {
-        return Err(Unreadable);
+        return Err(InvalidRecord);
     }
     let predecessors = (0..count).map(|_| reader.number().map(Founding::of));
     Ok(Lineage {
@@ -259,7 +259,7 @@ mod tests {
             assert_eq!(Identity::from_bytes(bytes.clone()).as_ref(), Ok(&identity));
             for length in 0..bytes.len() {
                 let cut = Identity::from_bytes(bytes.slice(..length));
-                assert_eq!(cut, Err(Unreadable), "{length}");
+                assert_eq!(cut, Err(InvalidRecord), "{length}");
             }
         }
     }

@@ -20,7 +20,7 @@
 //!
 //! Integers in keys are big-endian, so keys sort in numeric order.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use bookshop_types::slice::Slice;
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -79,10 +79,10 @@ pub fn numbered(prefix: u8, number: u64, key: &[u8]) -> Bytes {
 /// Splits a key built by [`numbered`] into its integer and the remainder.
 ///
 /// # Errors
-/// [`Unreadable`] if the key is too short.
-pub fn split_numbered(key: &Bytes) -> Result<(u64, Bytes), Unreadable> {
-    let number = key.get(1..9).ok_or(Unreadable)?;
-    let number = number.try_into().map_err(|_| Unreadable)?;
+/// [`InvalidRecord`] if the key is too short.
+pub fn split_numbered(key: &Bytes) -> Result<(u64, Bytes), InvalidRecord> {
+    let number = key.get(1..9).ok_or(InvalidRecord)?;
+    let number = number.try_into().map_err(|_| InvalidRecord)?;
     Ok((u64::from_be_bytes(number), key.slice(9..)))
 }
 
@@ -120,17 +120,17 @@ impl MessageId {
     /// Parses a message key.
     ///
     /// # Errors
-    /// [`Unreadable`] if it is not a message key.
-    pub fn from_key(key: &Bytes) -> Result<Self, Unreadable> {
+    /// [`InvalidRecord`] if it is not a message key.
+    pub fn from_key(key: &Bytes) -> Result<Self, InvalidRecord> {
         let (origin, (index, ordinal)) = match key.split_last_chunk() {
             Some((rest, partition)) if key.len() > MESSAGE_KEY_BYTES => {
-                let slice = Slice::of_key(&rest[1..]).ok_or(Unreadable)?;
+                let slice = Slice::of_key(&rest[1..]).ok_or(InvalidRecord)?;
                 let origin = (slice, u32::from_be_bytes(*partition));
                 (Some(origin), split_numbered(&key.slice(1..rest.len()))?)
             }
             Some(_) | None => (None, split_numbered(key)?),
         };
-        let ordinal = ordinal.as_ref().try_into().map_err(|_| Unreadable)?;
+        let ordinal = ordinal.as_ref().try_into().map_err(|_| InvalidRecord)?;
         Ok(Self {
             index,
             ordinal: u32::from_be_bytes(ordinal),
@@ -212,12 +212,12 @@ impl Meta {
     /// Decodes the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is not valid metadata.
-    pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
+    /// [`InvalidRecord`] if the input is not valid metadata.
+    pub fn from_bytes(bytes: Bytes) -> Result<Self, InvalidRecord> {
         let mut reader = Reader::new(bytes);
         let format = reader.byte()?;
         if !matches!(format, META_FORMAT | META_FORMAT_FORMED) {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         Ok(Self {
             time_ms: reader.number()?,
@@ -264,7 +264,7 @@ mod tests {
             };
             assert_eq!(MessageId::from_key(&id.key()), Ok(id));
         }
-        assert_eq!(MessageId::from_key(&"o1".into()), Err(Unreadable));
+        assert_eq!(MessageId::from_key(&"o1".into()), Err(InvalidRecord));
     }
 
     #[test]
@@ -284,6 +284,6 @@ mod tests {
             let meta = Meta { form, ..meta };
             assert_eq!(Meta::from_bytes(meta.to_bytes()), Ok(meta));
         }
-        assert_eq!(Meta::from_bytes(Bytes::new()), Err(Unreadable));
+        assert_eq!(Meta::from_bytes(Bytes::new()), Err(InvalidRecord));
     }
 }

@@ -14,9 +14,9 @@ use super::event::{Action, Event};
 use super::group::Group;
 use super::identity::{Identity, Position};
 use super::mutant::Mutant;
+use super::role::{Role, RoleStatus};
 use super::roster::Roster;
-use super::standing::{Role, Standing};
-use super::time::Now;
+use super::time::ClockReading;
 use super::wit;
 use bookshop_config::HostName;
 use bookshop_storage::state::View;
@@ -26,24 +26,24 @@ use std::mem;
 use std::time::Duration;
 
 mod boot;
-mod installing;
+mod event_batch;
+mod install;
 mod io;
 mod members;
-mod news;
+mod persistence;
 mod reads;
 mod record;
-mod saving;
 
-use news::News;
-use reads::Asker;
-use saving::Saves;
+use event_batch::EventBatch;
+use persistence::Saves;
+use reads::ReadRequester;
 
 pub use boot::{Boot, Timing, members as roster};
-pub use installing::Wanted;
+pub use install::InstallDecision;
 pub use io::{Input, MemberError, Output, Save};
 pub use members::{Change, ChangeError};
+pub use persistence::LogRetention;
 pub use record::{Record, RecordError, decode as decode_record};
-pub use saving::Kept;
 
 /// The interval, in entries, at which the state is marked for comparison with other replicas. Must
 /// be a power of two. The copy costs a few reference counts and is dropped after the comparison.
@@ -62,21 +62,21 @@ pub struct Member<C> {
     met: BTreeMap<u64, HostName>,
     timing: Timing,
     seed: u64,
-    news: News,
+    news: EventBatch,
     standing: wit::Standing,
     /// On a leader, the first entry of its term. The leader serves once that entry is applied.
     first_own: Option<u64>,
-    told: Standing,
+    told: RoleStatus,
     saves: Saves,
     /// Readers whose read index request has not been passed to Raft yet.
-    asking: Vec<Asker>,
+    asking: Vec<ReadRequester>,
     /// In-flight read index requests, by request number.
-    asked: BTreeMap<u64, Vec<Asker>>,
+    asked: BTreeMap<u64, Vec<ReadRequester>>,
     next_question: u64,
     /// When the last read index request was made.
     asked_at: Duration,
     /// Readers whose read index is known but not yet applied.
-    reading: Vec<(u64, Asker)>,
+    reading: Vec<(u64, ReadRequester)>,
     /// See [`take_marked`](Self::take_marked).
     marked: Option<(u64, View)>,
     /// The snapshot offer whose content is being fetched.
@@ -144,7 +144,7 @@ impl<C: Consensus> Member<C> {
 
     /// Returns this replica's role in the group.
     #[must_use]
-    pub fn standing(&self) -> &Standing {
+    pub fn standing(&self) -> &RoleStatus {
         &self.told
     }
 
@@ -162,7 +162,7 @@ impl<C: Consensus> Member<C> {
     }
 
     /// Returns the monotonic time by which [`turn`](Self::turn) must be called.
-    pub fn next_tick(&mut self, now: Now) -> Duration {
+    pub fn next_tick(&mut self, now: ClockReading) -> Duration {
         let engine = match self.broken {
             // The restart is waiting only for pending saves, and their completion arrives as an
             // input.
@@ -191,7 +191,7 @@ impl<C: Consensus> Member<C> {
     /// See [`MemberError`].
     pub fn take(
         &mut self,
-        now: Now,
+        now: ClockReading,
         input: Input,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
@@ -234,7 +234,11 @@ impl<C: Consensus> Member<C> {
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub fn turn(&mut self, now: Now, outputs: &mut Vec<Output>) -> Result<(), MemberError> {
+    pub fn turn(
+        &mut self,
+        now: ClockReading,
+        outputs: &mut Vec<Output>,
+    ) -> Result<(), MemberError> {
         if let Some(retry) = self.broken {
             if now.monotonic < retry || !self.saves.is_idle() {
                 return Ok(());
@@ -271,7 +275,7 @@ impl<C: Consensus> Member<C> {
     /// Passes an event to the group. The entries that it proposes go to Raft in the next turn.
     fn group_step(
         &mut self,
-        now: Now,
+        now: ClockReading,
         event: Event,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
@@ -286,7 +290,7 @@ impl<C: Consensus> Member<C> {
                         data: entry.into(),
                     }));
                 }
-                Action::Confirm(id) => self.asking.push(Asker::Command(id)),
+                Action::Confirm(id) => self.asking.push(ReadRequester::Command(id)),
                 action @ (Action::Run { .. }
                 | Action::Abandon
                 | Action::Answer { .. }
@@ -299,7 +303,7 @@ impl<C: Consensus> Member<C> {
 
     fn carry_out(
         &mut self,
-        now: Now,
+        now: ClockReading,
         output: wit::Output,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
@@ -336,7 +340,7 @@ impl<C: Consensus> Member<C> {
                 }
                 wit::Action::ReadFailed(question) => {
                     let askers = self.asked.remove(&question).unwrap_or_default();
-                    outputs.extend(askers.into_iter().map(Asker::failed));
+                    outputs.extend(askers.into_iter().map(ReadRequester::failed));
                 }
                 // An installed snapshot already includes this change.
                 wit::Action::Changed(changed) if changed.index <= before => {}
@@ -448,7 +452,7 @@ impl<C: Consensus> Member<C> {
 
     fn stand(
         &mut self,
-        now: Now,
+        now: ClockReading,
         standing: wit::Standing,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
@@ -473,7 +477,7 @@ impl<C: Consensus> Member<C> {
 
     /// Starts serving once the first entry of this term is applied, and with it all entries of
     /// earlier terms.
-    fn serve(&mut self, now: Now, outputs: &mut Vec<Output>) -> Result<(), MemberError> {
+    fn serve(&mut self, now: ClockReading, outputs: &mut Vec<Output>) -> Result<(), MemberError> {
         if self.first_own == Some(u64::MAX) {
             self.first_own = Some(self.engine.window().last());
         }
@@ -487,7 +491,7 @@ impl<C: Consensus> Member<C> {
 
     /// Reports this replica's role if it has changed.
     fn tell(&mut self, serves: bool, outputs: &mut Vec<Output>) {
-        let standing = Standing {
+        let standing = RoleStatus {
             role: match self.standing.role {
                 wit::Role::Follower => Role::Follower,
                 wit::Role::PreCandidate | wit::Role::Candidate => Role::Candidate,

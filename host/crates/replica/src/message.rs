@@ -4,7 +4,7 @@
 //! are verified before decoding, so every limit is checked here, before allocation. Interpreting a
 //! message is left to Raft.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::entry::ENTRY_BYTES_MAX;
 use super::network::ReplicaLane;
 use super::wit::{Entry, EntryKind, Members, Message, MessageKind, Snapshot};
@@ -75,8 +75,8 @@ pub enum MessageError {
     },
 }
 
-impl From<Unreadable> for MessageError {
-    fn from(_: Unreadable) -> Self {
+impl From<InvalidRecord> for MessageError {
+    fn from(_: InvalidRecord) -> Self {
         Self::Unreadable
     }
 }

@@ -1,9 +1,9 @@
 //! Outbox messages, which are stored until their response has been handled.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{KeyHash, MessageId};
-use super::work::Message;
+use super::transaction::Message;
 use bookshop_storage::state::View;
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
@@ -70,10 +70,10 @@ fn to_bytes(message: &Message) -> Bytes {
     writer.finish()
 }
 
-pub(super) fn from_bytes(bytes: Bytes) -> Result<Message, Unreadable> {
+pub(super) fn from_bytes(bytes: Bytes) -> Result<Message, InvalidRecord> {
     let mut reader = Reader::new(bytes);
     if reader.byte()? != FORMAT {
-        return Err(Unreadable);
+        return Err(InvalidRecord);
     }
     Ok(Message {
         service: reader.string()?,

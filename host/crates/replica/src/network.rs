@@ -5,14 +5,14 @@
 //! opaque bytes here (encoded by [`message`](super::message)), so the transport does not need to
 //! understand them.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use bookshop_config::HostName;
 use bytes::Bytes;
 use std::pin::Pin;
 use std::sync::Arc;
 
 /// Maximum size in bytes of a snapshot chunk that is sent or read. A receiver has capacity for one
-/// chunk per lagging group. [`part`](super::part) sets the requested size.
+/// chunk per lagging group. [`part`](super::snapshot_chunk) sets the requested size.
 pub const CHUNK_BYTES_MAX: usize = 4 << 20;
 /// Maximum length of the key after which a chunk starts. Service keys have at most 4,000 bytes,
 /// plus a prefix byte.
@@ -102,7 +102,7 @@ pub trait ReplicaNetwork: Send + Sync {
 }
 
 /// A pending response.
-pub type Fetching<'a> = Pin<Box<dyn Future<Output = Result<Bytes, FetchError>> + Send + 'a>>;
+pub type FetchFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, FetchError>> + Send + 'a>>;
 
 /// Request/response calls to other hosts.
 pub trait ReplicaRequests: Send + Sync {
@@ -112,10 +112,10 @@ pub trait ReplicaRequests: Send + Sync {
         from: &'a HostName,
         service: &'a str,
         request: ChunkRequest,
-    ) -> Fetching<'a>;
+    ) -> FetchFuture<'a>;
 
     /// Sends a hello request to another host and returns the response of its [`HelloSource`].
-    fn hello<'a>(&'a self, of: &'a HostName, question: Bytes) -> Fetching<'a>;
+    fn hello<'a>(&'a self, of: &'a HostName, question: Bytes) -> FetchFuture<'a>;
 }
 
 /// A request for a snapshot chunk.
@@ -159,24 +159,24 @@ pub enum FetchError {
 }
 
 /// A pending read of a snapshot chunk.
-pub type Chunk<'a> = Pin<Box<dyn Future<Output = Result<Bytes, ChunkError>> + Send + 'a>>;
+pub type ChunkFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, ChunkError>> + Send + 'a>>;
 
 /// Serves snapshot chunks to other hosts. Called on the serving threads.
 pub trait SnapshotSource: Send + Sync {
     /// Returns a chunk of at most `request.bytes_max` bytes, or a single pair. The transport treats
     /// it as opaque.
-    fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> Chunk<'a>;
+    fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> ChunkFuture<'a>;
 }
 
 /// A pending hello response.
-pub type Answering<'a> = Pin<Box<dyn Future<Output = Bytes> + Send + 'a>>;
+pub type HelloFuture<'a> = Pin<Box<dyn Future<Output = Bytes> + Send + 'a>>;
 
 /// Serves hello requests from hosts that have not contacted this one before. Called on the serving
 /// threads.
 pub trait HelloSource: Send + Sync {
     /// Returns at most [`HELLO_BYTES_MAX`] bytes, which the transport treats as opaque. `from`
     /// comes from the requester's certificate.
-    fn hello(&self, from: HostName, question: Bytes) -> Answering<'_>;
+    fn hello(&self, from: HostName, question: Bytes) -> HelloFuture<'_>;
 }
 
 impl ChunkRequest {
@@ -199,24 +199,24 @@ impl ChunkRequest {
     /// [`CHUNK_BYTES_MAX`].
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is invalid or comes from a newer host version.
-    pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
+    /// [`InvalidRecord`] if the input is invalid or comes from a newer host version.
+    pub fn from_bytes(bytes: Bytes) -> Result<Self, InvalidRecord> {
         let mut reader = Reader::new(bytes);
         if reader.byte()? != FORMAT {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         let index = reader.number()?;
         let bytes_max = usize::try_from(reader.number()?).unwrap_or(usize::MAX);
         let after = match reader.byte()? {
             0 => None,
             1 => Some(reader.text()?),
-            _ => return Err(Unreadable),
+            _ => return Err(InvalidRecord),
         };
         let is_too_long = after
             .as_ref()
             .is_some_and(|after| after.len() > AFTER_BYTES_MAX);
         if is_too_long || !reader.is_at_end() {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         Ok(Self {
             index,
@@ -255,7 +255,7 @@ mod tests {
             assert_eq!(read.to_bytes(), written);
             for length in 0..written.len() {
                 let read = ChunkRequest::from_bytes(written.slice(..length));
-                assert_eq!(read, Err(Unreadable), "{length}");
+                assert_eq!(read, Err(InvalidRecord), "{length}");
             }
         }
     }
@@ -266,6 +266,6 @@ mod tests {
         assert_eq!(read, Ok(request(None, CHUNK_BYTES_MAX)));
         let long = Bytes::from(vec![0; AFTER_BYTES_MAX + 1]);
         let read = ChunkRequest::from_bytes(request(Some(long), 1).to_bytes());
-        assert_eq!(read, Err(Unreadable));
+        assert_eq!(read, Err(InvalidRecord));
     }
 }

@@ -64,7 +64,7 @@ impl Snapshot {
 
 /// A shared handle to the newest snapshot of a group.
 #[derive(Clone)]
-pub struct Published {
+pub struct PublishedState {
     newest: Arc<ArcSwapOption<Snapshot>>,
     /// Whether a reader took the snapshot without a read index since the last check.
     was_seen: Arc<AtomicBool>,
@@ -73,7 +73,7 @@ pub struct Published {
     sum: Option<watch::Sender<u64>>,
 }
 
-impl Default for Published {
+impl Default for PublishedState {
     fn default() -> Self {
         Self {
             newest: Arc::default(),
@@ -84,7 +84,7 @@ impl Default for Published {
     }
 }
 
-impl Published {
+impl PublishedState {
     /// Creates the handle for one of a service's groups, whose positions sum to that of `whole`.
     #[must_use]
     pub fn part_of(whole: &Self) -> Self {
@@ -167,8 +167,8 @@ mod tests {
 
     #[test]
     fn the_position_of_a_service_goes_on_with_each_of_its_groups() {
-        let whole = Published::default();
-        let groups = [(); 2].map(|()| Published::part_of(&whole));
+        let whole = PublishedState::default();
+        let groups = [(); 2].map(|()| PublishedState::part_of(&whole));
         let position = || *whole.position().borrow();
         for (group, index, expected) in [(0, 5, 5), (1, 7, 12), (0, 6, 13), (0, 6, 13), (1, 9, 15)]
         {

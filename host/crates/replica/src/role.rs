@@ -34,7 +34,7 @@ impl fmt::Display for Role {
 
 /// A replica's role and its view of the group's leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct RoleStatus {
     /// The Raft role.
     pub role: Role,
     /// Whether the replica accepts commands: it is the leader and has applied all entries from
@@ -48,7 +48,7 @@ pub struct Standing {
     pub has_others: bool,
 }
 
-impl Standing {
+impl RoleStatus {
     /// Returns the standing of a group's only replica.
     #[must_use]
     pub fn alone(host: &HostName) -> Self {

@@ -4,7 +4,7 @@
 //! Replica IDs are never reused. A host that lost its disk rejoins under a new ID, because the
 //! votes and acknowledgements of the old one are lost.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::founding::Founding;
 use super::wit::Members;
 use bookshop_config::HostName;
@@ -121,8 +121,8 @@ impl Roster {
     /// Applies a change: the new members, and the hosts of the added ones.
     ///
     /// # Errors
-    /// [`Unreadable`] if `added` was not produced by [`added`].
-    pub fn change(&mut self, members: Members, added: Bytes) -> Result<(), Unreadable> {
+    /// [`InvalidRecord`] if `added` was not produced by [`added`].
+    pub fn change(&mut self, members: Members, added: Bytes) -> Result<(), InvalidRecord> {
         let mut reader = Reader::new(added);
         while !reader.is_at_end() {
             let (id, host) = read_host(&mut reader)?;
@@ -173,13 +173,13 @@ impl Roster {
     /// Decodes the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
-    /// [`Unreadable`] if the input is not a valid roster.
-    pub fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
+    /// [`InvalidRecord`] if the input is not a valid roster.
+    pub fn from_bytes(bytes: Bytes) -> Result<Self, InvalidRecord> {
         let mut reader = Reader::new(bytes);
         if reader.byte()? != FORMAT {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
-        let mut list = || -> Result<Vec<u64>, Unreadable> {
+        let mut list = || -> Result<Vec<u64>, InvalidRecord> {
             let count = read_count(&mut reader)?;
             (0..count).map(|_| reader.number()).collect()
         };
@@ -187,7 +187,7 @@ impl Roster {
         let auto_leave = match reader.byte()? {
             0 => false,
             1 => true,
-            _ => return Err(Unreadable),
+            _ => return Err(InvalidRecord),
         };
         let next_id = reader.number()?;
         let count = read_count(&mut reader)?;
@@ -197,7 +197,7 @@ impl Roster {
         let kept_out = (0..count).map(|_| Ok(read_host(&mut reader)?.1));
         let kept_out = kept_out.collect::<Result<_, _>>()?;
         if !reader.is_at_end() {
-            return Err(Unreadable);
+            return Err(InvalidRecord);
         }
         Ok(Self {
             members: Members {
@@ -230,19 +230,19 @@ fn write_host(writer: &mut Writer, id: u64, host: &HostName) {
     writer.text(host.as_str());
 }
 
-fn read_count(reader: &mut Reader) -> Result<usize, Unreadable> {
-    let count = usize::try_from(reader.number()?).map_err(|_| Unreadable)?;
+fn read_count(reader: &mut Reader) -> Result<usize, InvalidRecord> {
+    let count = usize::try_from(reader.number()?).map_err(|_| InvalidRecord)?;
     if count > MEMBERS_MAX {
-        return Err(Unreadable);
+        return Err(InvalidRecord);
     }
     Ok(count)
 }
 
-fn read_host(reader: &mut Reader) -> Result<(u64, HostName), Unreadable> {
+fn read_host(reader: &mut Reader) -> Result<(u64, HostName), InvalidRecord> {
     let id = reader.number()?;
     let name = reader.text()?;
-    let name = std::str::from_utf8(&name).map_err(|_| Unreadable)?;
-    Ok((id, name.parse().map_err(|_| Unreadable)?))
+    let name = std::str::from_utf8(&name).map_err(|_| InvalidRecord)?;
+    Ok((id, name.parse().map_err(|_| InvalidRecord)?))
 }
 
 #[cfg(test)]
@@ -266,7 +266,7 @@ mod tests {
         for length in 0..bytes.len() {
             assert_eq!(
                 Roster::from_bytes(bytes.slice(..length)),
-                Err(Unreadable),
+                Err(InvalidRecord),
                 "{length}"
             );
         }

@@ -5,13 +5,13 @@
 //! was used is stored, for much longer. A used key is therefore never executed again while it is
 //! remembered (see [`EXPIRED_AGES`] and [`EXPIRED_MAX`]).
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::draft::{Draft, DraftError};
 use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{
     EXPIRED_ORDER, KeyHash, SESSION, SESSION_ORDER, numbered, prefixed, split_numbered,
 };
-use super::work::ENTRY_BYTES_RESERVED;
+use super::transaction::ENTRY_BYTES_RESERVED;
 use bookshop_config::Replicated;
 use bookshop_storage::state::View;
 use bytes::Bytes;
@@ -41,7 +41,7 @@ pub struct SessionKey {
 
 /// A stored result, encoded as the type that `type_hash` identifies.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Recorded {
+pub struct StoredResult {
     /// Hash of the type of the results.
     pub type_hash: [u8; 16],
     /// The results.
@@ -50,11 +50,11 @@ pub struct Recorded {
 
 /// The result of looking up an idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Found {
+pub enum SessionLookup {
     /// The key is unknown, so the call is executed.
     New,
     /// The call was executed and had this result.
-    Answered(Recorded),
+    Answered(StoredResult),
     /// The key belongs to a different call.
     Reused,
     /// The call was executed, and its result has expired.
@@ -90,9 +90,9 @@ impl Bounds {
 
 /// The leader's cached time of the oldest stored result, which avoids a scan on every call.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Oldest(Option<u64>);
+pub struct OldestSession(Option<u64>);
 
-impl Oldest {
+impl OldestSession {
     /// Whether a result may need to be evicted at `time_ms`.
     fn may_go(self, session_bytes: u64, time_ms: u64, bounds: Bounds) -> bool {
         let is_old = |at_ms: u64| at_ms.saturating_add(bounds.age_ms) <= time_ms;
@@ -104,30 +104,30 @@ impl Oldest {
 ///
 /// # Errors
 /// The state cannot be read, or the session is invalid.
-pub fn find(view: &View, key: &SessionKey) -> Result<Found, DraftError> {
+pub fn find(view: &View, key: &SessionKey) -> Result<SessionLookup, DraftError> {
     let Some(bytes) = view.get(&prefixed(SESSION, &key.hash))? else {
-        return Ok(Found::New);
+        return Ok(SessionLookup::New);
     };
     let mut reader = Reader::new(bytes);
     Ok(match reader.byte()? {
         ANSWERED => {
             let _time_ms = reader.number()?;
             if reader.array()? != key.call {
-                return Ok(Found::Reused);
+                return Ok(SessionLookup::Reused);
             }
-            Found::Answered(Recorded {
+            SessionLookup::Answered(StoredResult {
                 type_hash: reader.array()?,
                 reply: reader.rest(),
             })
         }
-        EXPIRED => Found::Expired,
-        _ => return Err(Unreadable.into()),
+        EXPIRED => SessionLookup::Expired,
+        _ => return Err(InvalidRecord.into()),
     })
 }
 
 /// A summary of a stored session, for operators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kept {
+pub enum SessionSummary {
     /// A stored result.
     Answer {
         /// The group time of the call.
@@ -142,8 +142,8 @@ pub enum Kept {
 /// Summarizes a stored session.
 ///
 /// # Errors
-/// [`Unreadable`] if `value` is not a session.
-pub fn kept(value: Bytes) -> Result<Kept, Unreadable> {
+/// [`InvalidRecord`] if `value` is not a session.
+pub fn kept(value: Bytes) -> Result<SessionSummary, InvalidRecord> {
     let mut reader = Reader::new(value);
     Ok(match reader.byte()? {
         ANSWERED => {
@@ -151,10 +151,10 @@ pub fn kept(value: Bytes) -> Result<Kept, Unreadable> {
             let _call: KeyHash = reader.array()?;
             let _type_hash: KeyHash = reader.array()?;
             let bytes = reader.rest().len();
-            Kept::Answer { time_ms, bytes }
+            SessionSummary::Answer { time_ms, bytes }
         }
-        EXPIRED => Kept::Used,
-        _ => return Err(Unreadable),
+        EXPIRED => SessionSummary::Used,
+        _ => return Err(InvalidRecord),
     })
 }
 
@@ -166,10 +166,10 @@ pub fn kept(value: Bytes) -> Result<Kept, Unreadable> {
 pub fn record(
     draft: &mut Draft<'_>,
     key: &SessionKey,
-    recorded: &Recorded,
+    recorded: &StoredResult,
     time_ms: u64,
     bounds: Bounds,
-    oldest: &mut Oldest,
+    oldest: &mut OldestSession,
 ) -> Result<(), DraftError> {
     let mut writer = Writer::with_capacity(64 + recorded.reply.len());
     writer.byte(ANSWERED);
@@ -194,10 +194,14 @@ pub fn record(
 pub(super) fn adopt(draft: &mut Draft<'_>, hash: &[u8], session: Bytes) -> Result<(), DraftError> {
     match kept(session.clone())? {
         // A result that filled an entire entry leaves no space for the move's own records.
-        Kept::Answer { time_ms, bytes } if bytes <= ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED => {
+        SessionSummary::Answer { time_ms, bytes }
+            if bytes <= ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED =>
+        {
             keep_answer(draft, hash, session, time_ms, bytes);
         }
-        Kept::Answer { .. } | Kept::Used => keep_used(draft, hash, draft.meta.time_ms),
+        SessionSummary::Answer { .. } | SessionSummary::Used => {
+            keep_used(draft, hash, draft.meta.time_ms)
+        }
     }
     Ok(())
 }
@@ -218,12 +222,16 @@ fn keep_used(draft: &mut Draft<'_>, hash: &[u8], at_ms: u64) {
 }
 
 /// Evicts results, and returns the time of the oldest remaining one if known.
-fn expire(draft: &mut Draft<'_>, time_ms: u64, bounds: Bounds) -> Result<Oldest, DraftError> {
+fn expire(
+    draft: &mut Draft<'_>,
+    time_ms: u64,
+    bounds: Bounds,
+) -> Result<OldestSession, DraftError> {
     for (order, size) in draft.first(SESSION_ORDER, EVICTIONS_MAX)? {
         let (at_ms, hash) = split_numbered(&order)?;
         let is_old = at_ms.saturating_add(bounds.age_ms) <= time_ms;
         if !is_old && draft.meta.session_bytes <= bounds.bytes {
-            return Ok(Oldest(Some(at_ms)));
+            return Ok(OldestSession(Some(at_ms)));
         }
         draft.delete(order);
         keep_used(draft, &hash, at_ms);
@@ -232,7 +240,7 @@ fn expire(draft: &mut Draft<'_>, time_ms: u64, bounds: Bounds) -> Result<Oldest,
             .session_bytes
             .saturating_sub(Reader::new(size).number()?);
     }
-    Ok(Oldest::default())
+    Ok(OldestSession::default())
 }
 
 /// Evicts used keys.

@@ -4,7 +4,7 @@
 //! each partition records its side of the move in its own log. [`moves`] decides the next step, and
 //! [`mirror`] copies the data.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{Meta, SLICE, sliced};
 use bookshop_storage::state::View;
@@ -78,7 +78,7 @@ impl Record {
         let mut records: Vec<Self> = Slice::all().map(|_| Self::first(partition)).collect();
         for pair in view.scan(&[SLICE], Some(&[SLICE + 1]), false) {
             let (key, value) = pair?;
-            let slice = Slice::of_key(&key[1..]).ok_or(Unreadable)?;
+            let slice = Slice::of_key(&key[1..]).ok_or(InvalidRecord)?;
             records[slice.index()] = Self::from_bytes(value)?;
         }
         Ok(records)
@@ -127,10 +127,10 @@ impl Record {
         draft.set(sliced(SLICE, Some(slice), &[]), writer.finish());
     }
 
-    fn from_bytes(bytes: Bytes) -> Result<Self, Unreadable> {
+    fn from_bytes(bytes: Bytes) -> Result<Self, InvalidRecord> {
         let mut reader = Reader::new(bytes);
         let stage = reader.byte()?;
-        let to = u32::try_from(reader.number()?).map_err(|_| Unreadable)?;
+        let to = u32::try_from(reader.number()?).map_err(|_| InvalidRecord)?;
         Ok(Self {
             stage: match stage {
                 0 => Stage::Absent,
@@ -139,7 +139,7 @@ impl Record {
                 3 => Stage::Owned,
                 4 => Stage::Given(to),
                 5 => Stage::Gone(to),
-                _ => return Err(Unreadable),
+                _ => return Err(InvalidRecord),
             },
             form: reader.number()?,
             cursor: reader.rest(),

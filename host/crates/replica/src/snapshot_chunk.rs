@@ -5,7 +5,7 @@
 //! together the requested size ([`PART_BYTES`]), the sent size and the read limit
 //! ([`CHUNK_BYTES_MAX`]).
 
-use super::bytes::{Reader, Unreadable, Writer, text_bytes};
+use super::bytes::{InvalidRecord, Reader, Writer, text_bytes};
 use super::entry::ENTRY_BYTES_MAX;
 use super::keyspace::{META, Meta};
 use super::network::{CHUNK_BYTES_MAX, ChunkRequest};
@@ -62,20 +62,20 @@ pub fn encode(part: &Chunk) -> Bytes {
 /// Decodes the output of [`encode`].
 ///
 /// # Errors
-/// [`Unreadable`] if the input is invalid, or is empty but not the last chunk.
-pub fn decode(bytes: Bytes) -> Result<Chunk, Unreadable> {
+/// [`InvalidRecord`] if the input is invalid, or is empty but not the last chunk.
+pub fn decode(bytes: Bytes) -> Result<Chunk, InvalidRecord> {
     let mut reader = Reader::new(bytes);
     let is_last = match reader.byte()? {
         0 => false,
         1 => true,
-        _ => return Err(Unreadable),
+        _ => return Err(InvalidRecord),
     };
     let mut pairs = Vec::new();
     while !reader.is_at_end() {
         pairs.push((reader.text()?, reader.text()?));
     }
     if !is_last && pairs.is_empty() {
-        return Err(Unreadable);
+        return Err(InvalidRecord);
     }
     Ok(Chunk { pairs, is_last })
 }
@@ -103,7 +103,7 @@ pub fn meta(part: Bytes) -> Option<Meta> {
 mod tests {
     use super::*;
     use crate::keyspace::{DATA, prefixed};
-    use crate::work::KEY_BYTES_MAX;
+    use crate::transaction::KEY_BYTES_MAX;
     use bookshop_storage::state::Base;
 
     type Pairs = Vec<(Bytes, Bytes)>;

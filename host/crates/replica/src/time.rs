@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// A reading of the clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Now {
+pub struct ClockReading {
     /// Time since an arbitrary moment before the host started.
     pub monotonic: Duration,
     /// Cluster time, in milliseconds since the Unix epoch.
@@ -37,7 +37,7 @@ impl GroupTime {
     ///
     /// This is cluster time, unless that is behind the group's time. Group time then runs at half
     /// speed until they meet, so that timers do not stop.
-    pub fn at(&mut self, now: Now) -> u64 {
+    pub fn at(&mut self, now: ClockReading) -> u64 {
         let elapsed = now
             .monotonic
             .saturating_sub(self.seen.unwrap_or(now.monotonic));
@@ -57,8 +57,8 @@ impl GroupTime {
 mod tests {
     use super::*;
 
-    fn now(seconds: u64, wall_ms: u64) -> Now {
-        Now {
+    fn now(seconds: u64, wall_ms: u64) -> ClockReading {
+        ClockReading {
             monotonic: Duration::from_secs(seconds),
             wall_ms,
             confirmation: Confirmation::Confirmed,

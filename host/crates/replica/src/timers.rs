@@ -1,9 +1,9 @@
 //! Timer storage: one record by key, and one index entry by time.
 
-use super::bytes::{Reader, Unreadable, Writer};
+use super::bytes::{InvalidRecord, Reader, Writer};
 use super::draft::{Draft, DraftError};
 use super::keyspace::{TIMER, TIMER_ORDER, numbered, prefixed};
-use super::work::Alarm;
+use super::transaction::TimerRequest;
 use bookshop_storage::state::View;
 use bytes::Bytes;
 
@@ -22,14 +22,14 @@ pub fn read(view: &View, (due_ms, key): &Timer) -> Result<Option<(String, Bytes)
     if alarm.due_ms != *due_ms {
         return Ok(None);
     }
-    let key = String::from_utf8(key.to_vec()).map_err(|_| Unreadable)?;
+    let key = String::from_utf8(key.to_vec()).map_err(|_| InvalidRecord)?;
     Ok(Some((key, alarm.payload)))
 }
 
 /// Decodes a timer record.
-pub(super) fn alarm(bytes: Bytes) -> Result<Alarm, Unreadable> {
+pub(super) fn alarm(bytes: Bytes) -> Result<TimerRequest, InvalidRecord> {
     let mut reader = Reader::new(bytes);
-    Ok(Alarm {
+    Ok(TimerRequest {
         due_ms: reader.number()?,
         payload: reader.rest(),
     })
@@ -50,7 +50,11 @@ pub fn end(draft: &mut Draft<'_>, (due_ms, key): &Timer) -> Result<(), DraftErro
 ///
 /// # Errors
 /// The state cannot be read.
-pub fn change(draft: &mut Draft<'_>, key: &str, alarm: Option<Alarm>) -> Result<(), DraftError> {
+pub fn change(
+    draft: &mut Draft<'_>,
+    key: &str,
+    alarm: Option<TimerRequest>,
+) -> Result<(), DraftError> {
     let record = prefixed(TIMER, key.as_bytes());
     if let Some(bytes) = draft.get(&record)? {
         let due_ms = Reader::new(bytes).number()?;

@@ -14,7 +14,7 @@ use std::ops::Bound;
 
 mod effects;
 
-pub use effects::{Alarm, Effects, Message};
+pub use effects::{Effects, Message, TimerRequest};
 
 /// Maximum length of a service key in bytes: the state store's limit minus the group's prefix.
 pub const KEY_BYTES_MAX: usize = 4_000;
@@ -40,7 +40,7 @@ const PAIR_BYTES: u64 = 64;
 
 /// The reason a write or read is refused. The call has no effect.
 #[derive(Debug, thiserror::Error)]
-pub enum WorkError {
+pub enum TransactionError {
     /// A query tried to write.
     #[error(
         "it is configured as a read-only query (replicated.queries) but tried to write; remove it from the list"
@@ -82,14 +82,14 @@ pub enum Access {
 }
 
 /// One call's transaction.
-pub struct Work {
+pub struct CallTransaction {
     view: View,
     meta: Meta,
     access: Access,
     time_ms: u64,
     data_bytes_max: u64,
     writes: BTreeMap<Bytes, Option<Bytes>>,
-    timers: BTreeMap<String, Option<Alarm>>,
+    timers: BTreeMap<String, Option<TimerRequest>>,
     messages: Vec<Message>,
     /// The new form of the state, if this call migrates it.
     form: Option<u64>,
@@ -97,7 +97,7 @@ pub struct Work {
     bytes: usize,
 }
 
-impl Work {
+impl CallTransaction {
     /// Starts a transaction on `view` at group time `time_ms`, for a service with a quota of
     /// `data_bytes_max`.
     #[must_use]
@@ -126,8 +126,8 @@ impl Work {
     /// Adds the changes that another call made to the same state.
     ///
     /// # Errors
-    /// [`WorkError::TooLarge`].
-    pub fn go_on(&mut self, effects: Effects) -> Result<(), WorkError> {
+    /// [`TransactionError::TooLarge`].
+    pub fn go_on(&mut self, effects: Effects) -> Result<(), TransactionError> {
         for (key, value) in effects.writes {
             self.write(key, value)?;
         }
@@ -149,8 +149,8 @@ impl Work {
     /// Returns the digest of the version that last migrated the state.
     ///
     /// # Errors
-    /// [`WorkError::Read`].
-    pub fn migrated(&self) -> Result<Option<String>, WorkError> {
+    /// [`TransactionError::Read`].
+    pub fn migrated(&self) -> Result<Option<String>, TransactionError> {
         let digest = self.view.get(&self.key(MIGRATED, &[]))?;
         Ok(digest.map(|digest| String::from_utf8_lossy(&digest).into_owned()))
     }
@@ -158,8 +158,8 @@ impl Work {
     /// Records that the version with `digest` has migrated the state to `form`.
     ///
     /// # Errors
-    /// See [`WorkError`].
-    pub fn set_migrated(&mut self, digest: &str, form: u64) -> Result<(), WorkError> {
+    /// See [`TransactionError`].
+    pub fn set_migrated(&mut self, digest: &str, form: u64) -> Result<(), TransactionError> {
         self.form = Some(form);
         let digest = Bytes::copy_from_slice(digest.as_bytes());
         self.write(self.key(MIGRATED, &[]), Some(digest))
@@ -186,8 +186,8 @@ impl Work {
     /// Returns the value of `key`, including this call's writes.
     ///
     /// # Errors
-    /// [`WorkError::Read`].
-    pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, WorkError> {
+    /// [`TransactionError::Read`].
+    pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, TransactionError> {
         let key = self.key(DATA, key);
         if let Some(written) = self.writes.get(&key) {
             return Ok(written.clone());
@@ -198,8 +198,8 @@ impl Work {
     /// Sets `key`.
     ///
     /// # Errors
-    /// See [`WorkError`].
-    pub fn set(&mut self, key: &[u8], value: Vec<u8>) -> Result<(), WorkError> {
+    /// See [`TransactionError`].
+    pub fn set(&mut self, key: &[u8], value: Vec<u8>) -> Result<(), TransactionError> {
         check_length("the key", key.len(), KEY_BYTES_MAX)?;
         self.write(self.key(DATA, key), Some(value.into()))
     }
@@ -207,8 +207,8 @@ impl Work {
     /// Deletes `key` and returns whether it existed.
     ///
     /// # Errors
-    /// See [`WorkError`].
-    pub fn delete(&mut self, key: &[u8]) -> Result<bool, WorkError> {
+    /// See [`TransactionError`].
+    pub fn delete(&mut self, key: &[u8]) -> Result<bool, TransactionError> {
         self.check_writable()?;
         if self.get(key)?.is_none() {
             return Ok(false);
@@ -221,14 +221,14 @@ impl Work {
     /// `reverse`, returns the last ones in descending order.
     ///
     /// # Errors
-    /// [`WorkError::Read`].
+    /// [`TransactionError::Read`].
     pub fn scan(
         &self,
         low: &[u8],
         high: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<(Bytes, Bytes)>, WorkError> {
+    ) -> Result<Vec<(Bytes, Bytes)>, TransactionError> {
         let low = self.key(DATA, low);
         let high = match (high, self.meta.slice) {
             (Some(high), _) => self.key(DATA, high),
@@ -286,20 +286,20 @@ impl Work {
     /// Sets a timer.
     ///
     /// # Errors
-    /// See [`WorkError`].
+    /// See [`TransactionError`].
     pub fn set_timer(
         &mut self,
         key: String,
         after_ms: u64,
         payload: Vec<u8>,
-    ) -> Result<(), WorkError> {
+    ) -> Result<(), TransactionError> {
         check_length("the timer's key", key.len(), TIMER_KEY_BYTES_MAX)?;
         check_length(
             "the timer's payload",
             payload.len(),
             TIMER_PAYLOAD_BYTES_MAX,
         )?;
-        let alarm = Alarm {
+        let alarm = TimerRequest {
             due_ms: self.time_ms.saturating_add(after_ms),
             payload: payload.into(),
         };
@@ -309,8 +309,8 @@ impl Work {
     /// Cancels a timer and returns whether it was set.
     ///
     /// # Errors
-    /// See [`WorkError`].
-    pub fn cancel_timer(&mut self, key: String) -> Result<bool, WorkError> {
+    /// See [`TransactionError`].
+    pub fn cancel_timer(&mut self, key: String) -> Result<bool, TransactionError> {
         self.check_writable()?;
         let key = self.timer_key(key);
         let was_set = match self.timers.get(&key) {
@@ -326,8 +326,8 @@ impl Work {
     /// Queues a message, which is sent when the call takes effect.
     ///
     /// # Errors
-    /// See [`WorkError`].
-    pub fn send(&mut self, message: Message) -> Result<(), WorkError> {
+    /// See [`TransactionError`].
+    pub fn send(&mut self, message: Message) -> Result<(), TransactionError> {
         self.check_writable()?;
         check_length("the reply tag", message.tag.len(), TAG_BYTES_MAX)?;
         self.change_room(0, message.bytes())?;
@@ -338,9 +338,9 @@ impl Work {
     /// Returns the call's changes.
     ///
     /// # Errors
-    /// [`WorkError::Full`] if the service's usage would grow and exceed a quota, or
-    /// [`WorkError::Read`].
-    pub fn finish(self) -> Result<Effects, WorkError> {
+    /// [`TransactionError::Full`] if the service's usage would grow and exceed a quota, or
+    /// [`TransactionError::Read`].
+    pub fn finish(self) -> Result<Effects, TransactionError> {
         let mut change = Change {
             before: self.meta.data_bytes,
             after: self.meta.data_bytes,
@@ -362,20 +362,20 @@ impl Work {
         }
         if !change.is_within(self.data_bytes_max) {
             let (data, max) = (change.after, self.data_bytes_max);
-            return Err(WorkError::Full(format!(
+            return Err(TransactionError::Full(format!(
                 "the service would store {data} bytes, but its limit is {max}; raise limits.storage, or delete data"
             )));
         }
         let set = self.timers.values().flatten().count() as u64;
         if set > 0 && self.meta.timers.saturating_add(set) > TIMERS_MAX {
             let timers = self.meta.timers;
-            return Err(WorkError::Full(format!(
+            return Err(TransactionError::Full(format!(
                 "the service has {timers} timers set, and its limit is {TIMERS_MAX}"
             )));
         }
         let sent: usize = self.messages.iter().map(Message::bytes).sum();
         if sent > 0 && self.meta.message_bytes.saturating_add(sent as u64) > MESSAGES_BYTES_MAX {
-            return Err(WorkError::Full(format!(
+            return Err(TransactionError::Full(format!(
                 "the service has {} pending messages, and the new ones would exceed the limit of {MESSAGES_BYTES_MAX} bytes; check the services that receive them",
                 self.meta.messages
             )));
@@ -400,7 +400,7 @@ impl Work {
         key
     }
 
-    fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), WorkError> {
+    fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), TransactionError> {
         self.check_writable()?;
         // An overwritten key counts once.
         let before = self.writes.get(&key);
@@ -410,10 +410,14 @@ impl Work {
         Ok(())
     }
 
-    fn change_timer(&mut self, key: String, alarm: Option<Alarm>) -> Result<(), WorkError> {
+    fn change_timer(
+        &mut self,
+        key: String,
+        alarm: Option<TimerRequest>,
+    ) -> Result<(), TransactionError> {
         self.check_writable()?;
         // The key appears in two writes, and in two deletions for the timer that it replaces.
-        let room = |alarm: &Option<Alarm>| {
+        let room = |alarm: &Option<TimerRequest>| {
             64 + 4 * key.len() + alarm.as_ref().map_or(0, |alarm| alarm.payload.len())
         };
         let before = self.timers.get(&key).map_or(0, room);
@@ -423,29 +427,29 @@ impl Work {
     }
 
     /// Updates the entry size when an item changes from `before` to `after` bytes.
-    fn change_room(&mut self, before: usize, after: usize) -> Result<(), WorkError> {
+    fn change_room(&mut self, before: usize, after: usize) -> Result<(), TransactionError> {
         let bytes = self.bytes.saturating_sub(before).saturating_add(after);
         if bytes > CHANGES_BYTES_MAX {
-            return Err(WorkError::TooLarge { bytes });
+            return Err(TransactionError::TooLarge { bytes });
         }
         self.bytes = bytes;
         Ok(())
     }
 
-    fn check_writable(&self) -> Result<(), WorkError> {
+    fn check_writable(&self) -> Result<(), TransactionError> {
         if self.may_write() {
             Ok(())
         } else {
-            Err(WorkError::ReadOnly)
+            Err(TransactionError::ReadOnly)
         }
     }
 }
 
-fn check_length(what: &'static str, bytes: usize, max: usize) -> Result<(), WorkError> {
+fn check_length(what: &'static str, bytes: usize, max: usize) -> Result<(), TransactionError> {
     if bytes <= max {
         Ok(())
     } else {
-        Err(WorkError::TooLong { what, bytes, max })
+        Err(TransactionError::TooLong { what, bytes, max })
     }
 }
 

@@ -1,7 +1,7 @@
 //! The body of an HTTP response that its handler is still producing.
 
-use super::handler::Handling;
-use bookshop_call::pace::Pace;
+use super::handler::RunningHandler;
+use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::{HeaderMap, header};
@@ -18,9 +18,9 @@ use wasmtime_wasi_http::Error;
 /// `Content-Length`, the last bytes are held back too, since they signal the end to the client.
 pub(super) struct GuestBody {
     body: Body,
-    pace: Arc<Pace>,
+    pace: Arc<HandlerDeadline>,
     /// The handler, held until its whole response is sent.
-    handling: Option<Handling>,
+    handling: Option<RunningHandler>,
     /// The remaining bytes, if the response has a `Content-Length`.
     missing: Option<u64>,
     /// The final frame, held until the end is confirmed.
@@ -29,7 +29,12 @@ pub(super) struct GuestBody {
 }
 
 impl GuestBody {
-    pub(super) fn new(body: Body, head: &HeaderMap, pace: Arc<Pace>, handling: Handling) -> Self {
+    pub(super) fn new(
+        body: Body,
+        head: &HeaderMap,
+        pace: Arc<HandlerDeadline>,
+        handling: RunningHandler,
+    ) -> Self {
         Self {
             body,
             pace,

@@ -1,11 +1,11 @@
-//! Runs HTTP handlers. Each handler has a dedicated task, which outlives its response. A [`Pace`]
+//! Runs HTTP handlers. Each handler has a dedicated task, which outlives its response. A [`HandlerDeadline`]
 //! enforces its time limits.
 
 use super::guest_body::GuestBody;
 use super::{Router, failures};
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::{Dispatch, Invocation};
-use bookshop_call::pace::{Over, Pace};
+use bookshop_call::handler_deadline::{HandlerDeadline, HandlerTimeout};
 use bookshop_os::task::{self, Task};
 use bookshop_runtime::service::Service;
 use bookshop_services::Slot;
@@ -23,12 +23,12 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// A running handler. Dropping it, when the client has disconnected, cancels the handler.
-pub(super) struct Handling {
+pub(super) struct RunningHandler {
     task: Option<Task<Result<(), CallError>>>,
     service: Arc<Service>,
 }
 
-impl Handling {
+impl RunningHandler {
     /// Polls for the handler's completion. Do not poll again after it is ready.
     pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<Result<(), CallError>> {
         let Some(task) = &mut self.task else {
@@ -50,7 +50,7 @@ impl Handling {
     }
 }
 
-impl Drop for Handling {
+impl Drop for RunningHandler {
     fn drop(&mut self) {
         if self.task.as_ref().is_some_and(|task| !task.is_finished()) {
             self.service.figures.abandoned();
@@ -72,9 +72,9 @@ impl Router {
     ) -> Result<Payload, CallError> {
         let deadline = invocation.envelope.deadline;
         let limits = &slot.service.config.limits;
-        let pace = Pace::of(&request).unwrap_or_else(|| {
+        let pace = HandlerDeadline::of(&request).unwrap_or_else(|| {
             let clock = Arc::clone(&self.os.clock);
-            Pace::new(clock, started, deadline, limits.time, limits.stall)
+            HandlerDeadline::new(clock, started, deadline, limits.time, limits.stall)
         });
         let turnstile = &self.turnstiles[slot.service.id.0 as usize];
         let pass = turnstile.enter(self.os.clock.as_ref(), deadline).await;
@@ -98,7 +98,7 @@ impl Router {
             };
             conclude(&service, &kept, served)
         });
-        let mut handling = Handling {
+        let mut handling = RunningHandler {
             task: Some(task),
             service: Arc::clone(&slot.service),
         };
@@ -156,8 +156,8 @@ pub(super) fn report(service: &Service, error: &CallError, trace_id: u128) {
 fn answer(
     response: Response<Body>,
     method: &Method,
-    pace: Arc<Pace>,
-    handling: Handling,
+    pace: Arc<HandlerDeadline>,
+    handling: RunningHandler,
 ) -> Response<Body> {
     let has_body = has_body(method, &response);
     let (head, body) = response.into_parts();
@@ -184,16 +184,18 @@ fn has_body(method: &Method, response: &Response<Body>) -> bool {
 }
 
 /// Builds the error for a terminated handler. `time` is how long it had to start its response.
-fn ended(service: &Service, over: Over, time: Duration) -> CallError {
+fn ended(service: &Service, over: HandlerTimeout, time: Duration) -> CallError {
     let limits = &service.config.limits;
     let message = match over {
-        Over::Late => return failures::late(service, "did not respond", Duration::ZERO, time),
-        Over::RequestStalled => return CallError::Cancelled,
-        Over::AnswerStalled => format!(
+        HandlerTimeout::Late => {
+            return failures::late(service, "did not respond", Duration::ZERO, time);
+        }
+        HandlerTimeout::RequestStalled => return CallError::Cancelled,
+        HandlerTimeout::AnswerStalled => format!(
             "was terminated mid-response after sending nothing for {} ms; raise limits.stall",
             limits.stall.as_millis()
         ),
-        Over::Unfinished => format!(
+        HandlerTimeout::Unfinished => format!(
             "was terminated because it was still running {} ms after the end of its response; raise limits.time",
             limits.time.as_millis()
         ),
@@ -208,7 +210,7 @@ fn ended(service: &Service, over: Over, time: Duration) -> CallError {
 /// are recorded by the code that waits for the response.
 fn conclude(
     service: &Service,
-    pace: &Pace,
+    pace: &HandlerDeadline,
     served: Result<(), CallError>,
 ) -> Result<(), CallError> {
     let Some(latency) = pace.latency() else {

@@ -5,20 +5,20 @@
 //! No call waits for a leader beyond its deadline. A command is retried only if it was not executed
 //! or carries an idempotency key.
 
-use super::{Called, Router, report, types};
+use super::{CommandCall, Router, report, types};
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::Signature;
 use bookshop_os::clock::{Elapsed, sleep, timeout_at};
 use bookshop_replica::published::Snapshot;
+use bookshop_replica::role::{Role, RoleStatus};
 use bookshop_replica::slices::Stage;
-use bookshop_replica::standing::{Role, Standing};
 use bookshop_services::group::GroupHandle;
 use bookshop_services::version::Version;
-use bookshop_services::waits::{Place, RETRY_AFTER};
+use bookshop_services::waits::{RETRY_AFTER, WaiterSlot};
 use bookshop_services::{Slot, not_running};
-use bookshop_transport::outgoing::leading::{Attempted, Prepared};
+use bookshop_transport::outgoing::leader_calls::{AttemptOutcome, EncodedCommand};
 use bookshop_types::interface::FunctionName;
 use bookshop_types::slice::Slice;
 use bookshop_values::payload::Payload;
@@ -76,10 +76,10 @@ impl Router {
     ) -> Result<Payload, CallError> {
         let (types, reach) = (types(slot, &invocation)?, invocation.reach);
         invocation.types = Some(Arc::clone(&types));
-        let called = Called::of(slot, slice, invocation)?;
+        let called = CommandCall::of(slot, slice, invocation)?;
         let executed = match reach {
-            Reach::Cluster => self.find_leader_and_run(slot, called, types, started).await,
-            Reach::Here => self.run_as_leader(slot, called, started).await,
+            CallLocality::Cluster => self.find_leader_and_run(slot, called, types, started).await,
+            CallLocality::Here => self.run_as_leader(slot, called, started).await,
         };
         executed.map(Payload::Values)
     }
@@ -89,7 +89,7 @@ impl Router {
     async fn run_as_leader(
         &self,
         slot: &Slot,
-        called: Called,
+        called: CommandCall,
         started: Duration,
     ) -> Result<Vec<Val>, CallError> {
         let group = slot.group(slot.locate(called.slice));
@@ -113,18 +113,18 @@ impl Router {
     async fn find_leader_and_run(
         &self,
         slot: &Slot,
-        called: Called,
+        called: CommandCall,
         types: Arc<Signature>,
         started: Duration,
     ) -> Result<Vec<Val>, CallError> {
-        let Called {
+        let CommandCall {
             function,
             envelope,
             arguments,
             slice,
             ..
         } = called;
-        let prepared = Prepared::new(slot, Arc::clone(&types), &arguments)?;
+        let prepared = EncodedCommand::new(slot, Arc::clone(&types), &arguments)?;
         let mut arguments = Some(arguments);
         let (mut asked, mut last, mut was_maybe_executed) = (Vec::new(), None, false);
         let (mut place, mut met_move) = (None, false);
@@ -147,7 +147,7 @@ impl Router {
                     if slot.running().is_none() {
                         return Err(not_running(slot));
                     }
-                    let called = Called {
+                    let called = CommandCall {
                         function: Arc::clone(&function),
                         types: Some(Arc::clone(&types)),
                         envelope: envelope.clone(),
@@ -159,10 +159,10 @@ impl Router {
                     };
                     let has_key = envelope.idempotency_key.is_some();
                     match self.execute_here(slot, group, called, started).await {
-                        Ok(values) => Attempted::Done(values),
+                        Ok(values) => AttemptOutcome::Done(values),
                         // A replica that lost leadership during the call knows no more than the
                         // others.
-                        Err(error) => Attempted::failed(error, group.serves(), has_key),
+                        Err(error) => AttemptOutcome::failed(error, group.serves(), has_key),
                     }
                 }
                 (Target::Peer(index), _) => {
@@ -203,9 +203,11 @@ impl Router {
                 }
             };
             match attempted {
-                Attempted::Done(values) => return Ok(values),
-                Attempted::Failed(error) => return Err(error.after_attempt(was_maybe_executed)),
-                Attempted::Again {
+                AttemptOutcome::Done(values) => return Ok(values),
+                AttemptOutcome::Failed(error) => {
+                    return Err(error.after_attempt(was_maybe_executed));
+                }
+                AttemptOutcome::Again {
                     error,
                     maybe_executed,
                 } => {
@@ -222,7 +224,7 @@ impl Router {
         &self,
         slot: &Slot,
         group: &GroupHandle,
-        called: Called,
+        called: CommandCall,
         started: Duration,
     ) -> Result<Vec<Val>, CallError> {
         let executed = async {
@@ -310,8 +312,8 @@ impl Router {
         }
     }
 
-    fn undecided(&self, slot: &Slot) -> Result<Place<'_>, CallError> {
-        Place::take(&self.undecided, UNDECIDED_MAX).ok_or_else(|| CallError::Overloaded {
+    fn undecided(&self, slot: &Slot) -> Result<WaiterSlot<'_>, CallError> {
+        WaiterSlot::take(&self.undecided, UNDECIDED_MAX).ok_or_else(|| CallError::Overloaded {
             service: slot.service.name.to_string(),
             retry_after: RETRY_AFTER,
         })
@@ -359,7 +361,7 @@ fn unread(slot: &Slot) -> CallError {
 }
 
 /// Builds the response of a host that was mistaken for the leader.
-fn elsewhere(slot: &Slot, standing: &Standing) -> CallError {
+fn elsewhere(slot: &Slot, standing: &RoleStatus) -> CallError {
     match &standing.leader {
         Some(leader) if standing.role != Role::Leader => CallError::Redirected {
             to: leader.to_string(),

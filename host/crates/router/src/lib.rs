@@ -6,9 +6,11 @@
 //! goes to another host through `transport`.
 
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Address, Answer, Dispatch, Invocation, Position, ServiceId, Wait};
+use bookshop_call::dispatch::{
+    Address, CallFuture, Dispatch, Invocation, PositionFuture, ServiceId, WaitRequest,
+};
 use bookshop_call::envelope::Envelope;
-use bookshop_call::pace::Pace;
+use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_call::signature::Signature;
 use bookshop_config::ServiceConfig;
 use bookshop_os::Os;
@@ -39,13 +41,13 @@ mod failures;
 mod guest_body;
 mod handler;
 mod identities;
-mod leading;
+mod leader_routing;
 mod partitions;
-mod recorded;
+mod recording;
 mod request_body;
 mod route;
 mod turnstile;
-mod waiting;
+mod wait;
 
 use failures::{failure, host_failed, late, may_call, not_an_argument, too_far, too_late};
 use route::Route;
@@ -64,7 +66,7 @@ pub struct Router {
 }
 
 impl Dispatch for Router {
-    fn dispatch(self: Arc<Self>, mut invocation: Invocation) -> Answer {
+    fn dispatch(self: Arc<Self>, mut invocation: Invocation) -> CallFuture {
         match self.begin_record(&mut invocation) {
             None => Box::pin(self.counted(invocation)),
             Some(recorded) => Box::pin(self.recorded(recorded, invocation)),
@@ -90,7 +92,7 @@ impl Dispatch for Router {
             .address(from, interface, function, arguments_json)
     }
 
-    fn wait(self: Arc<Self>, wait: Wait) -> Position {
+    fn wait(self: Arc<Self>, wait: WaitRequest) -> PositionFuture {
         Box::pin(self.wait_for(wait))
     }
 }
@@ -137,7 +139,7 @@ impl Router {
             request_trace = Some(invocation.envelope.trace_id);
             let (limits, clock) = (&slot.service.config.limits, Arc::clone(&self.os.clock));
             let deadline = invocation.envelope.deadline;
-            let pace = Pace::new(clock, started, deadline, limits.time, limits.stall);
+            let pace = HandlerDeadline::new(clock, started, deadline, limits.time, limits.stall);
             request_body::watch(request, pace);
         }
         // Rare, large futures are boxed to keep the common one small. Branches that return early
@@ -263,7 +265,7 @@ impl Router {
         invocation: Invocation,
         started: Duration,
     ) -> Result<Payload, CallError> {
-        let called = Called::of(slot, None, invocation)?;
+        let called = CommandCall::of(slot, None, invocation)?;
         let permit = self
             .admit(slot, called.envelope.deadline, started, false)
             .await?;
@@ -379,7 +381,7 @@ impl Router {
         &self,
         slot: &Slot,
         group: &GroupHandle,
-        called: Called,
+        called: CommandCall,
         permit: Permit,
         started: Duration,
     ) -> Result<Vec<Val>, CallError> {
@@ -425,7 +427,7 @@ struct Query {
 }
 
 /// A command invocation.
-struct Called {
+struct CommandCall {
     function: Arc<FunctionName>,
     /// The signature that the caller was built with.
     types: Option<Arc<Signature>>,
@@ -434,7 +436,7 @@ struct Called {
     slice: Option<Slice>,
 }
 
-impl Called {
+impl CommandCall {
     fn of(slot: &Slot, slice: Option<Slice>, invocation: Invocation) -> Result<Self, CallError> {
         let Payload::Values(arguments) = invocation.arguments else {
             return Err(not_an_argument(slot));

@@ -18,7 +18,7 @@ use std::time::Duration;
 /// other calls also need.
 const AT_ONCE_MAX: usize = 8;
 
-type Asking<'a> = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send + 'a>>;
+type QueryFuture<'a> = Pin<Box<dyn Future<Output = Result<Payload, CallError>> + Send + 'a>>;
 
 impl Router {
     /// Runs a query on all slices.
@@ -34,7 +34,7 @@ impl Router {
         let Payload::Values(arguments) = &invocation.arguments else {
             return Err(super::not_an_argument(slot));
         };
-        let ask = |slice: &Slice| -> Asking<'_> {
+        let ask = |slice: &Slice| -> QueryFuture<'_> {
             let invocation = Invocation {
                 service: invocation.service,
                 function: Arc::clone(&invocation.function),
@@ -70,7 +70,7 @@ impl Router {
 }
 
 /// Awaits all results in order. The first failure is returned and cancels the rest.
-async fn all(mut asking: Vec<Asking<'_>>) -> Result<Vec<Payload>, CallError> {
+async fn all(mut asking: Vec<QueryFuture<'_>>) -> Result<Vec<Payload>, CallError> {
     let mut answers: Vec<Option<Payload>> = asking.iter().map(|_| None).collect();
     std::future::poll_fn(|context| {
         let mut is_pending = false;

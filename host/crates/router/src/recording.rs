@@ -5,11 +5,11 @@ use super::Router;
 use super::route::is_command;
 use crate::identities::identities;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Invocation, Reach, ServiceId};
+use bookshop_call::dispatch::{CallLocality, Invocation, ServiceId};
 use bookshop_call::envelope::{Envelope, Recording, part_id};
 use bookshop_services::Slot;
 use bookshop_telemetry::traces::{
-    Entry, Identities, Name, Notes, Span, SpanId, Timed, TraceId, microseconds, request_name,
+    Entry, Identities, Name, Notes, Span, SpanId, TimedPart, TraceId, microseconds, request_name,
 };
 use bookshop_types::interface::FunctionName;
 use bookshop_values::payload::Payload;
@@ -22,7 +22,7 @@ use std::time::Duration;
 const CANCELLED: &str = "cancelled";
 
 /// An in-flight call that is recorded however it ends.
-pub(super) struct Recorded {
+pub(super) struct RecordedCall {
     router: Arc<Router>,
     service: ServiceId,
     function: Arc<FunctionName>,
@@ -55,7 +55,10 @@ impl Router {
     }
 
     /// Starts recording a call. Returns `None` for most calls in an unsampled trace.
-    pub(super) fn begin_record(self: &Arc<Self>, invocation: &mut Invocation) -> Option<Recorded> {
+    pub(super) fn begin_record(
+        self: &Arc<Self>,
+        invocation: &mut Invocation,
+    ) -> Option<RecordedCall> {
         let envelope = &mut invocation.envelope;
         if envelope.recording == Recording::Nothing {
             return None;
@@ -69,7 +72,7 @@ impl Router {
             Payload::Request(request) => Some((request.method().clone(), request.uri().clone())),
             Payload::Values(_) | Payload::Response(_) => None,
         };
-        Some(Recorded {
+        Some(RecordedCall {
             router: Arc::clone(self),
             service: invocation.service,
             function: Arc::clone(&invocation.function),
@@ -79,9 +82,9 @@ impl Router {
             caller: Arc::clone(&envelope.caller),
             began,
             enters: match (invocation.reach, envelope.is_first) {
-                (Reach::Here, _) => Entry::Host,
-                (Reach::Cluster, true) => Entry::Cluster,
-                (Reach::Cluster, false) => Entry::Within,
+                (CallLocality::Here, _) => Entry::Host,
+                (CallLocality::Cluster, true) => Entry::Cluster,
+                (CallLocality::Cluster, false) => Entry::Within,
             },
             about: match is_chosen {
                 true => self.about(invocation),
@@ -99,7 +102,7 @@ impl Router {
         self: Arc<Self>,
         invocation: Invocation,
     ) -> Result<Payload, CallError> {
-        if invocation.reach != Reach::Cluster {
+        if invocation.reach != CallLocality::Cluster {
             return self.call(invocation).await;
         }
         let (id, caller) = (invocation.service, Arc::clone(&invocation.envelope.caller));
@@ -120,7 +123,7 @@ impl Router {
     /// Makes a call and records its outcome.
     pub(super) async fn recorded(
         self: Arc<Self>,
-        mut recorded: Recorded,
+        mut recorded: RecordedCall,
         invocation: Invocation,
     ) -> Result<Payload, CallError> {
         let called = self.counted(invocation).await;
@@ -161,15 +164,15 @@ impl Router {
     }
 }
 
-impl Recorded {
-    fn parts(&self) -> Vec<Timed> {
+impl RecordedCall {
+    fn parts(&self) -> Vec<TimedPart> {
         let notes = self.notes.as_ref();
         notes.map(|notes| notes.parts.take()).unwrap_or_default()
     }
 
     /// Converts a part of the call to a child span of the call or of its enclosing part. An
     /// unfinished part ends with the call.
-    fn part(&self, place: u32, part: Timed, service: &Arc<str>, now: Duration) -> Span {
+    fn part(&self, place: u32, part: TimedPart, service: &Arc<str>, now: Duration) -> Span {
         let recorder = &self.router.recorder;
         let ended = part.ended.unwrap_or(now);
         let parent = part
@@ -197,7 +200,7 @@ impl Recorded {
     }
 }
 
-impl Drop for Recorded {
+impl Drop for RecordedCall {
     fn drop(&mut self) {
         let router = Arc::clone(&self.router);
         let (recorder, now) = (&router.recorder, router.os.clock.monotonic());

@@ -1,7 +1,7 @@
-//! Wraps an HTTP request body to notify the call's [`Pace`] when the handler is waiting for the
+//! Wraps an HTTP request body to notify the call's [`HandlerDeadline`] when the handler is waiting for the
 //! client.
 
-use bookshop_call::pace::Pace;
+use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_values::payload::Body;
 use bytes::Bytes;
 use http::Request;
@@ -13,12 +13,12 @@ use std::task::{Context, Poll};
 
 struct RequestBody {
     body: Body,
-    pace: Arc<Pace>,
+    pace: Arc<HandlerDeadline>,
 }
 
 /// Reports the progress of the request body to `pace`, and stores `pace` in the request's
 /// extensions.
-pub(super) fn watch(request: &mut Request<Body>, pace: Arc<Pace>) {
+pub(super) fn watch(request: &mut Request<Body>, pace: Arc<HandlerDeadline>) {
     if !request.body().is_end_stream() {
         let nothing = Empty::new().map_err(|never| match never {});
         let body = std::mem::replace(request.body_mut(), nothing.boxed_unsync());

@@ -3,7 +3,7 @@
 
 use super::Router;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Invocation};
 use bookshop_services::Slot;
 use bookshop_services::group::GroupHandle;
 use bookshop_services::partitions::Extent;
@@ -38,8 +38,8 @@ impl Router {
         invocation: &Invocation,
     ) -> Result<Route<'a>, CallError> {
         let not_here = |partition| match invocation.reach {
-            Reach::Cluster if self.outgoing.has_places(slot) => Route::Remote(partition),
-            Reach::Cluster | Reach::Here => Route::Nowhere,
+            CallLocality::Cluster if self.outgoing.has_places(slot) => Route::Remote(partition),
+            CallLocality::Cluster | CallLocality::Here => Route::Nowhere,
         };
         // A removed replica does not know what is currently committed.
         let Extent::One(slice) = extent(slot, invocation)? else {

@@ -3,11 +3,11 @@
 use super::Router;
 use super::failures::may_call;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::Wait;
+use bookshop_call::dispatch::WaitRequest;
 use std::sync::Arc;
 
 impl Router {
-    pub(super) async fn wait_for(self: Arc<Self>, wait: Wait) -> Result<u64, CallError> {
+    pub(super) async fn wait_for(self: Arc<Self>, wait: WaitRequest) -> Result<u64, CallError> {
         let Some(slot) = self.services.find(&wait.service) else {
             return Err(CallError::NotFound {
                 service: wait.service,

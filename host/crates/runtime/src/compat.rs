@@ -23,8 +23,8 @@ pub mod coercion;
 #[cfg(test)]
 mod tests;
 
+pub use coercion::CallCoercion;
 use coercion::Coercion;
-pub use coercion::Fit;
 
 /// The reason why two signatures are incompatible.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -106,25 +106,30 @@ pub enum Rule {
 ///
 /// # Errors
 /// The first incompatibility found.
-pub fn fit(caller: &FunctionTypes, callee: &FunctionTypes) -> Result<Fit, Mismatch> {
+pub fn fit(caller: &FunctionTypes, callee: &FunctionTypes) -> Result<CallCoercion, Mismatch> {
     let arguments = message(
         &caller.arguments,
         &callee.arguments,
-        Way::to_callee(),
+        ValueDirection::to_callee(),
         "parameter",
     )?;
-    let results = message(&callee.results, &caller.results, Way::to_caller(), "result")?;
-    Ok(Fit { arguments, results })
+    let results = message(
+        &callee.results,
+        &caller.results,
+        ValueDirection::to_caller(),
+        "result",
+    )?;
+    Ok(CallCoercion { arguments, results })
 }
 
 /// The direction in which values travel.
 #[derive(Debug, Clone, Copy)]
-struct Way {
+struct ValueDirection {
     writer: Side,
     reader: Side,
 }
 
-impl Way {
+impl ValueDirection {
     fn to_callee() -> Self {
         Self {
             writer: Side::Caller,
@@ -159,7 +164,7 @@ fn refused<T>(place: &str, rule: Rule) -> Result<T, Mismatch> {
 fn message(
     writer: &MessageType,
     reader: &MessageType,
-    way: Way,
+    way: ValueDirection,
     part: &str,
 ) -> Result<Vec<Coercion>, Mismatch> {
     let (ours, theirs) = (writer.parts(), reader.parts());
@@ -182,7 +187,12 @@ fn message(
     ours.iter().zip(theirs).map(one).collect()
 }
 
-fn shape(place: &str, writer: &Shape, reader: &Shape, way: Way) -> Result<Coercion, Mismatch> {
+fn shape(
+    place: &str,
+    writer: &Shape,
+    reader: &Shape,
+    way: ValueDirection,
+) -> Result<Coercion, Mismatch> {
     if writer == reader {
         return Ok(Coercion::Same);
     }
@@ -235,9 +245,9 @@ fn record(
     place: &str,
     writer: &[(String, Shape)],
     reader: &[(String, Shape)],
-    way: Way,
+    way: ValueDirection,
 ) -> Result<Coercion, Mismatch> {
-    let mut order = Order::new("field");
+    let mut order = OrderCheck::new("field");
     let field = |(name, theirs): &(String, Shape)| {
         let found = writer.iter().position(|(other, _)| other == name);
         let Some(index) = found else {
@@ -268,9 +278,9 @@ fn variant(
     place: &str,
     writer: &[(String, Option<Shape>)],
     reader: &[(String, Option<Shape>)],
-    way: Way,
+    way: ValueDirection,
 ) -> Result<Coercion, Mismatch> {
-    let mut order = Order::new("case");
+    let mut order = OrderCheck::new("case");
     let case = |(name, ours): &(String, Option<Shape>)| {
         let index = known(
             place,
@@ -294,9 +304,9 @@ fn names(
     writer: &[String],
     reader: &[String],
     kind: &'static str,
-    way: Way,
+    way: ValueDirection,
 ) -> Result<Coercion, Mismatch> {
-    let mut order = Order::new(kind);
+    let mut order = OrderCheck::new(kind);
     for name in writer {
         let index = known(place, name, reader.iter(), kind, way)?;
         order.next(place, index, name)?;
@@ -310,7 +320,7 @@ fn known<'a>(
     name: &str,
     mut reader: impl Iterator<Item = &'a String>,
     kind: &'static str,
-    way: Way,
+    way: ValueDirection,
 ) -> Result<usize, Mismatch> {
     reader.position(|other| other == name).map_or_else(
         || {
@@ -330,7 +340,7 @@ fn payload(
     place: &str,
     writer: Option<&Shape>,
     reader: Option<&Shape>,
-    way: Way,
+    way: ValueDirection,
 ) -> Result<Coercion, Mismatch> {
     let show = |shape: Option<&Shape>| shape.map_or_else(|| "nothing".to_owned(), Shape::to_string);
     match (writer, reader) {
@@ -341,12 +351,12 @@ fn payload(
 }
 
 /// Checks that shared fields or cases appear in the same order on both sides.
-struct Order {
+struct OrderCheck {
     kind: &'static str,
     last: Option<(usize, String)>,
 }
 
-impl Order {
+impl OrderCheck {
     fn new(kind: &'static str) -> Self {
         Self { kind, last: None }
     }

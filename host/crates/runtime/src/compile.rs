@@ -8,7 +8,7 @@ use crate::engine;
 use bookshop_os::Os;
 use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::console;
-use bookshop_os::disk::Others;
+use bookshop_os::disk::OtherUserAccess;
 use bookshop_os::process::{self, Program};
 use bookshop_telemetry::Log;
 use std::hash::{Hash, Hasher};
@@ -20,8 +20,8 @@ use wasmtime::Engine;
 
 use functions::Functions;
 
+mod checksum;
 mod functions;
-mod sealed;
 
 /// Wall-clock limit for a compilation. A 20 MB Python runtime takes on the order of ten CPU
 /// seconds, but minutes on a busy machine because a host's compiler runs at low priority.
@@ -96,7 +96,7 @@ pub struct Compiler {
 
 /// The state of a cache entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Found {
+enum CacheLookup {
     Nothing,
     Whole,
     Damaged,
@@ -146,23 +146,23 @@ impl Compiler {
     /// Returns whether a component's compiled code is cached and intact.
     #[must_use]
     pub fn is_compiled(&self, digest: &str, engine: &Engine) -> bool {
-        self.look(&self.path(digest, engine)) == Found::Whole
+        self.look(&self.path(digest, engine)) == CacheLookup::Whole
     }
 
-    fn look(&self, path: &Path) -> Found {
+    fn look(&self, path: &Path) -> CacheLookup {
         let Ok(file) = self.os.blocks.open_to_read(path) else {
-            return Found::Nothing;
+            return CacheLookup::Nothing;
         };
-        match sealed::is_whole(file.as_ref()) {
-            Ok(true) => Found::Whole,
-            Ok(false) | Err(_) => Found::Damaged,
+        match checksum::is_whole(file.as_ref()) {
+            Ok(true) => CacheLookup::Whole,
+            Ok(false) | Err(_) => CacheLookup::Damaged,
         }
     }
 
     /// Returns whether `path` holds intact code. Logs a warning if the file is corrupt.
     fn is_usable(&self, path: &Path) -> bool {
         let found = self.look(path);
-        if found == Found::Damaged {
+        if found == CacheLookup::Damaged {
             let line = format!(
                 "the compiled code in {} is corrupt; recompiling",
                 path.display()
@@ -172,7 +172,7 @@ impl Compiler {
                 None => console::line(&format!("warning: {line}")),
             }
         }
-        found == Found::Whole
+        found == CacheLookup::Whole
     }
 
     /// Removes the legacy-format file of the same component.
@@ -199,7 +199,7 @@ impl Compiler {
         }
         // Write access to the cache would let another user run code in this host. If another user
         // owns the directory, restricting it is that user's responsibility.
-        let _ = self.os.disk.restrict(&self.cache, Others::Nothing);
+        let _ = self.os.disk.restrict(&self.cache, OtherUserAccess::Nothing);
         let mut arguments = vec![
             COMPILE_COMMAND.into(),
             wasm.into(),
@@ -239,7 +239,7 @@ impl Compiler {
     /// Waits until `path` holds compiled code. `build` and a host may have started to compile the
     /// same component at the same time.
     async fn made_elsewhere(&self, path: &Path) {
-        while self.look(path) != Found::Whole {
+        while self.look(path) != CacheLookup::Whole {
             sleep(self.os.clock.as_ref(), LOOK).await;
         }
     }
@@ -255,7 +255,7 @@ impl Compiler {
         if !self.is_usable(&path) {
             let code = engine.precompile_component(bytes);
             let code = code.map_err(|error| CompileError::Invalid(format!("{error:#}")))?;
-            let written = self.os.disk.write_atomic(&path, &sealed::seal(code));
+            let written = self.os.disk.write_atomic(&path, &checksum::seal(code));
             written.map_err(|source| CompileError::Write {
                 path: path.clone(),
                 source,
@@ -296,7 +296,7 @@ pub fn compile_component(
         functions.keep();
     }
     os.disk
-        .write_atomic(output, &sealed::seal(code))
+        .write_atomic(output, &checksum::seal(code))
         .map_err(|source| CompileError::Write {
             path: output.into(),
             source,
@@ -350,7 +350,7 @@ mod tests {
         let other = async {
             sleep(os.clock.as_ref(), LOOK).await;
             os.disk
-                .write_atomic(&path, &sealed::seal(b"code".to_vec()))
+                .write_atomic(&path, &checksum::seal(b"code".to_vec()))
                 .expect("the file is writable");
         };
         let wasm = Path::new("a.wasm");

@@ -23,16 +23,16 @@ const ADDRESSES_MAX: usize = 256;
 /// The cache of one service on one host. It holds only granted names, so the configuration bounds
 /// its size.
 #[derive(Default)]
-pub struct Names(Mutex<BTreeMap<String, Known>>);
+pub struct DnsCache(Mutex<BTreeMap<String, DnsEntry>>);
 
 #[derive(Default)]
-struct Known {
+struct DnsEntry {
     /// Addresses with their expiry times, newest last.
     addresses: Vec<(IpAddr, Duration)>,
     asked_at: Option<Duration>,
 }
 
-impl Names {
+impl DnsCache {
     /// Resolves a name and caches its addresses.
     ///
     /// # Errors
@@ -71,7 +71,7 @@ impl Names {
         found.is_ok_and(|found| found.contains(&address))
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Known>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, DnsEntry>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -80,7 +80,7 @@ impl Names {
 mod tests {
     use super::*;
     use bookshop_os::fake::ManualClock;
-    use bookshop_os::network::{Connecting, Network, Resolving, TcpListener};
+    use bookshop_os::network::{ConnectFuture, Network, ResolveFuture, TcpListener};
     use std::net::SocketAddr;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU8, Ordering};
@@ -96,11 +96,11 @@ mod tests {
 
         fn close_inherited(&self) {}
 
-        fn connect(&self, _address: SocketAddr) -> Connecting {
+        fn connect(&self, _address: SocketAddr) -> ConnectFuture {
             Box::pin(std::future::ready(Err(io::ErrorKind::Unsupported.into())))
         }
 
-        fn resolve(&self, _name: &str) -> Resolving {
+        fn resolve(&self, _name: &str) -> ResolveFuture {
             let turn = self.0.fetch_add(1, Ordering::Relaxed) + 1;
             Box::pin(std::future::ready(Ok(vec![address(turn)])))
         }
@@ -125,7 +125,7 @@ mod tests {
             network: Arc::clone(&network) as Arc<dyn Network>,
             ..Os::real()
         };
-        let names = Names::default();
+        let names = DnsCache::default();
         for turn in 1..=3 {
             let found = names.look_up("shop.test", &os).await.expect("it resolves");
             assert_eq!(found, [address(turn)]);

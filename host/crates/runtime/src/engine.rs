@@ -33,7 +33,7 @@ const TABLES_PER_COMPONENT: u32 = 8;
 
 /// The capacity that the instance pool must provide.
 #[derive(Debug, Clone, Copy)]
-pub struct Room {
+pub struct PoolCapacity {
     /// Concurrent calls across all services.
     pub calls: u32,
     /// The largest memory of any call.
@@ -57,7 +57,7 @@ pub enum Allocation {
 ///
 /// # Errors
 /// wasmtime cannot run on this machine.
-pub fn runtime(room: Room) -> wasmtime::Result<(Engine, Allocation)> {
+pub fn runtime(room: PoolCapacity) -> wasmtime::Result<(Engine, Allocation)> {
     let mut reasons = Vec::new();
     for pagemap_scan in [Enabled::Yes, Enabled::No] {
         let mut config = settings();
@@ -109,7 +109,7 @@ fn settings() -> Config {
     config
 }
 
-fn pool(room: Room, pagemap_scan: Enabled) -> PoolingAllocationConfig {
+fn pool(room: PoolCapacity, pagemap_scan: Enabled) -> PoolingAllocationConfig {
     let mut pool = PoolingAllocationConfig::new();
     pool.total_component_instances(room.calls)
         .total_core_instances(room.calls * CORE_INSTANCES_PER_COMPONENT)

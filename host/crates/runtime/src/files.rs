@@ -6,11 +6,11 @@
 //! prevents the service from loading, as does any [`protected`] file.
 
 use arc_swap::ArcSwap;
-use bookshop_config::Surroundings;
+use bookshop_config::GuestEnvironment;
 use bookshop_os::Disk;
 use bookshop_os::disk::{Entry, resolved};
 use bytes::Bytes;
-use protected::{Guard, Protected};
+use protected::{Guard, ProtectedPaths};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -85,7 +85,7 @@ pub enum Node {
     /// A file.
     File(Arc<File>),
     /// A directory.
-    Folder(Arc<Folder>),
+    Folder(Arc<MemoryDirectory>),
 }
 
 /// An in-memory file.
@@ -101,7 +101,7 @@ pub struct File {
 
 /// An in-memory directory.
 #[derive(Debug, Default)]
-pub struct Folder {
+pub struct MemoryDirectory {
     /// Unique among the files and directories of a service.
     pub number: u64,
     /// Entries by name.
@@ -110,39 +110,39 @@ pub struct Folder {
 
 /// The files and standard input of a service.
 #[derive(Default)]
-pub struct Given {
+pub struct ServiceFiles {
     /// The directory that the service sees as `/`, if any.
-    pub root: Option<Arc<Folder>>,
+    pub root: Option<Arc<MemoryDirectory>>,
     /// The service's standard input.
     pub stdin: Bytes,
 }
 
 /// The most recently loaded files of a service.
 #[derive(Default)]
-pub struct Files(ArcSwap<Given>);
+pub struct Files(ArcSwap<ServiceFiles>);
 
 impl Files {
     /// Returns the current files.
     #[must_use]
-    pub fn given(&self) -> Arc<Given> {
+    pub fn given(&self) -> Arc<ServiceFiles> {
         self.0.load_full()
     }
 
     /// Replaces the current files. Calls in flight keep the files that they have open.
-    pub fn set(&self, given: Given) {
+    pub fn set(&self, given: ServiceFiles) {
         self.0.store(Arc::new(given));
     }
 }
 
-impl Given {
+impl ServiceFiles {
     /// Reads a service's files and standard input, up to `limit` bytes in total.
     ///
     /// # Errors
     /// See [`FilesError`].
     pub fn read(
-        around: &Surroundings,
+        around: &GuestEnvironment,
         limit: u64,
-        protected: &Protected,
+        protected: &ProtectedPaths,
         disk: &dyn Disk,
     ) -> Result<Self, FilesError> {
         let mut given = Self::default();
@@ -261,7 +261,7 @@ impl Reader<'_> {
                 self.seen.insert(path.to_owned(), None);
                 let number = self.next();
                 let entries = self.entries(path)?;
-                Node::Folder(Arc::new(Folder { number, entries }))
+                Node::Folder(Arc::new(MemoryDirectory { number, entries }))
             }
             Entry::Link => return self.link(path),
             Entry::Other => return Ok(None),

@@ -15,12 +15,12 @@ use wasmtime::component::types::{ComponentFunc, ComponentItem};
 pub mod compat;
 pub mod compile;
 pub mod depot;
+pub mod dns_cache;
 pub mod engine;
 pub mod files;
 pub mod imports;
 pub mod limits;
 pub mod linker;
-pub mod names;
 pub mod secrets;
 pub mod service;
 
@@ -108,7 +108,7 @@ impl LoadError {
 }
 
 /// A component's code, ready to be linked.
-pub struct Loaded {
+pub struct LoadedComponent {
     /// Identity of the code.
     pub digest: Digest,
     /// Size of the wasm file.
@@ -126,7 +126,7 @@ pub async fn load(
     engine: &Engine,
     compiler: &Compiler,
     os: &Os,
-) -> Result<Loaded, LoadError> {
+) -> Result<LoadedComponent, LoadError> {
     let bytes = os.disk.read(path).map_err(|source| LoadError::Read {
         path: path.into(),
         source,
@@ -141,7 +141,7 @@ pub async fn load(
         path: path.into(),
         reason: format!("{error:#}"),
     })?;
-    Ok(Loaded {
+    Ok(LoadedComponent {
         digest,
         bytes: bytes.len(),
         component,
@@ -190,7 +190,7 @@ pub fn is_of_toolchain(interface: &str, function: &str) -> bool {
 /// Functions by name.
 pub type Functions = BTreeMap<FunctionName, ComponentFunc>;
 
-impl Loaded {
+impl LoadedComponent {
     /// Returns all exported functions, direct or in an interface, by compatible name.
     #[must_use]
     pub fn exports(&self, engine: &Engine) -> Functions {

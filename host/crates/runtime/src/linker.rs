@@ -2,8 +2,8 @@
 //! service. Otherwise loading fails.
 
 use crate::compat;
-use crate::imports::{self, StoreData, offered};
-use crate::{Functions, Loaded};
+use crate::imports::{self, StoreData, host_interfaces};
+use crate::{Functions, LoadedComponent};
 use bookshop_call::dispatch::ServiceId;
 use bookshop_call::signature::Signature;
 use bookshop_config::{Callers, ServiceConfig};
@@ -99,7 +99,7 @@ impl ServiceLinker {
     pub fn link(
         &self,
         service: &ServiceConfig,
-        loaded: &Loaded,
+        loaded: &LoadedComponent,
         exporters: &Exporters,
     ) -> Result<InstancePre<StoreData>, LinkError> {
         let name = service.name.to_string();
@@ -166,12 +166,12 @@ fn version_error(service: &str, interface: &str) -> Option<LinkError> {
     Some(LinkError::Version {
         service: service.to_owned(),
         interface: interface.to_owned(),
-        available: offered::other_versions(interface)?,
+        available: host_interfaces::other_versions(interface)?,
     })
 }
 
 fn check_offered(service: &str, interface: &str) -> Result<(), LinkError> {
-    if offered::requirement(interface) != offered::Requirement::Unknown {
+    if host_interfaces::requirement(interface) != host_interfaces::Requirement::Unknown {
         return Ok(());
     }
     Err(
@@ -327,7 +327,7 @@ fn check_platform(
 ) -> Result<(), LinkError> {
     let name = || service.name.to_string();
     check_offered(&name(), interface)?;
-    if let Some(line) = offered::missing_grant(interface, service.into()) {
+    if let Some(line) = host_interfaces::missing_grant(interface, service.into()) {
         // A grant would not help with a version that the host lacks.
         return Err(
             version_error(&name(), interface).unwrap_or_else(|| LinkError::NotGranted {

@@ -1,19 +1,19 @@
 //! Runtime state of a service: configuration, log and metrics. Shared by all its versions and
 //! calls.
 
-use crate::files::protected::Protected;
-use crate::files::{Files, Given};
+use crate::dns_cache::DnsCache;
+use crate::files::protected::ProtectedPaths;
+use crate::files::{Files, ServiceFiles};
 use crate::imports::postgres::Pools;
-use crate::imports::sockets::udp::Strangers;
-use crate::names::Names;
+use crate::imports::sockets::udp::RecentSenders;
 use crate::secrets::Secrets;
 use bookshop_call::dispatch::ServiceId;
 use bookshop_config::{Config, ServiceConfig};
 use bookshop_os::{Os, task};
-use bookshop_replica::published::Published;
+use bookshop_replica::published::PublishedState;
 use bookshop_storage::scratch::Scratch;
 use bookshop_storage::volatile::Storage;
-use bookshop_telemetry::{Callers, Figures, Metrics, ServiceLog};
+use bookshop_telemetry::{CallStats, Callers, Metrics, ServiceLog};
 use bookshop_types::error_chain::chain;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -32,11 +32,11 @@ pub struct Service {
     /// The files that the service can read, and its standard input.
     pub files: Files,
     /// Cached addresses of the host names in its grants.
-    pub names: Names,
+    pub names: DnsCache,
     /// Connection pools for its external databases.
     pub databases: Pools,
     /// Recent UDP senders that it may reply to.
-    pub strangers: Strangers,
+    pub strangers: RecentSenders,
     /// Addresses that no grant can open: the cluster's admin interfaces.
     pub closed: Arc<[SocketAddr]>,
     /// The stores that it uses, by bucket name.
@@ -44,7 +44,7 @@ pub struct Service {
     /// The service's log.
     pub log: ServiceLog,
     /// Calls, errors and latencies.
-    pub figures: Figures,
+    pub figures: CallStats,
     /// The same statistics by caller, for calls that originate on this host.
     pub callers: Callers,
     /// Custom metrics recorded by the component.
@@ -54,7 +54,7 @@ pub struct Service {
     /// Its volatile state, if configured.
     pub storage: Option<Storage>,
     /// Its replicated state, if this host has a replica.
-    pub published: Option<Published>,
+    pub published: Option<PublishedState>,
     /// Whether it was started from the command line, with grants from flags instead of a cluster
     /// file.
     pub is_typed: bool,
@@ -76,8 +76,8 @@ impl Service {
             return Ok(());
         }
         let (limit, disk) = (self.config.limits.files_bytes, Arc::clone(&self.os.disk));
-        let protected = Protected::of(cluster);
-        let read = move || Given::read(&around, limit, &protected, disk.as_ref());
+        let protected = ProtectedPaths::of(cluster);
+        let read = move || ServiceFiles::read(&around, limit, &protected, disk.as_ref());
         let read = task::blocking(read).await;
         let given = read.map_err(|error| error.to_string())?;
         self.files.set(given.map_err(|error| chain(&error))?);

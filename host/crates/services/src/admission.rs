@@ -27,18 +27,18 @@ pub struct Permit {
 /// A permit shared by a command's caller and its executor. It is released as soon as either drops
 /// it: the caller when it stops waiting, or the executor when the command has run and only awaits
 /// its commit.
-pub struct Shared(Arc<Mutex<Option<Permit>>>);
+pub struct SharedPermit(Arc<Mutex<Option<Permit>>>);
 
 impl Permit {
     /// Splits the permit between its two holders.
     #[must_use]
-    pub fn share(self) -> (Shared, Shared) {
+    pub fn share(self) -> (SharedPermit, SharedPermit) {
         let permit = Arc::new(Mutex::new(Some(self)));
-        (Shared(Arc::clone(&permit)), Shared(permit))
+        (SharedPermit(Arc::clone(&permit)), SharedPermit(permit))
     }
 }
 
-impl Drop for Shared {
+impl Drop for SharedPermit {
     fn drop(&mut self) {
         // Release outside the lock, since that may wake a waiter.
         let permit = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -101,7 +101,7 @@ impl Admission {
         if let Ok(permit) = Arc::clone(&self.running).try_acquire_owned() {
             return Ok(Permit { _permit: permit });
         }
-        let Some(_waiting) = Waiting::enter(&self.waiting, waiting_max) else {
+        let Some(_waiting) = QueueSlot::enter(&self.waiting, waiting_max) else {
             return Err(Refusal::Full);
         };
         match timeout_at(clock, deadline, Arc::clone(&self.running).acquire_owned()).await {
@@ -127,9 +127,9 @@ impl Admission {
 }
 
 /// A queue slot, released however the wait ends.
-struct Waiting<'a>(&'a AtomicU32);
+struct QueueSlot<'a>(&'a AtomicU32);
 
-impl<'a> Waiting<'a> {
+impl<'a> QueueSlot<'a> {
     fn enter(count: &'a AtomicU32, max: u32) -> Option<Self> {
         count
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |waiting| {
@@ -140,7 +140,7 @@ impl<'a> Waiting<'a> {
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for QueueSlot<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }

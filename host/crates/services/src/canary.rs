@@ -6,7 +6,7 @@ use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::ServiceId;
 use bookshop_call::signature::Signature;
 use bookshop_runtime::linker::HTTP_INTERFACE;
-use bookshop_telemetry::Figures;
+use bookshop_telemetry::CallStats;
 use bookshop_types::interface::FunctionName;
 use bookshop_values::payload::Payload;
 use std::sync::Arc;
@@ -21,16 +21,16 @@ pub struct Canary {
     /// The percentage of calls, 1 to 99.
     pub percent: u32,
     /// Call outcomes since this version was added, across all changes of its share.
-    pub sides: Arc<Sides>,
+    pub sides: Arc<CanaryStats>,
 }
 
 /// Call metrics of the two versions.
 #[derive(Default)]
-pub struct Sides {
+pub struct CanaryStats {
     /// The active version.
-    pub stable: Figures,
+    pub stable: CallStats,
     /// The second version.
-    pub canary: Figures,
+    pub canary: CallStats,
 }
 
 impl Canary {
@@ -70,7 +70,7 @@ fn place(service: ServiceId, trace_id: u128) -> u32 {
 
 /// Records a call for one version. A call that was refused before it reached the version is not
 /// counted against it.
-pub fn count(side: &Figures, called: &Result<Payload, CallError>, latency: Duration) {
+pub fn count(side: &CallStats, called: &Result<Payload, CallError>, latency: Duration) {
     match called {
         Ok(_) => side.completed(latency),
         Err(error) if error.blames_callee() => {
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn only_failures_of_the_version_itself_count() {
-        let side = Figures::default();
+        let side = CallStats::default();
         let service = || "a".to_owned();
         let message = || "why".to_owned();
         let failures = [

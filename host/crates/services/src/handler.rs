@@ -13,7 +13,7 @@ use bookshop_values::payload::Body;
 use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{Request, header};
 use http_body_util::BodyExt;
-use returned::Returned;
+use response_body::ReturnedBody;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
@@ -25,7 +25,7 @@ use wasmtime_wasi_http::p2::bindings::{Proxy, ProxyIndices};
 use wasmtime_wasi_http::p3::bindings::{Service, ServiceIndices};
 use wasmtime_wasi_http::{Error, WasiHttpView, p3};
 
-mod returned;
+mod response_body;
 
 /// The export indices of a component's handler, valid for all of its instances.
 pub enum HandlerIndices {
@@ -134,7 +134,7 @@ async fn returning(
                 response.into_http(&mut access, is_sent)
             })?;
             send(Ok(response.map(|body| {
-                Returned::new(body, is_head, ends, sent).boxed_unsync()
+                ReturnedBody::new(body, is_head, ends, sent).boxed_unsync()
             })));
         }
         Err(code) => {

@@ -6,14 +6,16 @@ use crate::version::{Export, Version};
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_call::envelope::Envelope;
-use bookshop_call::pace::Pace;
+use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_call::scope::Scope;
 use bookshop_os::task;
 use bookshop_replica::published::Snapshot;
-use bookshop_replica::work::{Effects, Work, WorkError};
-use bookshop_runtime::imports::answer::{Answering, RestLost};
+use bookshop_replica::transaction::{CallTransaction, Effects, TransactionError};
+use bookshop_runtime::imports::response_commit::{LateCommitError, ResponseTracker};
 use bookshop_runtime::imports::service::FailedCall;
-use bookshop_runtime::imports::{CallState, HasCallState, Kept, RESOURCES_MAX, StoreData};
+use bookshop_runtime::imports::{
+    CallState, HasCallState, RESOURCES_MAX, StateTransaction, StoreData,
+};
 use bookshop_runtime::limits::{CpuExceeded, CpuMeter, MemoryMeter};
 use bookshop_storage::volatile::CommitError;
 use bookshop_values::payload::{Body, values_bytes};
@@ -49,13 +51,13 @@ pub enum Failure {
 pub type CallReply = oneshot::Sender<Vec<Val>>;
 
 /// An HTTP response that has started, or the error that the handler returned instead.
-pub type HttpAnswer = Result<http::Response<Body>, String>;
+pub type HttpResult = Result<http::Response<Body>, String>;
 
 /// The channel for a guest's HTTP response. It is used before the call ends, and only once even if
 /// the call is rerun.
 pub struct HttpReply(Arc<Mutex<Option<HttpSender>>>);
 
-type HttpSender = oneshot::Sender<HttpAnswer>;
+type HttpSender = oneshot::Sender<HttpResult>;
 
 impl HttpReply {
     /// Creates a reply that responds through `sender`.
@@ -65,7 +67,7 @@ impl HttpReply {
     }
 
     /// Returns a callback through which any run of the call can respond.
-    pub fn callback(&self) -> impl FnOnce(HttpAnswer) + Send + Sync + 'static {
+    pub fn callback(&self) -> impl FnOnce(HttpResult) + Send + Sync + 'static {
         let sender = Arc::clone(&self.0);
         move |answer| {
             let sender = sender.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -135,7 +137,7 @@ impl Instance {
         state.serve_next(envelope);
         state.dispatch = dispatch;
         state.children = 0;
-        state.kept = Kept::Untouched;
+        state.kept = StateTransaction::Untouched;
         state.snapshot = None;
         state.effects = None;
         state.answering = None;
@@ -150,8 +152,8 @@ impl Instance {
     }
 
     /// Gives the next call this transaction, as a command.
-    pub fn give(&mut self, work: Work) {
-        self.store.data_mut().state_mut().kept = Kept::Replicated(Box::new(work));
+    pub fn give(&mut self, work: CallTransaction) {
+        self.store.data_mut().state_mut().kept = StateTransaction::Replicated(Box::new(work));
     }
 
     /// Gives the next call this snapshot, as a query.
@@ -248,14 +250,14 @@ impl Instance {
         &mut self,
         request: http::Request<Body>,
         reply: &HttpReply,
-        pace: &Arc<Pace>,
+        pace: &Arc<HandlerDeadline>,
     ) -> Result<(), Failure> {
         let Some(handler) = &self.handler else {
             return Err(self.incompatible("it does not serve HTTP".into()).into());
         };
         let is_head = request.method() == http::Method::HEAD;
         let state = self.store.data_mut().state_mut();
-        state.answering = Some(Answering::new(Arc::clone(pace), is_head));
+        state.answering = Some(ResponseTracker::new(Arc::clone(pace), is_head));
         let served = handler.serve(&mut self.store, request, reply).await;
         // A handler that returns without a response has failed, and has no effect.
         let served = match served {
@@ -392,7 +394,7 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
             | CallError::KeyExpired { .. } => failed.error.clone(),
         };
     }
-    if let Some(error) = error.downcast_ref::<WorkError>() {
+    if let Some(error) = error.downcast_ref::<TransactionError>() {
         return refused(error, service);
     }
     if let Some(error) = error.downcast_ref::<ResultTooLarge>() {
@@ -436,7 +438,7 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
         format!(
             "held more than {RESOURCES_MAX} open handles; drop streams, sockets and timers when they are no longer needed"
         )
-    } else if let Some(lost) = error.downcast_ref::<RestLost>() {
+    } else if let Some(lost) = error.downcast_ref::<LateCommitError>() {
         lost.to_string()
     } else {
         format!("trapped: {}", reason(error))
@@ -445,13 +447,13 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
 }
 
 /// Converts a refused state operation into the caller's error.
-fn refused(error: &WorkError, service: String) -> CallError {
+fn refused(error: &TransactionError, service: String) -> CallError {
     let message = error.to_string();
     match error {
-        WorkError::ReadOnly | WorkError::TooLong { .. } | WorkError::TooLarge { .. } => {
-            CallError::Trapped { service, message }
-        }
-        WorkError::Full(_) | WorkError::Read(_) => CallError::Unavailable {
+        TransactionError::ReadOnly
+        | TransactionError::TooLong { .. }
+        | TransactionError::TooLarge { .. } => CallError::Trapped { service, message },
+        TransactionError::Full(_) | TransactionError::Read(_) => CallError::Unavailable {
             service,
             message,
             maybe_executed: false,

@@ -11,7 +11,7 @@ use bookshop_os::Clock;
 use bookshop_os::clock::sleep;
 use bookshop_replica::keyspace::Meta;
 use bookshop_runtime::service::Service;
-use bookshop_telemetry::figures::MARK_EVERY;
+use bookshop_telemetry::call_stats::MARK_EVERY;
 use bookshop_types::interface::FunctionName;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,27 +19,27 @@ use std::time::Duration;
 
 pub mod address;
 pub mod admission;
-pub mod ahead;
 pub mod canary;
-mod chosen;
+mod chosen_leaders;
 pub mod daemon;
 pub mod group;
 pub mod handler;
 pub mod instance;
-mod kept;
 pub mod partitions;
 pub mod pool;
+pub mod prewarm;
 pub mod program;
 pub mod remote_types;
-pub mod requests;
+pub mod request_replay;
+mod retained_instances;
 pub mod supervisor;
 pub mod types;
 pub mod version;
 pub mod waits;
 
 use canary::Canary;
-use chosen::ChosenTerms;
-use remote_types::Foreign;
+use chosen_leaders::ChosenTerms;
+use remote_types::RemoteSignatures;
 pub use types::{FunctionType, ServiceTypes};
 use waits::Waits;
 
@@ -235,7 +235,7 @@ pub struct Services {
     /// Callers waiting for a service to change.
     pub waits: Waits,
     /// Function signatures used by callers on other hosts.
-    pub foreign: Foreign,
+    pub foreign: RemoteSignatures,
     /// Leaders that an operator chose.
     pub chosen: ChosenTerms,
 }
@@ -247,7 +247,7 @@ impl Services {
         Self {
             slots,
             waits: Waits::default(),
-            foreign: Foreign::default(),
+            foreign: RemoteSignatures::default(),
             chosen: ChosenTerms::default(),
         }
     }

@@ -6,19 +6,19 @@
 //! together.
 
 use crate::instance::{CallReply, Failure, HttpReply, Instance};
-use crate::kept;
-use crate::requests::Requests;
+use crate::request_replay::RequestSource;
+use crate::retained_instances;
 use crate::version::Version;
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::{Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
-use bookshop_call::pace::Pace;
+use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_call::scope::Scope;
 use bookshop_config::InstanceMode;
 use bookshop_replica::published::Snapshot;
-use bookshop_replica::work::{Effects, Work, WorkError};
+use bookshop_replica::transaction::{CallTransaction, Effects, TransactionError};
 use bookshop_runtime::limits::{CpuMeter, Metered};
-use bookshop_storage::volatile::Turn;
+use bookshop_storage::volatile::RetryPermit;
 use bookshop_types::interface::FunctionName;
 use bookshop_values::payload::Body;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -33,9 +33,9 @@ const REQUEST_CALLS_MAX: u32 = 64;
 
 /// The idle instances of one version. There are at most as many as the service's concurrency limit.
 #[derive(Default)]
-pub struct Idle(Mutex<Vec<Instance>>);
+pub struct IdleInstances(Mutex<Vec<Instance>>);
 
-impl Idle {
+impl IdleInstances {
     fn take(&self) -> Option<Instance> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).pop()
     }
@@ -115,7 +115,7 @@ pub async fn command(
     function: &FunctionName,
     envelope: Envelope,
     arguments: &[Val],
-    work: Work,
+    work: CallTransaction,
     dispatch: Arc<dyn Dispatch>,
 ) -> Result<(Vec<Val>, Effects), CallError> {
     let service = || version.service.name.to_string();
@@ -166,14 +166,18 @@ pub async fn command(
 
 /// Returns the transaction after migrating the state, if another version wrote the state and this
 /// one has a migration.
-async fn migrated(version: &Version, instance: &mut Instance, work: Work) -> Result<Work, Failure> {
+async fn migrated(
+    version: &Version,
+    instance: &mut Instance,
+    work: CallTransaction,
+) -> Result<CallTransaction, Failure> {
     let Some(name) = &version.migration else {
         return Ok(work);
     };
     if work.form() == version.form {
         return Ok(work);
     }
-    let failed = |error: &WorkError| Failure::from(unfinished(version, error));
+    let failed = |error: &TransactionError| Failure::from(unfinished(version, error));
     let from = work.migrated().map_err(|error| failed(&error))?;
     let Some(export) = version.exports.get(&**name) else {
         return Ok(work);
@@ -191,7 +195,7 @@ async fn migrated(version: &Version, instance: &mut Instance, work: Work) -> Res
     Ok(next)
 }
 
-fn unfinished(version: &Version, error: &WorkError) -> CallError {
+fn unfinished(version: &Version, error: &TransactionError) -> CallError {
     CallError::Trapped {
         service: version.service.name.to_string(),
         message: format!("cannot migrate its state: {error}"),
@@ -209,13 +213,13 @@ pub async fn serve(
     invocation: Invocation,
     request: http::Request<Body>,
     reply: HttpReply,
-    pace: &Arc<Pace>,
+    pace: &Arc<HandlerDeadline>,
     dispatch: Arc<dyn Dispatch>,
 ) -> Result<(), CallError> {
     // Only storage conflicts cause a rerun.
     let mut requests = match version.service.storage {
-        Some(_) => Requests::kept(request),
-        None => Requests::once(request),
+        Some(_) => RequestSource::kept(request),
+        None => RequestSource::once(request),
     };
     let (mut turn, counters) = (None, &version.service.figures.counters);
     for _ in 0..ATTEMPTS_MAX {
@@ -246,7 +250,7 @@ pub async fn serve(
 }
 
 /// Acquires a turn for a call that conflicted. The call holds it until it finishes.
-async fn overtaken(version: &Version, turn: Option<Turn>) -> Option<Turn> {
+async fn overtaken(version: &Version, turn: Option<RetryPermit>) -> Option<RetryPermit> {
     match (turn, &version.service.storage) {
         (None, Some(storage)) => storage.turn(version.service.os.clock.as_ref()).await,
         (turn, _) => turn,
@@ -256,7 +260,7 @@ async fn overtaken(version: &Version, turn: Option<Turn>) -> Option<Turn> {
 fn checkout(version: &Arc<Version>, scope: &Scope) -> (Option<Instance>, Arc<CpuMeter>) {
     let idle = match version.service.config.instance {
         InstanceMode::PerCall => None,
-        InstanceMode::PerRequest => kept::take(version, scope),
+        InstanceMode::PerRequest => retained_instances::take(version, scope),
         InstanceMode::Pooled { .. } => version.idle.take(),
     };
     let meter = idle.as_ref().map_or_else(
@@ -321,7 +325,7 @@ fn checkin(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     instance.end_lines();
     match version.service.config.instance {
         InstanceMode::PerCall => {}
-        InstanceMode::PerRequest => kept::keep(version, scope, instance),
+        InstanceMode::PerRequest => retained_instances::keep(version, scope, instance),
         InstanceMode::Pooled { .. } => version.idle.give(instance),
     }
 }

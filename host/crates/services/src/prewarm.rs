@@ -7,7 +7,7 @@
 use crate::pool;
 use crate::version::Version;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_config::InstanceMode;
 use bookshop_os::clock::timeout;
@@ -20,10 +20,10 @@ pub const INSTANCES: u32 = 2;
 const CALLER: &str = "host";
 
 /// A dispatcher that fails every call, because a prewarming component has no caller to act for.
-struct Nobody;
+struct PrewarmDispatcher;
 
-impl Dispatch for Nobody {
-    fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
+impl Dispatch for PrewarmDispatcher {
+    fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture {
         Box::pin(std::future::ready(Err(CallError::Unavailable {
             service: invocation.function.to_string(),
             message: "an instance cannot make calls before it has a call to serve".into(),
@@ -45,7 +45,7 @@ pub async fn prepare(version: &Version) {
         let deadline = clock.monotonic().saturating_add(limits.time);
         let entropy = service.os.entropy.as_ref();
         let envelope = Envelope::enter(entropy, &CALLER.into(), deadline, 0);
-        let made = pool::make_idle(version, envelope, Arc::new(Nobody));
+        let made = pool::make_idle(version, envelope, Arc::new(PrewarmDispatcher));
         if !matches!(timeout(clock, limits.time, made).await, Ok(Ok(()))) {
             return;
         }

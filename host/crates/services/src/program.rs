@@ -11,7 +11,7 @@ use wasmtime_wasi::I32Exit;
 
 /// How a program ended.
 #[derive(Debug)]
-pub enum Ended {
+pub enum ProgramExit {
     /// `run` returned, with or without an error.
     Returned(Result<(), ()>),
     /// The guest called `exit` with this code.
@@ -22,7 +22,7 @@ pub enum Ended {
 
 /// Runs the `wasi:cli/run` export of `version` in `store`. Dropping the future terminates it
 /// immediately.
-pub async fn run(version: &Version, store: &mut Store<StoreData>, meter: &CpuMeter) -> Ended {
+pub async fn run(version: &Version, store: &mut Store<StoreData>, meter: &CpuMeter) -> ProgramExit {
     let ran = async {
         let instance = version.pre.instantiate_async(&mut *store).await?;
         let index = version.run.ok_or_else(|| {
@@ -33,10 +33,10 @@ pub async fn run(version: &Version, store: &mut Store<StoreData>, meter: &CpuMet
         Ok::<_, wasmtime::Error>(result)
     };
     match ran.await {
-        Ok(result) => Ended::Returned(result),
+        Ok(result) => ProgramExit::Returned(result),
         Err(error) => match error.downcast_ref::<I32Exit>() {
-            Some(I32Exit(code)) => Ended::Exited(*code),
-            None => Ended::Failed(instance::explain(&error, store.data().state(), meter)),
+            Some(I32Exit(code)) => ProgramExit::Exited(*code),
+            None => ProgramExit::Failed(instance::explain(&error, store.data().state(), meter)),
         },
     }
 }

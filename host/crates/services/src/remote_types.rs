@@ -36,9 +36,9 @@ impl SentTypes {
 
 /// A cache of the signatures that other hosts have sent.
 #[derive(Default)]
-pub struct Foreign(Mutex<HashMap<(String, HeaderValue), Arc<Signature>>>);
+pub struct RemoteSignatures(Mutex<HashMap<(String, HeaderValue), Arc<Signature>>>);
 
-impl Foreign {
+impl RemoteSignatures {
     /// Returns the caller's signature of a function by its type hash, or `None` if no host has sent
     /// it.
     #[must_use]

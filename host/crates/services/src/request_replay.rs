@@ -20,20 +20,20 @@ const PIECE_BYTES: usize = 64;
     clippy::large_enum_variant,
     reason = "there is one per call, and boxing would add an allocation"
 )]
-pub enum Requests {
+pub enum RequestSource {
     /// The call runs only once.
     Once(Option<http::Request<Body>>),
     /// Each run gets the request from the start, as long as the buffer holds everything read so
     /// far.
-    Kept(Box<Parts>, Tape),
+    Kept(Box<Parts>, ReplayBuffer),
 }
 
 /// A body and the buffer of what has been read from it.
 #[derive(Clone)]
-pub struct Tape(Arc<Mutex<Recording>>);
+pub struct ReplayBuffer(Arc<Mutex<Recording>>);
 
 struct Recording {
-    read: Vec<Piece>,
+    read: Vec<BodyFrame>,
     bytes: usize,
     /// Whether the body overflowed the buffer.
     is_torn: bool,
@@ -41,18 +41,18 @@ struct Recording {
 }
 
 #[derive(Clone)]
-enum Piece {
+enum BodyFrame {
     Data(Bytes),
     Trailers(http::HeaderMap),
 }
 
 /// The body of one run.
-struct Playing {
-    tape: Tape,
+struct ReplayBody {
+    tape: ReplayBuffer,
     position: usize,
 }
 
-impl Requests {
+impl RequestSource {
     /// Wraps the request of a call that runs once.
     #[must_use]
     pub fn once(request: http::Request<Body>) -> Self {
@@ -69,7 +69,10 @@ impl Requests {
             is_torn: false,
             rest,
         };
-        Self::Kept(Box::new(head), Tape(Arc::new(Mutex::new(recording))))
+        Self::Kept(
+            Box::new(head),
+            ReplayBuffer(Arc::new(Mutex::new(recording))),
+        )
     }
 
     /// Returns the request for the next run, or `None` if it can no longer be replayed. The
@@ -79,7 +82,7 @@ impl Requests {
             Self::Once(request) => request.take(),
             Self::Kept(_, tape) if tape.lock().is_torn => None,
             Self::Kept(head, tape) => {
-                let playing = Playing {
+                let playing = ReplayBody {
                     tape: tape.clone(),
                     position: 0,
                 };
@@ -90,7 +93,7 @@ impl Requests {
     }
 }
 
-impl Tape {
+impl ReplayBuffer {
     fn lock(&self) -> MutexGuard<'_, Recording> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -99,8 +102,8 @@ impl Tape {
 impl Recording {
     fn keep(&mut self, frame: &Frame<Bytes>) {
         let piece = match (frame.data_ref(), frame.trailers_ref()) {
-            (Some(data), _) => Piece::Data(data.clone()),
-            (None, Some(trailers)) => Piece::Trailers(trailers.clone()),
+            (Some(data), _) => BodyFrame::Data(data.clone()),
+            (None, Some(trailers)) => BodyFrame::Trailers(trailers.clone()),
             (None, None) => return,
         };
         self.bytes += PIECE_BYTES + frame.data_ref().map_or(0, Bytes::len);
@@ -114,7 +117,7 @@ impl Recording {
     }
 }
 
-impl http_body::Body for Playing {
+impl http_body::Body for ReplayBody {
     type Data = Bytes;
     type Error = wasmtime_wasi_http::Error;
 
@@ -127,8 +130,8 @@ impl http_body::Body for Playing {
         if let Some(piece) = recording.read.get(self.position).cloned() {
             self.position += 1;
             return Poll::Ready(Some(Ok(match piece {
-                Piece::Data(data) => Frame::data(data),
-                Piece::Trailers(trailers) => Frame::trailers(trailers),
+                BodyFrame::Data(data) => Frame::data(data),
+                BodyFrame::Trailers(trailers) => Frame::trailers(trailers),
             })));
         }
         let frame = Pin::new(&mut recording.rest).poll_frame(context);
@@ -161,9 +164,9 @@ mod tests {
         }
     }
 
-    fn request(pieces: &[&'static [u8]]) -> Requests {
+    fn request(pieces: &[&'static [u8]]) -> RequestSource {
         let body = Pieces(pieces.iter().copied().collect()).boxed_unsync();
-        Requests::kept(http::Request::post("/").body(body).unwrap())
+        RequestSource::kept(http::Request::post("/").body(body).unwrap())
     }
 
     async fn read(request: http::Request<Body>) -> Vec<u8> {

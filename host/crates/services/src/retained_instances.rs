@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// A retained instance and its version.
-struct Kept {
+struct RetainedInstance {
     /// `Some` until the instance is reused.
     instance: Option<Instance>,
     version: Arc<Version>,
 }
 
-impl Drop for Kept {
+impl Drop for RetainedInstance {
     fn drop(&mut self) {
         // Free the memory before releasing the slot.
         drop(self.instance.take());
@@ -24,7 +24,7 @@ impl Drop for Kept {
 
 /// Takes the instance of `version` that this request retained, if any.
 pub fn take(version: &Arc<Version>, scope: &Scope) -> Option<Instance> {
-    let mut kept = scope.take(|kept: &Kept| Arc::ptr_eq(&kept.version, version))?;
+    let mut kept = scope.take(|kept: &RetainedInstance| Arc::ptr_eq(&kept.version, version))?;
     kept.instance.take()
 }
 
@@ -39,7 +39,7 @@ pub fn keep(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     if is_kept {
         instance.rest();
     }
-    let kept = Kept {
+    let kept = RetainedInstance {
         instance: Some(instance),
         version: Arc::clone(version),
     };

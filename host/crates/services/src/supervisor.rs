@@ -3,15 +3,15 @@
 //! One task makes all changes to the service table. [`Supervisor`] is its handle.
 
 use crate::version::Version;
-use crate::{ServiceTypes, Services, Slot, State, ahead};
+use crate::{ServiceTypes, Services, Slot, State, prewarm};
 use bookshop_call::dispatch::ServiceId;
-use bookshop_config::{Config, HostName, Pinned};
+use bookshop_config::{Config, HostName, PinnedComponent};
 use bookshop_os::clock::{sleep, timeout, timeout_at};
 use bookshop_os::task::{self, Task};
 use bookshop_os::{Os, process};
 use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::linker::ServiceLinker;
-use bookshop_runtime::{self as component, Loaded, short_digest};
+use bookshop_runtime::{self as component, LoadedComponent, short_digest};
 use bookshop_telemetry::Log;
 use bookshop_types::error_chain::chain;
 use std::collections::BTreeMap;
@@ -22,12 +22,12 @@ use tokio::sync::{mpsc, oneshot};
 use wasmtime::Engine;
 
 mod canary;
-mod linked;
+mod dry_run;
+mod linking;
 mod migration;
-mod rehearsal;
 mod swap;
 
-pub use rehearsal::rehearse;
+pub use dry_run::rehearse;
 
 /// Capacity of the command queue. Every sender waits for its reply, so a longer queue would only
 /// hide delay.
@@ -87,14 +87,18 @@ pub enum SupervisorError {
 enum Command {
     Canary(
         String,
-        Option<(Pinned, u32)>,
+        Option<(PinnedComponent, u32)>,
         oneshot::Sender<Result<(), SupervisorError>>,
     ),
-    Fits(String, Pinned, oneshot::Sender<Result<(), SupervisorError>>),
+    Fits(
+        String,
+        PinnedComponent,
+        oneshot::Sender<Result<(), SupervisorError>>,
+    ),
     Misfits(oneshot::Sender<Vec<Arc<str>>>),
     Swap(
         String,
-        Pinned,
+        PinnedComponent,
         u32,
         oneshot::Sender<Result<(), SupervisorError>>,
     ),
@@ -139,7 +143,7 @@ impl Supervisor {
     pub async fn swap(
         &self,
         service: &str,
-        component: Pinned,
+        component: PinnedComponent,
         former_percent: u32,
     ) -> Result<(), SupervisorError> {
         self.send(|reply| Command::Swap(service.to_owned(), component, former_percent, reply))
@@ -196,9 +200,9 @@ struct SupervisorTask {
     /// The directory where cargo puts the components that it builds.
     target: PathBuf,
     /// Loaded services, whether placed here or not. Other services are linked against their types.
-    loaded: BTreeMap<ServiceId, Loaded>,
+    loaded: BTreeMap<ServiceId, LoadedComponent>,
     /// Components that replaced the ones named in the configuration.
-    pins: BTreeMap<ServiceId, Pinned>,
+    pins: BTreeMap<ServiceId, PinnedComponent>,
     /// How many versions of each service have run here.
     versions: BTreeMap<ServiceId, u32>,
     retries: BTreeMap<ServiceId, Retry>,
@@ -212,7 +216,7 @@ struct Retry {
 /// Prewarms instances for a linked version's first calls.
 async fn prepared(linked: Result<Option<Version>, String>) -> Result<Option<Version>, String> {
     if let Ok(Some(version)) = &linked {
-        ahead::prepare(version).await;
+        prewarm::prepare(version).await;
     }
     linked
 }
@@ -417,7 +421,7 @@ impl SupervisorTask {
         Ok(())
     }
 
-    async fn load_file(&self, path: &Path) -> Result<Loaded, String> {
+    async fn load_file(&self, path: &Path) -> Result<LoadedComponent, String> {
         let Options {
             engine,
             compiler,

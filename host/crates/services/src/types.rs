@@ -84,7 +84,7 @@ mod tests {
     use wasmtime::component::Component;
 
     use super::*;
-    use bookshop_runtime::Loaded;
+    use bookshop_runtime::LoadedComponent;
     use bookshop_runtime::engine;
 
     /// Checks how many functions are callable by name in a component that exports one function in
@@ -101,7 +101,7 @@ mod tests {
         );
         let bytes = wat::parse_str(text).expect("valid component WAT");
         let engine = engine::compiler().expect("an engine");
-        let loaded = Loaded {
+        let loaded = LoadedComponent {
             digest: String::new(),
             bytes: bytes.len(),
             component: Component::new(&engine, bytes).expect("a component"),

@@ -1,12 +1,12 @@
 //! A version of a service: its linked code, its exports, and instances retained for reuse.
 
 use crate::handler::HandlerIndices;
-use crate::pool::Idle;
+use crate::pool::IdleInstances;
 use bookshop_call::call_error::CallError;
 use bookshop_call::signature::Signature;
 use bookshop_replica::keyspace::Meta;
 use bookshop_runtime::Functions;
-use bookshop_runtime::compat::Fit;
+use bookshop_runtime::compat::CallCoercion;
 use bookshop_runtime::imports::StoreData;
 use bookshop_runtime::linker;
 use bookshop_runtime::service::Service;
@@ -19,9 +19,9 @@ use wasmtime::Engine;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{ComponentExportIndex, InstancePre};
 
-mod fits;
+mod coercion_cache;
 
-use fits::Fits;
+use coercion_cache::CoercionCache;
 
 /// The interface of components that can migrate state written by other versions of their service.
 pub const MIGRATION_INTERFACE: &str = "bookshop:platform/migration@0.1";
@@ -37,7 +37,7 @@ pub struct Export {
     /// The argument and result types, or `None` if they include anything other than values.
     types: Option<FunctionTypes>,
     /// Conversions for callers with different types.
-    fits: Fits,
+    fits: CoercionCache,
 }
 
 /// Linked code that can be called.
@@ -62,7 +62,7 @@ pub struct Version {
     /// The exported functions.
     pub exports: HashMap<FunctionName, Export>,
     /// Idle instances, if the service is pooled.
-    pub idle: Idle,
+    pub idle: IdleInstances,
     /// The number of instances that requests have retained for their next call.
     pub kept: AtomicU32,
 }
@@ -91,7 +91,7 @@ impl Version {
                     ty: ty.clone(),
                     is_command: service.config.is_command(name),
                     types: FunctionTypes::of(ty).ok(),
-                    fits: Fits::default(),
+                    fits: CoercionCache::default(),
                 },
             ))
         });
@@ -116,7 +116,7 @@ impl Version {
             ordinal,
             service,
             pre,
-            idle: Idle::default(),
+            idle: IdleInstances::default(),
             kept: AtomicU32::new(0),
         }
     }
@@ -131,7 +131,7 @@ impl Version {
         &self,
         function: &FunctionName,
         caller: Option<&Signature>,
-    ) -> Result<Option<Arc<Fit>>, CallError> {
+    ) -> Result<Option<Arc<CallCoercion>>, CallError> {
         let (Some(export), Some(caller)) = (self.exports.get(function), caller) else {
             return Ok(None);
         };

@@ -6,7 +6,7 @@
 use bookshop_call::call_error::CallError;
 use bookshop_os::Clock;
 use bookshop_os::clock::timeout;
-use bookshop_replica::published::Published;
+use bookshop_replica::published::PublishedState;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -34,7 +34,7 @@ impl Waits {
     pub async fn beyond(
         &self,
         service: &str,
-        published: &Published,
+        published: &PublishedState,
         after: u64,
         within: Duration,
         clock: &dyn Clock,
@@ -45,10 +45,11 @@ impl Waits {
         if now > after {
             return Ok(now);
         }
-        let _place = Place::take(&self.taken, WAITS_MAX).ok_or_else(|| CallError::Overloaded {
-            service: service.to_owned(),
-            retry_after: RETRY_AFTER,
-        })?;
+        let _place =
+            WaiterSlot::take(&self.taken, WAITS_MAX).ok_or_else(|| CallError::Overloaded {
+                service: service.to_owned(),
+                retry_after: RETRY_AFTER,
+            })?;
         let mut closed = self.closed.subscribe();
         let waited = async {
             tokio::select! {
@@ -76,9 +77,9 @@ impl Waits {
 }
 
 /// One of a bounded number of waiter slots, released on drop.
-pub struct Place<'a>(&'a AtomicU32);
+pub struct WaiterSlot<'a>(&'a AtomicU32);
 
-impl<'a> Place<'a> {
+impl<'a> WaiterSlot<'a> {
     /// Takes one of `max` slots, counted in `taken`. Returns `None` if all are in use.
     #[must_use]
     pub fn take(taken: &'a AtomicU32, max: u32) -> Option<Self> {
@@ -89,7 +90,7 @@ impl<'a> Place<'a> {
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for WaiterSlot<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
@@ -113,7 +114,7 @@ mod tests {
     fn nothing_new_is_said_after_the_timeout_and_not_before() {
         let (waits, published, clock) = (
             Waits::default(),
-            Published::default(),
+            PublishedState::default(),
             ManualClock::default(),
         );
         let mut wait = pin!(waits.beyond("a", &published, 7, SECOND, &clock));
@@ -128,7 +129,7 @@ mod tests {
     fn there_are_so_many_waits_and_each_leaves_its_place() {
         let (waits, published, clock) = (
             Waits::default(),
-            Published::default(),
+            PublishedState::default(),
             ManualClock::default(),
         );
         let begin = || {
@@ -151,7 +152,7 @@ mod tests {
     fn a_host_that_shuts_down_lets_nobody_wait() {
         let (waits, published, clock) = (
             Waits::default(),
-            Published::default(),
+            PublishedState::default(),
             ManualClock::default(),
         );
         let mut before = pin!(waits.beyond("a", &published, 0, SECOND, &clock));

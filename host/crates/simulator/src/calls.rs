@@ -1,16 +1,16 @@
 //! Delivers calls to the groups of simulated hosts, and their responses back.
 
-use super::events::{Local, SimEvent};
+use super::events::{HostEvent, SimEvent};
 use super::history::{Caller, Cause};
 use super::jobs::result;
-use super::look::{find, query, slice, time_ms};
-use super::node::{From, Pending, Query, Sender};
-use super::workload::{Heard, Looked, Request};
+use super::node::{CommandSource, Query, Sender, SimCommand};
+use super::queries::{find, query, slice, time_ms};
+use super::workload::{ClientOutcome, ObservedRead, Request};
 use super::world::{Step, Stop, World, violated};
 use bookshop_call::call_error::CallError;
 use bookshop_config::GroupName;
 use bookshop_groups::{replica_task, run};
-use bookshop_replica::event::{Answer, CommandId, Delivery, Event, Outgoing, Refusal};
+use bookshop_replica::event::{CommandId, CommandResponse, Delivery, Event, Outgoing, Refusal};
 use bookshop_replica::keyspace::MessageId;
 use bookshop_replica::member::Input;
 use bookshop_services::{FunctionType, address};
@@ -27,7 +27,7 @@ const MESSAGE_US: u64 = 3_000_000;
 /// A host's response.
 pub(super) enum Reply {
     /// A result for the client.
-    Heard(Heard),
+    Heard(ClientOutcome),
     /// Nothing was executed. The given host may be the leader.
     Elsewhere(Option<usize>),
     /// The call may or may not take effect.
@@ -42,7 +42,7 @@ struct Call<'a> {
     arguments: &'a str,
     key: Option<String>,
     cause: Cause,
-    from: From,
+    from: CommandSource,
 }
 
 impl World<'_> {
@@ -60,7 +60,7 @@ impl World<'_> {
             arguments: &request.arguments.to_string(),
             key: request.key.clone(),
             cause: Cause::Client(caller, attempt, Arc::clone(request)),
-            from: From::Client(caller.0, attempt),
+            from: CommandSource::Client(caller.0, attempt),
         };
         self.submit(host, call)
     }
@@ -78,7 +78,7 @@ impl World<'_> {
                 function: message.function.clone(),
                 arguments: message.arguments.clone(),
             },
-            from: From::Message(sender),
+            from: CommandSource::Message(sender),
         };
         self.submit(host, call)
     }
@@ -149,7 +149,7 @@ impl World<'_> {
         replica.next_command += 1;
         replica.commands.insert(
             id,
-            Pending {
+            SimCommand {
                 from,
                 cause,
                 key: session.map(|session| session.hash),
@@ -217,7 +217,7 @@ impl World<'_> {
                 .get(&group)
                 .map_or(0, |(_, history)| history.through);
             if through == shown {
-                let looked = Looked {
+                let looked = ObservedRead {
                     service,
                     client: caller.0,
                     request,
@@ -253,7 +253,7 @@ impl World<'_> {
         host: usize,
         group: GroupId,
         id: CommandId,
-        answer: Answer,
+        answer: CommandResponse,
     ) -> Step {
         let Some(replica) = self.hosts[host].replica_mut(group) else {
             return Ok(());
@@ -266,7 +266,7 @@ impl World<'_> {
         // A stored result may have moved here with its slice, from the previous owner.
         let service = GroupName::service_of(&name);
         let gave = self.histories.iter().find(|(_, (other, history))| {
-            matches!(answer, Answer::Recorded(_))
+            matches!(answer, CommandResponse::Recorded(_))
                 && GroupName::service_of(other) == service
                 && pending
                     .key
@@ -276,11 +276,11 @@ impl World<'_> {
         if let Some((_, history)) = self.histories.get_mut(&gave) {
             match &answer {
                 // The command's own entry, or the last one that it saw.
-                Answer::Own => {
+                CommandResponse::Own => {
                     let (index, term) = pending.seen;
                     history.acknowledge(index, Some(term)).map_err(wrong)?;
                 }
-                Answer::Recorded(_) => {
+                CommandResponse::Recorded(_) => {
                     let key = pending.key.unwrap_or_default();
                     let Some(entry) = history.entry_of(&key) else {
                         return violated(format!(
@@ -289,13 +289,13 @@ impl World<'_> {
                     };
                     history.acknowledge(entry, None).map_err(wrong)?;
                 }
-                Answer::Refused(_) | Answer::Unsure(_) => {}
+                CommandResponse::Refused(_) | CommandResponse::Unsure(_) => {}
             }
         }
         let types = Arc::clone(&pending.types);
         let answered = match answer {
-            Answer::Own => Ok(pending.results),
-            Answer::Recorded(recorded) => {
+            CommandResponse::Own => Ok(pending.results),
+            CommandResponse::Recorded(recorded) => {
                 match types.types.results.decode(&recorded.reply, 1 << 24) {
                     Ok(values) => Ok(values),
                     Err(error) => {
@@ -303,16 +303,16 @@ impl World<'_> {
                     }
                 }
             }
-            Answer::Refused(Refusal::NotLeading | Refusal::Moved) => {
+            CommandResponse::Refused(Refusal::NotLeading | Refusal::Moved) => {
                 self.send_elsewhere(host, group, pending.from);
                 return Ok(());
             }
-            Answer::Refused(refusal) => {
+            CommandResponse::Refused(refusal) => {
                 let is_full = refusal == Refusal::DiskFull;
                 self.report.refusals += u64::from(is_full);
                 Err(replica_task::refused(types.name.interface.clone(), refusal))
             }
-            Answer::Unsure(_) => {
+            CommandResponse::Unsure(_) => {
                 self.reply(host, pending.from, Reply::Unsure);
                 return Ok(());
             }
@@ -322,7 +322,7 @@ impl World<'_> {
     }
 
     /// Redirects a caller: nothing was executed here, and the leader is included if known.
-    pub(super) fn send_elsewhere(&mut self, host: usize, group: GroupId, from: From) {
+    pub(super) fn send_elsewhere(&mut self, host: usize, group: GroupId, from: CommandSource) {
         let leader = self.leader(host, group).filter(|leader| *leader != host);
         self.reply(host, from, Reply::Elsewhere(leader));
     }
@@ -337,20 +337,20 @@ impl World<'_> {
     pub(super) fn give(
         &mut self,
         host: usize,
-        from: From,
+        from: CommandSource,
         answer: Result<Vec<Val>, CallError>,
         types: Option<&FunctionType>,
     ) {
         match from {
-            From::Client(..) => {
+            CommandSource::Client(..) => {
                 let heard = match (answer, types) {
-                    (Ok(values), Some(types)) => Heard::Result(result(types, &values)),
-                    (Ok(_), None) => Heard::Result(Value::Null),
-                    (Err(error), _) => Heard::Error(error),
+                    (Ok(values), Some(types)) => ClientOutcome::Result(result(types, &values)),
+                    (Ok(_), None) => ClientOutcome::Result(Value::Null),
+                    (Err(error), _) => ClientOutcome::Error(error),
                 };
                 self.reply(host, from, Reply::Heard(heard));
             }
-            From::Message(sender) => {
+            CommandSource::Message(sender) => {
                 let reply = match (answer, types) {
                     (Ok(values), Some(types)) => {
                         Some(Ok(Value::Array(vec![result(types, &values)]).to_string()))
@@ -360,21 +360,21 @@ impl World<'_> {
                 };
                 self.reply_message(host, sender, reply);
             }
-            From::Host => {}
+            CommandSource::Host => {}
         }
     }
 
-    fn reply(&mut self, host: usize, from: From, reply: Reply) {
+    fn reply(&mut self, host: usize, from: CommandSource, reply: Reply) {
         match from {
-            From::Client(client, attempt) => {
+            CommandSource::Client(client, attempt) => {
                 let is_lost =
                     self.plan.faults.network && !self.is_settling && self.random.chance(10);
                 if !is_lost {
                     self.soon(400, SimEvent::Heard(client, attempt, reply));
                 }
             }
-            From::Message(sender) => self.reply_message(host, sender, None),
-            From::Host => {}
+            CommandSource::Message(sender) => self.reply_message(host, sender, None),
+            CommandSource::Host => {}
         }
     }
 
@@ -400,7 +400,7 @@ impl World<'_> {
         }
         for at in self.network.send(host, to, self.now) {
             let reply = reply.clone();
-            self.alive(to, at, Local::Delivered(group, id, try_number, reply));
+            self.alive(to, at, HostEvent::Delivered(group, id, try_number, reply));
         }
     }
 
@@ -435,7 +435,7 @@ impl World<'_> {
         self.alive(
             host,
             late,
-            Local::Delivered(group, outgoing.id, try_number, None),
+            HostEvent::Delivered(group, outgoing.id, try_number, None),
         );
         let is_lost = self.plan.faults.network && !self.is_settling && self.random.chance(20);
         if is_lost {
@@ -443,7 +443,7 @@ impl World<'_> {
         }
         for at in self.network.send(host, to, self.now) {
             let outgoing = Box::new(outgoing.clone());
-            self.on(to, at, Local::Message(sender, outgoing));
+            self.on(to, at, HostEvent::Message(sender, outgoing));
         }
     }
 

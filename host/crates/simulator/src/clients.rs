@@ -1,8 +1,8 @@
 //! Simulated clients. Each makes one call at a time, and retries on any host when that is safe.
 
 use super::calls::Reply;
-use super::events::{Local, SimEvent};
-use super::workload::{Heard, Request};
+use super::events::{HostEvent, SimEvent};
+use super::workload::{ClientOutcome, Request};
 use super::world::{Step, Stop, World, violated};
 use bookshop_call::call_error::CallError;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ impl World<'_> {
         state.request = Some(Arc::clone(&request));
         let (attempt, caller, host) = (state.attempt, (client, state.call), state.host);
         let is_faulty = self.plan.faults.network && !self.is_settling;
-        let arrive = || Local::Arrive {
+        let arrive = || HostEvent::Arrive {
             caller,
             attempt,
             request: Arc::clone(&request),
@@ -77,7 +77,7 @@ impl World<'_> {
                 self.send(client, request);
                 Ok(())
             }
-            Some(_) => self.hear(client, attempt, &Heard::Nothing),
+            Some(_) => self.hear(client, attempt, &ClientOutcome::Nothing),
             None => Ok(()),
         }
     }
@@ -116,7 +116,7 @@ impl World<'_> {
                 self.soon(AGAIN_US, SimEvent::Again(client, attempt));
                 Ok(())
             }
-            Reply::Unsure => self.hear(client, attempt, &Heard::Nothing),
+            Reply::Unsure => self.hear(client, attempt, &ClientOutcome::Nothing),
         }
     }
 
@@ -132,14 +132,14 @@ impl World<'_> {
         Ok(())
     }
 
-    pub(super) fn hear(&mut self, client: usize, attempt: u64, heard: &Heard) -> Step {
+    pub(super) fn hear(&mut self, client: usize, attempt: u64, heard: &ClientOutcome) -> Step {
         if self.clients[client].attempt != attempt {
             return Ok(());
         }
         let Some(request) = self.clients[client].request.take() else {
             return Ok(());
         };
-        if let Heard::Error(CallError::Unavailable { .. }) = heard
+        if let ClientOutcome::Error(CallError::Unavailable { .. }) = heard
             && request.key.is_some()
         {
             // Nothing was executed. The attempt number is unchanged, so its timeout triggers a
@@ -150,17 +150,17 @@ impl World<'_> {
         let caller = (client, self.clients[client].call);
         let results = self.results.remove(&caller).unwrap_or_default();
         match heard {
-            Heard::Result(heard) if results.contains(heard) => {}
-            Heard::Result(heard) => {
+            ClientOutcome::Result(heard) if results.contains(heard) => {}
+            ClientOutcome::Result(heard) => {
                 return violated(format!(
                     "client {client} receives {heard} for {}, whose results were {results:?}",
                     request.function
                 ));
             }
-            Heard::Error(error) if request.key.is_none() => {
+            ClientOutcome::Error(error) if request.key.is_none() => {
                 self.deny(client, attempt, &request, &error.to_string())?;
             }
-            Heard::Error(_) | Heard::Nothing => {}
+            ClientOutcome::Error(_) | ClientOutcome::Nothing => {}
         }
         self.report.answered += 1;
         self.tell(|| format!("client {client} receives {heard}"));

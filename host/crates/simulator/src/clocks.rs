@@ -1,7 +1,7 @@
 //! Probes of simulated hosts' wall clocks, and the invariant that one wrong clock does not move a
 //! group's time ahead.
 
-use super::events::Local;
+use super::events::HostEvent;
 use super::world::{Step, World, violated};
 use bookshop_os::Clock;
 use std::time::Duration;
@@ -20,7 +20,7 @@ impl World<'_> {
         let peer_count = self.hosts.len() - 1;
         self.hosts[host].clock.cluster.restart(peer_count);
         if peer_count > 0 {
-            self.soon_alive(host, FIRST_PROBE_US, Local::Probe);
+            self.soon_alive(host, FIRST_PROBE_US, HostEvent::Probe);
         }
     }
 
@@ -40,7 +40,7 @@ impl World<'_> {
                 clock.cluster.missed(peer);
             }
         }
-        self.alive(host, self.now + PROBE_INTERVAL, Local::Probe);
+        self.alive(host, self.now + PROBE_INTERVAL, HostEvent::Probe);
         Ok(())
     }
 

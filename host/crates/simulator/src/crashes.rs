@@ -1,11 +1,11 @@
 //! Simulated hosts crash at any point, and restart from their disks.
 
-use super::events::{Local, SimEvent};
+use super::events::{HostEvent, SimEvent};
 use super::history::History;
 use super::host::SimHost;
 use super::invariants::durable::Terms;
-use super::invariants::entries::Place;
-use super::node::{self, Begun, Node};
+use super::invariants::entries::EntryPosition;
+use super::node::{self, Node, StartedReplica};
 use super::world::{Step, Stop, World, violated};
 use bookshop_config::GroupName;
 use bookshop_replica::member;
@@ -57,7 +57,7 @@ impl World<'_> {
         });
         let is_late = self.hosts.len() > 1 && !self.is_settling && self.random.chance(200);
         let within_us = if is_late { START_LATE_US } else { START_US };
-        self.soon_on(host, within_us, Local::Start);
+        self.soon_on(host, within_us, HostEvent::Start);
         self.mourn(host);
         self.impatient_of(host);
     }
@@ -121,8 +121,8 @@ impl World<'_> {
     }
 
     /// Starts a replica.
-    pub(super) fn take_up(&mut self, host: usize, begun: Begun) -> Step {
-        let Begun {
+    pub(super) fn take_up(&mut self, host: usize, begun: StartedReplica) -> Step {
+        let StartedReplica {
             group,
             start,
             records,
@@ -164,7 +164,7 @@ impl World<'_> {
         for record in records {
             let entry = member::decode_record(record.clone())
                 .map_err(|error| Stop::Violated(error.to_string()))?;
-            let place = Place {
+            let place = EntryPosition {
                 index: entry.index,
                 term: entry.term,
                 before: terms.get(&(entry.index - 1)).copied(),
@@ -207,7 +207,7 @@ impl World<'_> {
             return Ok(());
         }
         if error.is_full() {
-            self.soon_on(host, 500_000, Local::Start);
+            self.soon_on(host, 500_000, HostEvent::Start);
             return Ok(());
         }
         violated(format!("{} fails to start: {text}", self.names[host]))

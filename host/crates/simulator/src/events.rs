@@ -2,8 +2,8 @@
 
 use super::calls::Reply;
 use super::history::Caller;
-use super::install::Parcel;
-use super::jobs::Ran;
+use super::install::SnapshotMessage;
+use super::jobs::SimJob;
 use super::node::Sender;
 use super::workload::Request;
 use super::world::{Step, World, violated};
@@ -62,7 +62,7 @@ pub(super) enum SimEvent {
 }
 
 /// An event on a host.
-pub(super) enum Local {
+pub(super) enum HostEvent {
     /// The host starts.
     Start,
     /// The host requests the replicas that it should have.
@@ -81,7 +81,7 @@ pub(super) enum Local {
         request: Arc<Request>,
     },
     /// A group's job has finished.
-    Ran(GroupId, Box<Ran>),
+    Ran(GroupId, Box<SimJob>),
     /// The log thread syncs.
     Sync,
     /// The sync has completed, up to these save tokens per group.
@@ -109,7 +109,7 @@ pub(super) enum Local {
     /// The sender of an outbox message gets the result of one attempt.
     Delivered(GroupId, MessageId, u64, Option<Result<String, CallError>>),
     /// A snapshot chunk or a related control message arrives.
-    Parcel(usize, GroupId, Parcel),
+    Parcel(usize, GroupId, SnapshotMessage),
     /// A snapshot chunk timed out.
     Stalled(GroupId, u64),
     /// A fetched snapshot is installed.
@@ -122,30 +122,30 @@ pub(super) enum Local {
     Folded(Vec<(GroupId, u64)>, bool),
 }
 
-pub(super) enum Scheduled {
+pub(super) enum ScheduledEvent {
     Anywhere(SimEvent),
     On {
         host: usize,
         /// The host's incarnation that the event applies to, or 0 for any.
         life: u64,
-        local: Local,
+        local: HostEvent,
     },
 }
 
 /// The event queue, in time order.
 #[derive(Default)]
 pub(super) struct Events {
-    queue: BTreeMap<(Duration, u64), Scheduled>,
+    queue: BTreeMap<(Duration, u64), ScheduledEvent>,
     next: u64,
 }
 
 impl Events {
-    pub fn add(&mut self, at: Duration, scheduled: Scheduled) {
+    pub fn add(&mut self, at: Duration, scheduled: ScheduledEvent) {
         self.next += 1;
         self.queue.insert((at, self.next), scheduled);
     }
 
-    pub fn pop(&mut self) -> Option<(Duration, Scheduled)> {
+    pub fn pop(&mut self) -> Option<(Duration, ScheduledEvent)> {
         let ((at, _), scheduled) = self.queue.pop_first()?;
         Some((at, scheduled))
     }
@@ -207,40 +207,40 @@ impl World<'_> {
         ))
     }
 
-    pub(super) fn carry_out_on(&mut self, host: usize, local: Local) -> Step {
+    pub(super) fn carry_out_on(&mut self, host: usize, local: HostEvent) -> Step {
         match local {
-            Local::Start => self.start(host),
-            Local::Join => self.join(host),
-            Local::Probe => self.probe(host),
-            Local::Leave(group) => self.leave(host, group),
-            Local::Arrive {
+            HostEvent::Start => self.start(host),
+            HostEvent::Join => self.join(host),
+            HostEvent::Probe => self.probe(host),
+            HostEvent::Leave(group) => self.leave(host, group),
+            HostEvent::Arrive {
                 caller,
                 attempt,
                 request,
             } => self.arrive(host, caller, attempt, &request),
-            Local::Ran(group, ran) => self.ran(host, group, *ran),
-            Local::Sync => self.sync(host),
-            Local::Synced(durable) => self.synced(host, &durable),
-            Local::Upgrade(group) => self.upgrade_amid(host, group),
-            Local::Move => self.move_on(host),
-            Local::Retry => self.retry(host),
-            Local::Full(group, is_full) => self.step(host, group, Input::Full(is_full)),
-            Local::Tick(group) | Local::Turn(group) => self.turn(host, group),
-            Local::Peer(from, group, message) => self.peer(host, from, group, *message),
-            Local::Lost(other) => self.of_peer(host, other, Input::PeerLost),
-            Local::Found(other) => self.of_peer(host, other, Input::PeerFound),
-            Local::Message(sender, outgoing) => self.message(host, sender, *outgoing),
-            Local::Delivered(group, id, try_number, reply) => {
+            HostEvent::Ran(group, ran) => self.ran(host, group, *ran),
+            HostEvent::Sync => self.sync(host),
+            HostEvent::Synced(durable) => self.synced(host, &durable),
+            HostEvent::Upgrade(group) => self.upgrade_amid(host, group),
+            HostEvent::Move => self.move_on(host),
+            HostEvent::Retry => self.retry(host),
+            HostEvent::Full(group, is_full) => self.step(host, group, Input::Full(is_full)),
+            HostEvent::Tick(group) | HostEvent::Turn(group) => self.turn(host, group),
+            HostEvent::Peer(from, group, message) => self.peer(host, from, group, *message),
+            HostEvent::Lost(other) => self.of_peer(host, other, Input::PeerLost),
+            HostEvent::Found(other) => self.of_peer(host, other, Input::PeerFound),
+            HostEvent::Message(sender, outgoing) => self.message(host, sender, *outgoing),
+            HostEvent::Delivered(group, id, try_number, reply) => {
                 self.delivered(host, group, id, try_number, reply)
             }
-            Local::Parcel(from, group, parcel) => self.parcel(host, from, group, parcel),
-            Local::Stalled(group, progress) => self.stalled(host, group, progress),
-            Local::Install(group) => self.install(host, group),
-            Local::Sent(group, member, is_there) => {
+            HostEvent::Parcel(from, group, parcel) => self.parcel(host, from, group, parcel),
+            HostEvent::Stalled(group, progress) => self.stalled(host, group, progress),
+            HostEvent::Install(group) => self.install(host, group),
+            HostEvent::Sent(group, member, is_there) => {
                 self.step(host, group, Input::Sent(member, is_there))
             }
-            Local::Checkpoint => self.checkpoint(host),
-            Local::Folded(through, is_done) => self.folded(host, &through, is_done),
+            HostEvent::Checkpoint => self.checkpoint(host),
+            HostEvent::Folded(through, is_done) => self.folded(host, &through, is_done),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Starts, repeats and ends fault injection.
 
-use super::events::{Local, SimEvent};
+use super::events::{HostEvent, SimEvent};
 use super::world::{Step, Stop, World};
 use bookshop_replica::member::Input;
 use bookshop_storage::state::GroupId;
@@ -81,7 +81,7 @@ impl World<'_> {
                 state.disk.crash_after(u64::MAX);
             }
             if self.hosts[host].node.is_none() {
-                self.on(host, self.now, Local::Start);
+                self.on(host, self.now, HostEvent::Start);
             }
         }
     }
@@ -165,8 +165,8 @@ impl World<'_> {
         let (one, other) = (self.any_host(), self.any_host());
         if one != other {
             for (host, peer) in [(one, other), (other, one)] {
-                self.soon_on(host, 1_000, Local::Lost(peer));
-                self.soon_on(host, 3_000, Local::Found(peer));
+                self.soon_on(host, 1_000, HostEvent::Lost(peer));
+                self.soon_on(host, 3_000, HostEvent::Found(peer));
             }
         }
         Ok(())

@@ -2,27 +2,27 @@
 //! would run.
 
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Address, Answer, Dispatch, Invocation, ServiceId};
+use bookshop_call::dispatch::{Address, CallFuture, Dispatch, Invocation, ServiceId};
 use bookshop_call::signature::Signature;
 use bookshop_config::{Config, ServiceConfig};
 use bookshop_control::code::{self, CodeError};
 use bookshop_groups::consensus::Engines;
 use bookshop_os::Os;
-use bookshop_replica::published::Published;
+use bookshop_replica::published::PublishedState;
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::engine::{self, Room};
+use bookshop_runtime::dns_cache::DnsCache;
+use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_runtime::files::Files;
 use bookshop_runtime::imports::StoreData;
-use bookshop_runtime::imports::sockets::udp::Strangers;
+use bookshop_runtime::imports::sockets::udp::RecentSenders;
 use bookshop_runtime::linker::{Exporter, Exporters, LinkError, ServiceLinker};
-use bookshop_runtime::names::Names;
 use bookshop_runtime::secrets::Secrets;
 use bookshop_runtime::service::Service;
-use bookshop_runtime::{self as component, Functions, LoadError, Loaded};
+use bookshop_runtime::{self as component, Functions, LoadError, LoadedComponent};
 use bookshop_services::version::{MIGRATION_INTERFACE, Version};
 use bookshop_services::{FunctionType, ServiceTypes, Services, Slot, State};
 use bookshop_storage::scratch::Scratch;
-use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
+use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog};
 use bookshop_values::codec::FunctionTypes;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -106,7 +106,7 @@ impl Guests {
             .map(|service| service.limits.memory_bytes)
             .max()
             .unwrap_or(0);
-        let room = Room {
+        let room = PoolCapacity {
             calls: CALLS,
             memory_bytes,
         };
@@ -115,7 +115,7 @@ impl Guests {
         code::write(&config, os)?;
         let cache = config.cluster.data.join(bookshop_node::COMPILED_FOLDER);
         let compiler = Compiler::new(program, cache, os.clone());
-        let mut loaded: Vec<(ServiceConfig, Loaded)> = Vec::new();
+        let mut loaded: Vec<(ServiceConfig, LoadedComponent)> = Vec::new();
         for service in &config.services {
             let path = service.wasm_path(&target);
             let component = component::load(&path, &engine, &compiler, os)
@@ -227,17 +227,17 @@ impl Guests {
                 secrets: Secrets::default(),
                 is_typed: false,
                 files: Files::default(),
-                names: Names::default(),
+                names: DnsCache::default(),
                 databases: Default::default(),
                 stores: BTreeMap::new(),
-                strangers: Strangers::default(),
+                strangers: RecentSenders::default(),
                 closed: Arc::new([]),
-                figures: Figures::default(),
+                figures: CallStats::default(),
                 callers: Callers::default(),
                 metrics: Metrics::default(),
                 scratch: Scratch::new(guest.config.limits.scratch_bytes),
                 storage: None,
-                published: Some(Published::default()),
+                published: Some(PublishedState::default()),
                 os: os.clone(),
             });
             let slot = Slot::new(Arc::clone(&service), State::Starting, Vec::new());
@@ -256,7 +256,7 @@ impl Guests {
 pub struct NoCalls(pub Arc<Services>);
 
 impl Dispatch for NoCalls {
-    fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
+    fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture {
         let error = CallError::Unavailable {
             service: invocation.function.to_string(),
             message: "only outbox messages are simulated, not direct calls".into(),

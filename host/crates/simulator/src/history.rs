@@ -82,7 +82,7 @@ pub struct Origin {
 
 /// A committed entry.
 #[derive(Debug)]
-pub struct Made {
+pub struct HistoryEntry {
     /// The log index.
     pub index: u64,
     /// The kind of call.
@@ -192,7 +192,7 @@ impl History {
         term: u64,
         data: &Bytes,
         origin: Option<Origin>,
-    ) -> Result<Option<Made>, String> {
+    ) -> Result<Option<HistoryEntry>, String> {
         self.through += 1;
         let index = self.through;
         self.terms.push(term);
@@ -223,7 +223,7 @@ impl History {
         self.time_ms = time_ms;
         self.check(index, time_ms, &origin)?;
         self.apply(&writes)?;
-        Ok(Some(Made {
+        Ok(Some(HistoryEntry {
             index,
             kind,
             time_ms,

@@ -3,7 +3,7 @@
 use super::engine::EngineFaults;
 use super::guests::{Guests, NoCalls};
 use super::node::{Node, Replica};
-use super::outside;
+use super::sim_os;
 use super::swarm::Swarm;
 use bookshop_config::HostName;
 use bookshop_groups::replica_task;
@@ -11,7 +11,7 @@ use bookshop_os::Os;
 use bookshop_os::fake::SimClock;
 use bookshop_os::fake::disk::SimDisk;
 use bookshop_os::fake::random::Random;
-use bookshop_replica::time::Now;
+use bookshop_replica::time::ClockReading;
 use bookshop_services::Services;
 use bookshop_storage::state::GroupId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,7 +71,7 @@ impl SimHost {
         let drift = drift - i64::try_from(drift_ppm).unwrap_or(0);
         let clock = Arc::new(SimClock::new(true_us, drift));
         let disk = SimDisk::new(random.next());
-        let os = outside::os(&clock, random.next(), Arc::new(disk.clone()));
+        let os = sim_os::os(&clock, random.next(), Arc::new(disk.clone()));
         let services = guests.services(&os, services);
         Self {
             name: name(number),
@@ -95,7 +95,7 @@ impl SimHost {
     }
 
     /// Reads the host's clocks.
-    pub fn now(&self) -> Now {
+    pub fn now(&self) -> ClockReading {
         replica_task::now(self.clock.as_ref())
     }
 

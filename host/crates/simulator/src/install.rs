@@ -1,13 +1,13 @@
 //! Snapshot transfer to a replica that lags too far behind: offer, chunked fetch and installation.
 
-use super::events::Local;
+use super::events::HostEvent;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World, violated};
 use bookshop_config::HostName;
 use bookshop_replica::identity::Position;
-use bookshop_replica::member::{Input, Wanted};
+use bookshop_replica::member::{Input, InstallDecision};
 use bookshop_replica::network::{ChunkError, ChunkRequest};
-use bookshop_replica::part;
+use bookshop_replica::snapshot_chunk;
 use bookshop_storage::state::{GroupId, Staging, StoreError, View};
 use bytes::Bytes;
 use std::time::Duration;
@@ -28,7 +28,7 @@ const ENDS_MEANWHILE: u32 = 150;
 const OPERATIONS_MEANWHILE: u64 = 40;
 
 /// A snapshot being fetched.
-pub struct Fetching {
+pub struct SnapshotFetch {
     from: usize,
     at: Position,
     staging: Staging,
@@ -43,7 +43,7 @@ pub struct Fetching {
 
 /// A snapshot transfer message between hosts.
 #[derive(Clone)]
-pub(super) enum Parcel {
+pub(super) enum SnapshotMessage {
     /// Requests a chunk.
     Ask(ChunkRequest),
     /// The requested chunk in wire format.
@@ -54,7 +54,7 @@ pub(super) enum Parcel {
     Done(u64, bool),
 }
 
-impl Fetching {
+impl SnapshotFetch {
     /// Builds the request for the next chunk.
     fn request(&self, bytes_max: usize) -> ChunkRequest {
         ChunkRequest {
@@ -68,12 +68,16 @@ impl Fetching {
 impl World<'_> {
     /// Starts the timeout of an offer, which notifies the sender if the snapshot is never fetched.
     pub(super) fn offered(&mut self, host: usize, group: GroupId, member: u64) {
-        self.alive(host, self.now + OFFER, Local::Sent(group, member, false));
+        self.alive(
+            host,
+            self.now + OFFER,
+            HostEvent::Sent(group, member, false),
+        );
     }
 
-    fn send_parcel(&mut self, host: usize, to: usize, group: GroupId, parcel: &Parcel) {
+    fn send_parcel(&mut self, host: usize, to: usize, group: GroupId, parcel: &SnapshotMessage) {
         for at in self.network.send(host, to, self.now) {
-            self.on(to, at, Local::Parcel(host, group, parcel.clone()));
+            self.on(to, at, HostEvent::Parcel(host, group, parcel.clone()));
         }
     }
 
@@ -106,7 +110,7 @@ impl World<'_> {
         }
         // A Raft instance that has since failed has forgotten the snapshot that it requested
         // earlier.
-        replica.fetching = Some(Fetching {
+        replica.fetching = Some(SnapshotFetch {
             from,
             at,
             staging,
@@ -131,10 +135,10 @@ impl World<'_> {
         if fetching.tries > TRIES_MAX {
             return self.give_up(host, group, false);
         }
-        let ask = Parcel::Ask(fetching.request(bytes_max));
+        let ask = SnapshotMessage::Ask(fetching.request(bytes_max));
         let (from, progress) = (fetching.from, fetching.progress);
         self.send_parcel(host, from, group, &ask);
-        self.alive(host, self.now + PIECE, Local::Stalled(group, progress));
+        self.alive(host, self.now + PIECE, HostEvent::Stalled(group, progress));
         Ok(())
     }
 
@@ -145,7 +149,7 @@ impl World<'_> {
         };
         let member = replica.member.id();
         if let Some(fetching) = replica.fetching.take() {
-            let done = Parcel::Done(member, is_here);
+            let done = SnapshotMessage::Done(member, is_here);
             self.send_parcel(host, fetching.from, group, &done);
         }
         self.step(host, group, Input::NotFetched)
@@ -167,21 +171,21 @@ impl World<'_> {
         host: usize,
         from: usize,
         group: GroupId,
-        parcel: Parcel,
+        parcel: SnapshotMessage,
     ) -> Step {
         match parcel {
-            Parcel::Ask(request) => {
+            SnapshotMessage::Ask(request) => {
                 let index = request.index;
                 let answer = match self.piece(host, group, &request)? {
-                    Some(piece) => Parcel::Piece(request, piece),
-                    None => Parcel::Gone(index),
+                    Some(piece) => SnapshotMessage::Piece(request, piece),
+                    None => SnapshotMessage::Gone(index),
                 };
                 self.send_parcel(host, from, group, &answer);
                 Ok(())
             }
-            Parcel::Piece(request, piece) => {
+            SnapshotMessage::Piece(request, piece) => {
                 let length = piece.len();
-                let read = part::decode(piece);
+                let read = snapshot_chunk::decode(piece);
                 let part = read.map_err(|error| Stop::Violated(error.to_string()))?;
                 if length > request.bytes_max && part.pairs.len() > 1 {
                     // A real receiver reads no more than the limit, so treat the chunk as lost.
@@ -213,7 +217,7 @@ impl World<'_> {
                     self.ask_for_piece(host, group)
                 }
             }
-            Parcel::Gone(index) => {
+            SnapshotMessage::Gone(index) => {
                 let fetching = self.hosts[host].replica(group);
                 let fetching = fetching.and_then(|replica| replica.fetching.as_ref());
                 match fetching {
@@ -223,7 +227,9 @@ impl World<'_> {
                     Some(_) | None => Ok(()),
                 }
             }
-            Parcel::Done(member, is_here) => self.step(host, group, Input::Sent(member, is_here)),
+            SnapshotMessage::Done(member, is_here) => {
+                self.step(host, group, Input::Sent(member, is_here))
+            }
         }
     }
 
@@ -247,7 +253,7 @@ impl World<'_> {
                     let content = |key: &[u8], value: &[u8]| key.len() + value.len();
                     let part = view.chunk(request.after.as_ref(), request.bytes_max, content);
                     let part = part.map_err(|_| ChunkError::NotServing)?;
-                    Ok(part::encode(&part))
+                    Ok(snapshot_chunk::encode(&part))
                 })
         } else {
             node.pins.part(&replica.name, request)
@@ -269,7 +275,7 @@ impl World<'_> {
             return Ok(());
         };
         if node.is_folding {
-            self.soon_alive(host, 1_000, Local::Install(group));
+            self.soon_alive(host, 1_000, HostEvent::Install(group));
             return Ok(());
         }
         let Some(replica) = node.replicas.get_mut(&group) else {
@@ -280,13 +286,13 @@ impl World<'_> {
         };
         let at = fetching.at;
         match replica.member.wants(at) {
-            Wanted::Now => {}
-            Wanted::Later => {
-                self.soon_alive(host, LATER_US, Local::Install(group));
+            InstallDecision::Now => {}
+            InstallDecision::Later => {
+                self.soon_alive(host, LATER_US, HostEvent::Install(group));
                 return Ok(());
             }
-            Wanted::Never if fetching.staging.is_in_place() => return Err(Stop::Ended),
-            Wanted::Never => return self.give_up(host, group, true),
+            InstallDecision::Never if fetching.staging.is_in_place() => return Err(Stop::Ended),
+            InstallDecision::Never => return self.give_up(host, group, true),
         }
         let record = replica.member.installing(at);
         if !is_unrecorded && node.log.set_state(group.0, &record).is_err() {
@@ -314,7 +320,7 @@ impl World<'_> {
             Ok(base) => base,
             Err(StoreError::Full { .. }) => {
                 fetching.is_half_installed = true;
-                self.soon_alive(host, LATER_US, Local::Install(group));
+                self.soon_alive(host, LATER_US, HostEvent::Install(group));
                 return Ok(());
             }
             Err(_) => return Err(Stop::Ended),
@@ -330,7 +336,7 @@ impl World<'_> {
         let view = Box::new(View::new(base));
         self.step(host, group, Input::Installed(view))?;
         self.compare(host, group)?;
-        self.send_parcel(host, from, group, &Parcel::Done(member, true));
+        self.send_parcel(host, from, group, &SnapshotMessage::Done(member, true));
         Ok(())
     }
 }

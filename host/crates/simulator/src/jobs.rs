@@ -1,9 +1,9 @@
 //! Runs guests on simulated hosts: commands, timer handlers and reply handlers.
 
 use super::history::{Cause, Origin};
+use super::observations::{Observation, PendingRead};
 use super::plan::HostMutant;
-use super::run::Made;
-use super::told::{Look, Sight};
+use super::run::JobResult;
 use super::upgrades::writer;
 use super::workload::CALLER;
 use super::world::{Step, Stop, World, violated};
@@ -16,7 +16,7 @@ use bookshop_os::Os;
 use bookshop_replica::event::{CommandId, Event, Job, Outcome};
 use bookshop_replica::keyspace::Meta;
 use bookshop_replica::member::Input;
-use bookshop_replica::work::{Access, Work};
+use bookshop_replica::transaction::{Access, CallTransaction};
 use bookshop_services::{FunctionType, Slot};
 use bookshop_storage::state::{GroupId, View};
 use serde_json::Value;
@@ -31,7 +31,7 @@ use wasmtime::component::Val;
 const POLLS_MAX: u32 = 10_000;
 
 /// A finished job. Its group is notified once the job's simulated duration has passed.
-pub(super) struct Ran {
+pub(super) struct SimJob {
     /// The job number. Abandoned jobs are not reported.
     pub job: u64,
     outcome: Outcome,
@@ -72,7 +72,7 @@ fn serving(slot: &Slot) -> u64 {
 
 impl World<'_> {
     /// Whether the version that was serving when a job started has since been replaced.
-    fn was_replaced(&self, host: usize, group: GroupId, ran: &Ran) -> bool {
+    fn was_replaced(&self, host: usize, group: GroupId, ran: &SimJob) -> bool {
         let host = &self.hosts[host];
         let replica = host.replica(group);
         let slot =
@@ -81,9 +81,9 @@ impl World<'_> {
     }
 
     /// Handles a finished job.
-    pub(super) fn ran(&mut self, host: usize, group: GroupId, ran: Ran) -> Step {
+    pub(super) fn ran(&mut self, host: usize, group: GroupId, ran: SimJob) -> Step {
         let is_cut = self.has(HostMutant::DrainSkipped) && self.was_replaced(host, group, &ran);
-        let Ran {
+        let SimJob {
             job,
             mut outcome,
             command,
@@ -130,11 +130,11 @@ impl World<'_> {
                         && let (Cause::Client(caller, _, request), Some(origin)) =
                             (&pending.cause, &origin)
                     {
-                        let look = Look {
+                        let look = PendingRead {
                             host,
                             group,
                             seen: pending.seen,
-                            sight: Sight {
+                            sight: Observation {
                                 caller: *caller,
                                 request: Arc::clone(request),
                                 time_ms,
@@ -147,7 +147,7 @@ impl World<'_> {
             }
             (None, None) => {}
         }
-        let made = origin.map(|origin| Made { command, origin });
+        let made = origin.map(|origin| JobResult { command, origin });
         self.step_with(host, group, Input::Group(Event::Ran(outcome)), made)
     }
 
@@ -159,13 +159,13 @@ impl World<'_> {
         view: View,
         meta: Meta,
         time_ms: u64,
-    ) -> Result<Ran, Stop> {
+    ) -> Result<SimJob, Stop> {
         let history = self.histories.get(&group);
         let number = host;
         let host = &mut self.hosts[number];
         let (services, os) = (Arc::clone(&host.services), host.os.clone());
         let dispatch: Arc<dyn Dispatch> = Arc::clone(&host.dispatch) as Arc<dyn Dispatch>;
-        let mut ran = Ran {
+        let mut ran = SimJob {
             job: 0,
             outcome: Outcome::Failed,
             command: None,
@@ -196,7 +196,7 @@ impl World<'_> {
             .workload
             .storage_bytes(GroupName::service_of(&replica.name));
         let storage_bytes = drawn.unwrap_or(slot.service.config.limits.storage_bytes);
-        let work = Work::new(view, meta, time_ms, storage_bytes, Access::Write);
+        let work = CallTransaction::new(view, meta, time_ms, storage_bytes, Access::Write);
         let mut key = None;
         let mut types = None;
         let (cause, call) = match job {

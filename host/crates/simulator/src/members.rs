@@ -2,7 +2,7 @@
 //! from its group. The host rejoins under new IDs, and its replicas become voters once they have
 //! caught up.
 
-use super::events::{Local, SimEvent};
+use super::events::{HostEvent, SimEvent};
 use super::host::SimHost;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World};
@@ -113,7 +113,7 @@ impl World<'_> {
         }
         self.report.removals += 1;
         self.hosts[host].removed.insert(group, id);
-        self.soon_on(host, KNOWS_US, Local::Leave(group));
+        self.soon_on(host, KNOWS_US, HostEvent::Leave(group));
         self.order_removal(host, group)
     }
 
@@ -147,7 +147,7 @@ impl World<'_> {
             return Ok(());
         };
         // Repeat until done, since the host may crash in between.
-        self.soon_on(host, KNOWS_US, Local::Leave(group));
+        self.soon_on(host, KNOWS_US, HostEvent::Leave(group));
         let Some(node) = &self.hosts[host].node else {
             return Ok(());
         };
@@ -187,7 +187,7 @@ impl World<'_> {
             return Ok(());
         }
         self.gone(host, group, id);
-        self.alive(host, self.now + JOIN, Local::Join);
+        self.alive(host, self.now + JOIN, HostEvent::Join);
         Ok(())
     }
 
@@ -221,7 +221,7 @@ impl World<'_> {
         if missing.is_empty() {
             return Ok(());
         }
-        self.alive(host, self.now + JOIN, Local::Join);
+        self.alive(host, self.now + JOIN, HostEvent::Join);
         let name = self.names[host].clone();
         for (group, service) in missing {
             if let Some(id) = self.hosts[host].removed.get(&group).copied() {
@@ -382,7 +382,7 @@ impl SimHost {
     fn wipe(&mut self, disk_seed: u64, seed: u64) {
         self.disk = bookshop_os::fake::disk::SimDisk::new(disk_seed);
         let disk = std::sync::Arc::new(self.disk.clone());
-        self.os = super::outside::os(&self.clock, seed, disk);
+        self.os = super::sim_os::os(&self.clock, seed, disk);
         self.unproven.clear();
         self.removed.clear();
     }

@@ -4,7 +4,7 @@
 use super::engine::Engine;
 use super::history::Cause;
 use super::host::SimHost;
-use super::install::Fetching;
+use super::install::SnapshotFetch;
 use super::invariants::durable::{Change, Terms};
 use super::plan::{AnyMutant, HostMutant, Plan};
 use super::workload::{CALLER, Workload};
@@ -13,7 +13,7 @@ use bookshop_config::{GroupName, HostName};
 use bookshop_groups::RecoveryError;
 use bookshop_groups::backlog::Backlog;
 use bookshop_groups::consensus::Engines;
-use bookshop_groups::recovery::opening::{Files, Found, Opened};
+use bookshop_groups::recovery::open::{Files, OpenedStorage, StoredGroup};
 use bookshop_groups::snapshots::Pins;
 use bookshop_os::BlockDisk;
 use bookshop_os::fake::random::Random;
@@ -22,7 +22,7 @@ use bookshop_replica::group;
 use bookshop_replica::identity::{Birth, Identity};
 use bookshop_replica::keyspace::{KeyHash, MessageId};
 use bookshop_replica::member::{self, Boot, Member, MemberError, Output, Timing};
-use bookshop_replica::published::Published;
+use bookshop_replica::published::PublishedState;
 use bookshop_replica::roster::Roster;
 use bookshop_replica::sessions::Bounds;
 use bookshop_services::FunctionType;
@@ -48,7 +48,7 @@ const TIMING: Timing = Timing {
 
 /// The origin of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum From {
+pub enum CommandSource {
     /// A client's attempt.
     Client(usize, u64),
     /// An outbox message from another group.
@@ -57,7 +57,7 @@ pub enum From {
     Host,
 }
 
-impl From {
+impl CommandSource {
     /// Returns the caller name that the service sees.
     pub fn caller(self, workload: &dyn Workload) -> &'static str {
         match self {
@@ -78,8 +78,8 @@ pub struct Sender {
 }
 
 /// A command that is queued, running, or waiting for a quorum.
-pub struct Pending {
-    pub from: From,
+pub struct SimCommand {
+    pub from: CommandSource,
     pub cause: Cause,
     pub key: Option<KeyHash>,
     pub key_text: Option<String>,
@@ -93,7 +93,7 @@ pub struct Pending {
 
 /// A query that is waiting for a recent enough state.
 pub struct Query {
-    pub from: From,
+    pub from: CommandSource,
     pub cause: Cause,
     pub types: Arc<FunctionType>,
     /// The version that was serving when the query arrived.
@@ -108,8 +108,8 @@ pub struct Query {
 pub struct Replica {
     pub name: String,
     pub member: Member<Engine>,
-    pub published: Published,
-    pub commands: BTreeMap<CommandId, Pending>,
+    pub published: PublishedState,
+    pub commands: BTreeMap<CommandId, SimCommand>,
     pub next_command: u64,
     pub queries: BTreeMap<u64, Query>,
     pub next_query: u64,
@@ -132,7 +132,7 @@ pub struct Replica {
     /// Saves waiting for disk space, in order.
     pub stuck: Backlog,
     /// The snapshot being fetched.
-    pub fetching: Option<Fetching>,
+    pub fetching: Option<SnapshotFetch>,
 }
 
 /// A running host.
@@ -155,7 +155,7 @@ pub struct Node {
 }
 
 /// A started replica and its initial outputs.
-pub struct Begun {
+pub struct StartedReplica {
     pub group: GroupId,
     /// The index just before its log.
     pub start: u64,
@@ -198,7 +198,7 @@ impl Node {
         plan: &Plan,
         engines: &Engines,
         random: &mut Random,
-    ) -> Result<(Self, Vec<Begun>), StartError> {
+    ) -> Result<(Self, Vec<StartedReplica>), StartError> {
         let mut log_options = wal::Options {
             segment_bytes: SEGMENT_BYTES,
             ..wal::Options::default()
@@ -219,7 +219,7 @@ impl Node {
             .flat_map(|slot| slot.service.config.groups());
         let names: Vec<String> = names.map(|name| name.to_string()).collect();
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let Opened {
+        let OpenedStorage {
             store,
             mut log,
             mut groups,
@@ -250,12 +250,12 @@ impl Node {
     fn begin(
         &mut self,
         host: &SimHost,
-        found: Found,
+        found: StoredGroup,
         plan: &Plan,
         engines: &Engines,
         random: &mut Random,
-    ) -> Result<Option<Begun>, StartError> {
-        let Found {
+    ) -> Result<Option<StartedReplica>, StartError> {
+        let StoredGroup {
             id,
             name,
             identity,
@@ -298,7 +298,7 @@ impl Node {
         let replica = Replica {
             name,
             member,
-            published: Published::default(),
+            published: PublishedState::default(),
             commands: BTreeMap::new(),
             next_command: 0,
             queries: BTreeMap::new(),
@@ -316,7 +316,7 @@ impl Node {
             fetching: None,
         };
         self.replicas.insert(id, replica);
-        Ok(Some(Begun {
+        Ok(Some(StartedReplica {
             group: id,
             start,
             records,
@@ -338,8 +338,8 @@ impl Node {
         plan: &Plan,
         engines: &Engines,
         random: &mut Random,
-    ) -> Result<Option<Begun>, StartError> {
-        let found = Found {
+    ) -> Result<Option<StartedReplica>, StartError> {
+        let found = StoredGroup {
             id: group,
             name: service.to_owned(),
             identity: Some(identity),
@@ -396,7 +396,7 @@ impl Node {
 
 /// Creates the replicas of groups that have none, on the host's first start.
 fn bear(
-    groups: &mut [Found],
+    groups: &mut [StoredGroup],
     log: &mut Log,
     host: &SimHost,
     hosts: &[HostName],

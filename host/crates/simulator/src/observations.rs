@@ -1,7 +1,7 @@
 //! Reports commits and reads to the workload, in their serialization order.
 
-use super::history::{Caller, Cause, Made};
-use super::workload::{Committed, Looked, Request};
+use super::history::{Caller, Cause, HistoryEntry};
+use super::workload::{CommittedEntry, ObservedRead, Request};
 use super::world::{Step, Stop, World, violated};
 use bookshop_config::GroupName;
 use bookshop_replica::wit::EntryKind;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::sync::Arc;
 
 /// The observation made by a command that changed nothing.
-pub(super) struct Sight {
+pub(super) struct Observation {
     pub caller: Caller,
     pub request: Arc<Request>,
     pub time_ms: u64,
@@ -18,12 +18,12 @@ pub(super) struct Sight {
 }
 
 /// A read of a state that may not be committed yet.
-pub(super) struct Look {
+pub(super) struct PendingRead {
     pub host: usize,
     pub group: GroupId,
     /// The index and term of the last entry in that state.
     pub seen: (u64, u64),
-    pub sight: Sight,
+    pub sight: Observation,
 }
 
 impl World<'_> {
@@ -36,8 +36,9 @@ impl World<'_> {
             if replica.applied >= replica.member.group().committed().2 {
                 let last = replica.member.group().last_index();
                 // Discard reads of entries that were dropped, since those will never commit.
-                let is_there =
-                    |look: &Look| (look.host, look.group) != (host, group) || look.seen.0 <= last;
+                let is_there = |look: &PendingRead| {
+                    (look.host, look.group) != (host, group) || look.seen.0 <= last
+                };
                 self.looks.retain(is_there);
                 return Ok(());
             }
@@ -107,7 +108,7 @@ impl World<'_> {
         self.settle_looks(group, index)
     }
 
-    fn committed(&mut self, group: GroupId, made: &Made) -> Step {
+    fn committed(&mut self, group: GroupId, made: &HistoryEntry) -> Step {
         let Some((name, _)) = self.histories.get(&group) else {
             return Ok(());
         };
@@ -135,7 +136,7 @@ impl World<'_> {
             Cause::Timer(key, _) => timer = Some(key.as_str()),
             Cause::Reply { tag, .. } => reply = Some(tag.as_str()),
         }
-        let committed = Committed {
+        let committed = CommittedEntry {
             service: GroupName::service_of(name),
             index: made.index,
             kind: made.kind,
@@ -152,7 +153,7 @@ impl World<'_> {
     /// Handles a command that changed nothing. Its read is reported when exactly the entries that
     /// it saw are committed. If more is already committed, its replica has been deposed, and its
     /// caller must not get the result.
-    pub(super) fn looked(&mut self, look: Look) -> Step {
+    pub(super) fn looked(&mut self, look: PendingRead) -> Step {
         let through = self
             .histories
             .get(&look.group)
@@ -167,8 +168,8 @@ impl World<'_> {
         }
     }
 
-    fn look(&mut self, look: Look) -> Step {
-        let Look {
+    fn look(&mut self, look: PendingRead) -> Step {
+        let PendingRead {
             group, seen, sight, ..
         } = look;
         let Some((name, history)) = self.histories.get(&group) else {
@@ -177,7 +178,7 @@ impl World<'_> {
         if history.term(seen.0) != Some(seen.1) {
             return Ok(());
         }
-        let looked = Looked {
+        let looked = ObservedRead {
             service: GroupName::service_of(name),
             client: sight.caller.0,
             request: &sight.request,
@@ -199,7 +200,7 @@ impl World<'_> {
             .into_iter()
             .partition(|look| look.group == group && look.seen.0 == index);
         self.looks = later;
-        let now: Vec<Look> = now;
+        let now: Vec<PendingRead> = now;
         for look in now {
             self.look(look)?;
         }

@@ -1,6 +1,6 @@
 //! Messages between replicas on different hosts.
 
-use super::events::Local;
+use super::events::HostEvent;
 use super::world::{Step, Stop, World, violated};
 use bookshop_config::HostName;
 use bookshop_replica::member::Input;
@@ -31,7 +31,11 @@ impl World<'_> {
             self.offered(host, group, message.to);
         }
         for at in self.network.send(host, to, self.now) {
-            self.on(to, at, Local::Peer(host, group, Box::new(message.clone())));
+            self.on(
+                to,
+                at,
+                HostEvent::Peer(host, group, Box::new(message.clone())),
+            );
         }
         Ok(())
     }
@@ -73,7 +77,7 @@ impl World<'_> {
     pub(super) fn mourn(&mut self, host: usize) {
         for other in 0..self.hosts.len() {
             if other != host && !self.random.chance(self.swarm.unnoticed) {
-                self.soon_on(other, LOST_US, Local::Lost(host));
+                self.soon_on(other, LOST_US, HostEvent::Lost(host));
             }
         }
     }
@@ -84,7 +88,7 @@ impl World<'_> {
         for other in others.collect::<Vec<_>>() {
             for (one, found) in [(host, other), (other, host)] {
                 if other != host && !self.random.chance(self.swarm.unnoticed) {
-                    self.soon_on(one, FOUND_US, Local::Found(found));
+                    self.soon_on(one, FOUND_US, HostEvent::Found(found));
                 }
             }
         }
@@ -128,7 +132,7 @@ impl World<'_> {
                 entries: Vec::new(),
                 snapshot: None,
             };
-            self.soon_on(to, 300, Local::Peer(liar, group, Box::new(message)));
+            self.soon_on(to, 300, HostEvent::Peer(liar, group, Box::new(message)));
         }
         Ok(())
     }

@@ -1,12 +1,12 @@
 //! The log thread and checkpoints of simulated hosts, which determine when data becomes durable.
 
-use super::events::Local;
+use super::events::HostEvent;
 use super::invariants::durable::Change;
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, Stop, World, violated};
-use bookshop_groups::backlog::{self, Piece};
+use bookshop_groups::backlog::{self, LogWrite};
 use bookshop_groups::snapshots::PIN_TIME;
-use bookshop_replica::member::{self, Input, Kept, Save};
+use bookshop_replica::member::{self, Input, LogRetention, Save};
 use bookshop_storage::state::{Fold, GroupId, StoreError};
 use bookshop_storage::wal::{AppendError, Log, SyncError};
 use std::time::Duration;
@@ -25,7 +25,7 @@ const PIN: Duration = Duration::from_secs(1);
 
 impl World<'_> {
     pub(super) fn checkpoint(&mut self, host: usize) -> Step {
-        self.soon_on(host, 400_000, Local::Checkpoint);
+        self.soon_on(host, 400_000, HostEvent::Checkpoint);
         let plan = self.plan;
         let now = self.hosts[host].now().monotonic;
         let state = &mut self.hosts[host];
@@ -58,7 +58,7 @@ impl World<'_> {
             Err(_) => return Err(Stop::Ended),
         };
         self.tell_of(host, || format!("checkpoint {through:?} {is_done}"));
-        self.alive(host, self.now + took, Local::Folded(through, is_done));
+        self.alive(host, self.now + took, HostEvent::Folded(through, is_done));
         Ok(())
     }
 
@@ -74,7 +74,7 @@ impl World<'_> {
         node.is_folding = false;
         for (group, index) in through {
             let kept = usize::try_from(self.random.below(KEPT_BYTES)).unwrap_or(0);
-            let kept = Kept {
+            let kept = LogRetention {
                 in_memory: kept,
                 in_log: kept / KEPT_PER_LOGGED,
             };
@@ -129,7 +129,7 @@ impl World<'_> {
     }
 
     /// Compacts the log after a checkpoint at index `folded`.
-    fn compact(&mut self, host: usize, group: GroupId, folded: u64, kept: Kept) -> Step {
+    fn compact(&mut self, host: usize, group: GroupId, folded: u64, kept: LogRetention) -> Step {
         let mutant = self.plan.mutant;
         let Some(node) = &mut self.hosts[host].node else {
             return Ok(());
@@ -138,7 +138,7 @@ impl World<'_> {
             return Ok(());
         };
         let (through, record) = if mutant == Some(AnyMutant::Host(HostMutant::CompactBeyondFold)) {
-            replica.member.compact(u64::MAX, Kept::NOTHING)
+            replica.member.compact(u64::MAX, LogRetention::NOTHING)
         } else {
             replica.member.compact(folded, kept)
         };
@@ -174,8 +174,8 @@ impl World<'_> {
                 replica.stuck.push(rest);
             }
             self.tell_of(host, || format!("no disk space for group {}", group.0));
-            self.alive(host, self.now + TOLD, Local::Full(group, true));
-            self.alive(host, self.now + RETRY, Local::Retry);
+            self.alive(host, self.now + TOLD, HostEvent::Full(group, true));
+            self.alive(host, self.now + RETRY, HostEvent::Retry);
         }
         self.sync_soon(host);
         Ok(())
@@ -205,12 +205,12 @@ impl World<'_> {
             }
             let is_stalled = (self.hosts[host].node.as_ref()).is_some_and(|node| node.is_stalled);
             if was_stuck && !is_stalled {
-                self.alive(host, self.now + TOLD, Local::Full(group, false));
+                self.alive(host, self.now + TOLD, HostEvent::Full(group, false));
             }
         }
         let node = self.hosts[host].node.as_ref();
         if is_stuck || node.is_some_and(|node| node.is_stalled) {
-            self.alive(host, self.now + RETRY, Local::Retry);
+            self.alive(host, self.now + RETRY, HostEvent::Retry);
         }
         self.sync_soon(host);
         Ok(())
@@ -233,12 +233,12 @@ impl World<'_> {
                 .map(|(group, replica)| (*group, is_stalled || !replica.stuck.is_empty()))
                 .collect();
             for (group, is_full) in groups {
-                self.alive(host, self.now + TOLD, Local::Full(group, is_full));
+                self.alive(host, self.now + TOLD, HostEvent::Full(group, is_full));
             }
             if is_stalled {
                 self.report.stuck += 1;
                 self.tell_of(host, || "no disk space for the log's pending writes".into());
-                self.alive(host, self.now + RETRY, Local::Retry);
+                self.alive(host, self.now + RETRY, HostEvent::Retry);
             }
         }
         Ok(!is_stalled)
@@ -250,7 +250,7 @@ impl World<'_> {
             && node.log.is_pending()
         {
             node.is_syncing = true;
-            self.soon_alive(host, 60, Local::Sync);
+            self.soon_alive(host, 60, HostEvent::Sync);
         }
     }
 
@@ -281,17 +281,17 @@ impl World<'_> {
         let mut changes = Changes { node };
         let rest = backlog::write(save, |piece| {
             let has_room = changes.append(|log| match &piece {
-                Piece::Restart(through) => log.restart(group.0, *through),
-                Piece::Identity(record) => log.set_state(group.0, record),
-                Piece::Entry(index, record) => log.append(group.0, *index, record),
+                LogWrite::Restart(through) => log.restart(group.0, *through),
+                LogWrite::Identity(record) => log.set_state(group.0, record),
+                LogWrite::Entry(index, record) => log.append(group.0, *index, record),
             })?;
             // A full batch is synced immediately, so this may be durable earlier than recorded,
             // which is harmless.
             match piece {
                 _ if !has_room => {}
-                Piece::Restart(through) => written.restart = Some(through),
-                Piece::Identity(_) => {}
-                Piece::Entry(index, record) => {
+                LogWrite::Restart(through) => written.restart = Some(through),
+                LogWrite::Identity(_) => {}
+                LogWrite::Entry(index, record) => {
                     let entry = member::decode_record((index, record.clone()))
                         .map_err(|error| Stop::Violated(error.to_string()))?;
                     written.entries.push((index, entry.term));
@@ -349,7 +349,7 @@ impl World<'_> {
         }
         let durable: Vec<(GroupId, u64)> = touched.into_iter().collect();
         let took = self.hosts[host].disk.take_elapsed();
-        self.alive(host, self.now + took, Local::Synced(durable));
+        self.alive(host, self.now + took, HostEvent::Synced(durable));
         Ok(())
     }
 

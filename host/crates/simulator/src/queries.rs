@@ -2,10 +2,10 @@
 
 use super::host::SimHost;
 use super::jobs::{block, envelope, result};
-use super::workload::{CALLER, Look};
+use super::workload::{CALLER, Inspector};
 use super::world::Stop;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_replica::published::Snapshot;
 use bookshop_services::partitions::Extent;
 use bookshop_services::pool;
@@ -71,7 +71,7 @@ pub(super) fn query(
         types: None,
         arguments: Payload::Values(Vec::new()),
         envelope: envelope(&host.os, caller, None),
-        reach: Reach::Here,
+        reach: CallLocality::Here,
     };
     let (reply, mut replied) = oneshot::channel();
     let mut reply = Some(reply);
@@ -93,15 +93,15 @@ pub(super) fn query(
 }
 
 /// Queries a host's services at the end of a simulation.
-pub(super) struct Looker<'a>(&'a SimHost);
+pub(super) struct HostInspector<'a>(&'a SimHost);
 
-impl<'a> Looker<'a> {
+impl<'a> HostInspector<'a> {
     pub fn on(host: &'a SimHost) -> Self {
         Self(host)
     }
 }
 
-impl Look for Looker<'_> {
+impl Inspector for HostInspector<'_> {
     fn ask(
         &mut self,
         service: &str,

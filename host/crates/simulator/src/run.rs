@@ -1,17 +1,17 @@
 //! Drives the replicas: delivers their inputs and executes their outputs in order.
 
-use super::events::Local;
+use super::events::HostEvent;
 use super::history::Origin;
-use super::invariants::entries::Place;
+use super::invariants::entries::EntryPosition;
 use super::world::{Step, Stop, World, violated};
 use bookshop_replica::event::{Action, CommandId};
 use bookshop_replica::member::{self, Input, MemberError, Output, Save};
-use bookshop_replica::standing::Role;
+use bookshop_replica::role::Role;
 use bookshop_storage::state::GroupId;
 use std::time::Duration;
 
 /// A job's result, in case its group creates an entry from it.
-pub(super) struct Made {
+pub(super) struct JobResult {
     pub command: Option<CommandId>,
     pub origin: Origin,
 }
@@ -39,7 +39,7 @@ impl World<'_> {
         host: usize,
         group: GroupId,
         input: Input,
-        made: Option<Made>,
+        made: Option<JobResult>,
     ) -> Step {
         let now = self.hosts[host].now();
         let Some(replica) = self.hosts[host].replica_mut(group) else {
@@ -50,7 +50,7 @@ impl World<'_> {
         let mut outputs = Vec::new();
         let taken = replica.member.take(now, input, &mut outputs);
         let after = before + 1;
-        if let Some(Made { command, origin }) = made
+        if let Some(JobResult { command, origin }) = made
             && replica.member.group().last_index() >= after
             && !replica.member.group().is_move(after)
         {
@@ -73,7 +73,7 @@ impl World<'_> {
             let turned = replica.member.turn(now, &mut outputs);
             self.check(host, turned)?;
         } else if !std::mem::replace(&mut replica.is_turning, true) {
-            self.soon_alive(host, BATCH_US, Local::Turn(group));
+            self.soon_alive(host, BATCH_US, HostEvent::Turn(group));
         }
         self.outputs(host, group, outputs)
     }
@@ -183,7 +183,7 @@ impl World<'_> {
                 let ran = self.run_job(host, group, job, view, meta, time_ms)?;
                 let took = Duration::from_micros(30 + self.random.below(JOB_US));
                 let at = self.now + took;
-                self.alive(host, at, Local::Ran(group, Box::new(ran)));
+                self.alive(host, at, HostEvent::Ran(group, Box::new(ran)));
                 self.upgrade_soon(host, group);
                 Ok(())
             }
@@ -224,7 +224,7 @@ impl World<'_> {
         for record in &save.entries {
             let entry = member::decode_record(record.clone())
                 .map_err(|error| Stop::Violated(error.to_string()))?;
-            let place = Place {
+            let place = EntryPosition {
                 index: entry.index,
                 term: entry.term,
                 before: replica.terms.get(&(entry.index - 1)).copied(),
@@ -268,7 +268,7 @@ impl World<'_> {
         {
             replica.wake = Some(next);
             let at = clock.true_time(next).max(self.now);
-            self.alive(host, at, Local::Tick(group));
+            self.alive(host, at, HostEvent::Tick(group));
         }
         if self.hosts[host]
             .replica(group)
@@ -277,7 +277,7 @@ impl World<'_> {
             if let Some(replica) = self.hosts[host].replica_mut(group) {
                 replica.is_turning = true;
             }
-            self.soon_alive(host, BATCH_US, Local::Turn(group));
+            self.soon_alive(host, BATCH_US, HostEvent::Turn(group));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 use bookshop_os::entropy::Entropy;
 use bookshop_os::fake::SimClock;
 use bookshop_os::fake::random::Random;
-use bookshop_os::network::{Connecting, Network, Resolving, TcpListener};
+use bookshop_os::network::{ConnectFuture, Network, ResolveFuture, TcpListener};
 use bookshop_os::{Clock, Os, disk};
 use std::io;
 use std::net::SocketAddr;
@@ -40,11 +40,11 @@ impl Network for NoNetwork {
 
     fn close_inherited(&self) {}
 
-    fn connect(&self, _address: SocketAddr) -> Connecting {
+    fn connect(&self, _address: SocketAddr) -> ConnectFuture {
         Box::pin(std::future::ready(Err(io::ErrorKind::Unsupported.into())))
     }
 
-    fn resolve(&self, _name: &str) -> Resolving {
+    fn resolve(&self, _name: &str) -> ResolveFuture {
         Box::pin(std::future::ready(Err(io::ErrorKind::Unsupported.into())))
     }
 

@@ -1,16 +1,16 @@
 //! Partitioned services on simulated hosts. Each starts in one partition, and gains the others
 //! during the calls and faults.
 
-use super::events::{Local, SimEvent};
+use super::events::{HostEvent, SimEvent};
 use super::host::SimHost;
 use super::world::{Step, Stop, World};
-use super::{invariants, look};
+use super::{invariants, queries};
 use bookshop_replica::event::Event;
 use bookshop_replica::member::Input;
 use bookshop_replica::published::Snapshot;
 use bookshop_replica::slices;
 use bookshop_replica::slices::moves::Siblings;
-use bookshop_replica::work::Message;
+use bookshop_replica::transaction::Message;
 use bookshop_services::{Slot, address};
 use bookshop_storage::state::GroupId;
 use bookshop_types::interface::without_version;
@@ -36,14 +36,14 @@ impl SimHost {
     pub(super) fn receiver(&self, message: &Message) -> Option<GroupId> {
         let slot = self.services.find(&message.service)?;
         let interface = without_version(&message.interface);
-        let types = look::find(
+        let types = queries::find(
             &self.services,
             &message.service,
             interface,
             &message.function,
         )?;
         let arguments = address::arguments(&types, &message.arguments).ok()?;
-        let slice = look::slice(slot, &types, &arguments).ok()?;
+        let slice = queries::slice(slot, &types, &arguments).ok()?;
         self.node.as_ref()?.find(&self.locate(slot, slice))
     }
 
@@ -93,7 +93,7 @@ impl World<'_> {
     pub(super) fn move_some(&mut self) -> Step {
         self.begin_moves();
         let host = self.any_host();
-        self.on(host, self.now, Local::Move);
+        self.on(host, self.now, HostEvent::Move);
         Ok(())
     }
 

@@ -5,16 +5,16 @@
 //! A host's current version is stored on its disk. After a disk loss, the host runs the initial
 //! version.
 
-use super::events::{Local, SimEvent};
+use super::events::{HostEvent, SimEvent};
 use super::history::Cause;
 use super::host::SimHost;
-use super::node::{From, Pending, Query};
+use super::node::{CommandSource, Query, SimCommand};
 use super::plan::{AnyMutant, HostMutant};
 use super::world::{Step, World};
 use bookshop_replica::event::{CommandId, Event};
 use bookshop_replica::keyspace::Meta;
 use bookshop_replica::member::Input;
-use bookshop_replica::standing::Role;
+use bookshop_replica::role::Role;
 use bookshop_services::version::Version;
 use bookshop_services::{Slot, State};
 use bookshop_storage::state::GroupId;
@@ -86,7 +86,7 @@ impl World<'_> {
     /// Sometimes schedules an upgrade step to overlap a job that is starting.
     pub(super) fn upgrade_soon(&mut self, host: usize, group: GroupId) {
         if !self.workload.upgrades().is_empty() && self.random.chance(AMID_JOBS) {
-            self.soon_alive(host, AMID_JOB_US, Local::Upgrade(group));
+            self.soon_alive(host, AMID_JOB_US, HostEvent::Upgrade(group));
         }
     }
 
@@ -215,8 +215,8 @@ impl World<'_> {
         }
         let id = CommandId(replica.next_command);
         replica.next_command += 1;
-        let pending = Pending {
-            from: From::Host,
+        let pending = SimCommand {
+            from: CommandSource::Host,
             cause: Cause::Migration,
             key: None,
             key_text: None,

@@ -23,7 +23,7 @@ pub struct Request {
 
 /// The outcome of a call, as seen by its client.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Heard {
+pub enum ClientOutcome {
     /// The result as JSON, or null if the function has none.
     Result(Value),
     /// An error, which either means that nothing was executed or describes the failure.
@@ -32,7 +32,7 @@ pub enum Heard {
     Nothing,
 }
 
-impl fmt::Display for Heard {
+impl fmt::Display for ClientOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Result(result) => write!(f, "{result}"),
@@ -45,7 +45,7 @@ impl fmt::Display for Heard {
 /// A permanently committed entry. Entries are reported in log order, exactly once, regardless of
 /// crashes.
 #[derive(Debug)]
-pub struct Committed<'a> {
+pub struct CommittedEntry<'a> {
     /// The service.
     pub service: &'a str,
     /// The log index.
@@ -69,7 +69,7 @@ pub struct Committed<'a> {
 /// A query, or a command that changed nothing, which read a service's state as of its last
 /// committed entry.
 #[derive(Debug)]
-pub struct Looked<'a> {
+pub struct ObservedRead<'a> {
     /// The service.
     pub service: &'a str,
     /// The client.
@@ -85,7 +85,7 @@ pub struct Looked<'a> {
 }
 
 /// Queries services at the end of a simulation.
-pub trait Look {
+pub trait Inspector {
     /// Runs a query and returns its result as JSON.
     ///
     /// # Errors
@@ -136,23 +136,28 @@ pub trait Workload {
     ///
     /// # Errors
     /// The violated expectation.
-    fn heard(&mut self, client: usize, request: &Request, heard: &Heard) -> Result<(), String>;
+    fn heard(
+        &mut self,
+        client: usize,
+        request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String>;
 
     /// Checks a committed entry.
     ///
     /// # Errors
     /// The violated expectation.
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String>;
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String>;
 
     /// Checks a read of a service, all of whose entries so far have been reported.
     ///
     /// # Errors
     /// The violated expectation.
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String>;
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String>;
 
     /// Runs the final checks, once all calls and messages have completed and the faults have ended.
     ///
     /// # Errors
     /// The violated expectation.
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String>;
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String>;
 }

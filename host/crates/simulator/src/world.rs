@@ -4,15 +4,15 @@
 //! Guests run in zero time. Two runs of one plan are identical, as their traces show. Clients and
 //! faults run first. The faults then end, and the system must become quiescent.
 
-use super::events::{Events, Local, Scheduled, SimEvent};
+use super::events::{Events, HostEvent, ScheduledEvent, SimEvent};
 use super::guests::Guests;
 use super::history::{Caller, History, Origin};
 use super::host::{self, HOSTS_MAX, SimHost};
-use super::invariants::{Invariants, proportion};
+use super::invariants::{Invariants, disk_usage};
 use super::network::Network;
+use super::observations::PendingRead;
 use super::plan::{Plan, Report, Violation};
 use super::swarm::Swarm;
-use super::told::Look;
 use super::workload::{Request, Workload};
 use bookshop_config::HostName;
 use bookshop_os::fake::random::Random;
@@ -85,7 +85,7 @@ pub struct World<'a> {
     /// The origins of entries, by group, index and term.
     pub(super) origins: BTreeMap<(GroupId, u64, u64), Origin>,
     /// Reads of still uncommitted state by commands that changed nothing.
-    pub(super) looks: Vec<Look>,
+    pub(super) looks: Vec<PendingRead>,
     /// Results of calls that committed or read, which their clients have not received yet.
     pub(super) results: BTreeMap<Caller, Vec<Value>>,
     /// Client attempts that were reported as having no effect.
@@ -190,8 +190,8 @@ impl<'a> World<'a> {
             if self.plan.faults.full && kinds.chance(COPIES_ON_WRITE) {
                 self.hosts[host].disk.copy_on_write();
             }
-            self.soon_on(host, 2_000, Local::Start);
-            self.soon_on(host, 300_000, Local::Checkpoint);
+            self.soon_on(host, 2_000, HostEvent::Start);
+            self.soon_on(host, 300_000, HostEvent::Checkpoint);
         }
         for client in 0..self.plan.clients {
             self.soon(50_000, SimEvent::Client(client));
@@ -230,20 +230,21 @@ impl<'a> World<'a> {
         violated("no events remain, but work is still unfinished")
     }
 
-    fn happen(&mut self, scheduled: Scheduled) -> Step {
+    fn happen(&mut self, scheduled: ScheduledEvent) -> Step {
         match scheduled {
-            Scheduled::Anywhere(happening) => {
+            ScheduledEvent::Anywhere(happening) => {
                 self.trace(&[self.now.as_micros() as u64]);
                 self.carry_out(happening)
             }
-            Scheduled::On { host, life, local } => {
+            ScheduledEvent::On { host, life, local } => {
                 let state = &self.hosts[host];
                 if life != 0 && life != state.life {
                     return Ok(());
                 }
                 if state.paused_until > self.now {
                     let until = state.paused_until;
-                    self.events.add(until, Scheduled::On { host, life, local });
+                    self.events
+                        .add(until, ScheduledEvent::On { host, life, local });
                     return Ok(());
                 }
                 self.trace(&[
@@ -313,7 +314,7 @@ impl<'a> World<'a> {
         self.check_proportion()?;
         self.check_slices()?;
         for host in 0..self.hosts.len() {
-            let mut look = super::look::Looker::on(&self.hosts[host]);
+            let mut look = super::queries::HostInspector::on(&self.hosts[host]);
             self.workload.settled(&mut look).map_err(Stop::Violated)?;
         }
         // Check again after recovering from the disks.
@@ -367,7 +368,7 @@ impl<'a> World<'a> {
                     kept_bytes += (key.len() + value.len()) as u64;
                 }
             }
-            proportion::check(host, kept_bytes).map_err(Stop::Violated)?;
+            disk_usage::check(host, kept_bytes).map_err(Stop::Violated)?;
         }
         Ok(())
     }
@@ -375,7 +376,7 @@ impl<'a> World<'a> {
     /// Schedules a global event after `time`.
     pub(super) fn after(&mut self, time: Duration, happening: SimEvent) {
         self.events
-            .add(self.now + time, Scheduled::Anywhere(happening));
+            .add(self.now + time, ScheduledEvent::Anywhere(happening));
     }
 
     /// Schedules a global event within `within_us` microseconds.
@@ -385,10 +386,10 @@ impl<'a> World<'a> {
     }
 
     /// Schedules an event on a host, in any incarnation.
-    pub(super) fn on(&mut self, host: usize, at: Duration, local: Local) {
+    pub(super) fn on(&mut self, host: usize, at: Duration, local: HostEvent) {
         self.events.add(
             at,
-            Scheduled::On {
+            ScheduledEvent::On {
                 host,
                 life: 0,
                 local,
@@ -397,19 +398,20 @@ impl<'a> World<'a> {
     }
 
     /// Schedules an event on a host within `within_us` microseconds, in any incarnation.
-    pub(super) fn soon_on(&mut self, host: usize, within_us: u64, local: Local) {
+    pub(super) fn soon_on(&mut self, host: usize, within_us: u64, local: HostEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
         self.on(host, self.now + time, local);
     }
 
     /// Schedules an event on a host, unless the host crashes first.
-    pub(super) fn alive(&mut self, host: usize, at: Duration, local: Local) {
+    pub(super) fn alive(&mut self, host: usize, at: Duration, local: HostEvent) {
         let life = self.hosts[host].life;
-        self.events.add(at, Scheduled::On { host, life, local });
+        self.events
+            .add(at, ScheduledEvent::On { host, life, local });
     }
 
     /// Schedules an event on a host within `within_us` microseconds, unless the host crashes first.
-    pub(super) fn soon_alive(&mut self, host: usize, within_us: u64, local: Local) {
+    pub(super) fn soon_alive(&mut self, host: usize, within_us: u64, local: HostEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
         self.alive(host, self.now + time, local);
     }

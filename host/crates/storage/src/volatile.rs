@@ -47,19 +47,19 @@ const TURN_WITHIN: Duration = Duration::from_millis(500);
 #[derive(Clone)]
 pub struct Storage {
     overtaken: Arc<tokio::sync::Mutex<()>>,
-    committed: Arc<Mutex<Committed>>,
+    committed: Arc<Mutex<CommittedState>>,
     bytes_max: usize,
 }
 
 #[derive(Default)]
-struct Committed {
-    values: BTreeMap<Bytes, Stored>,
+struct CommittedState {
+    values: BTreeMap<Bytes, VersionedValue>,
     bytes: usize,
     /// The number of commits with writes so far, which is also the version of the latest writes.
     commits: u64,
 }
 
-struct Stored {
+struct VersionedValue {
     value: Bytes,
     version: u64,
 }
@@ -99,12 +99,15 @@ impl Storage {
     /// Waits for the turn of a call that is rerun after a conflict. Reruns are serialized, because
     /// many calls on one key would otherwise keep conflicting. A rerun can then conflict only with
     /// newly arrived calls.
-    pub async fn turn(&self, clock: &dyn Clock) -> Option<Turn> {
+    pub async fn turn(&self, clock: &dyn Clock) -> Option<RetryPermit> {
         let overtaken = Arc::clone(&self.overtaken).lock_owned();
-        timeout(clock, TURN_WITHIN, overtaken).await.ok().map(Turn)
+        timeout(clock, TURN_WITHIN, overtaken)
+            .await
+            .ok()
+            .map(RetryPermit)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Committed> {
+    fn lock(&self) -> MutexGuard<'_, CommittedState> {
         self.committed
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -112,7 +115,7 @@ impl Storage {
 }
 
 /// A conflicted call's turn, held until dropped.
-pub struct Turn(#[expect(dead_code, reason = "it is held, not read")] OwnedMutexGuard<()>);
+pub struct RetryPermit(#[expect(dead_code, reason = "it is held, not read")] OwnedMutexGuard<()>);
 
 /// One call's transaction. Dropping it rolls back its writes.
 pub struct Transaction {
@@ -262,7 +265,11 @@ impl Transaction {
         let version = committed.commits;
         for (key, value) in self.writes {
             match value {
-                Some(value) => drop(committed.values.insert(key, Stored { value, version })),
+                Some(value) => drop(
+                    committed
+                        .values
+                        .insert(key, VersionedValue { value, version }),
+                ),
                 None => drop(committed.values.remove(&key)),
             }
         }

@@ -1,6 +1,6 @@
 //! Call statistics: totals since host start, and last-minute values derived from periodic marks.
 //!
-//! Recording never blocks. Readers get a [`FiguresSnapshot`], which supports merging across hosts
+//! Recording never blocks. Readers get a [`CallStatsSnapshot`], which supports merging across hosts
 //! and subtracting an earlier snapshot.
 
 use super::counters::Counters;
@@ -19,7 +19,7 @@ pub const MARK_EVERY: Duration = Duration::from_secs(10);
 
 /// Call statistics of one service, or one of its versions, on one host.
 #[derive(Default)]
-pub struct Figures {
+pub struct CallStats {
     /// Resource usage of the calls.
     pub counters: Counters,
     latency: Histogram,
@@ -32,12 +32,12 @@ pub struct Figures {
     /// The value of `given_up` at the last mark that found it changed, and the time of that mark.
     given_up_mark: Mutex<(u64, Duration)>,
     /// Earlier snapshots, oldest first.
-    marks: Mutex<VecDeque<(Duration, FiguresSnapshot)>>,
+    marks: Mutex<VecDeque<(Duration, CallStatsSnapshot)>>,
 }
 
-/// A snapshot of [`Figures`] from one or more hosts.
+/// A snapshot of [`CallStats`] from one or more hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FiguresSnapshot {
+pub struct CallStatsSnapshot {
     /// All calls, including failed and abandoned ones.
     pub calls: u64,
     /// Calls without a result: refused, timed out or trapped.
@@ -54,14 +54,14 @@ pub struct FiguresSnapshot {
 
 /// Statistics for the recent window.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Recent {
+pub struct RecentStats {
     /// The length of the window.
     pub within: Duration,
     /// Statistics of the calls in the window.
-    pub figures: FiguresSnapshot,
+    pub figures: CallStatsSnapshot,
 }
 
-impl Figures {
+impl CallStats {
     /// Records a call that completed after `latency`.
     pub fn completed(&self, latency: Duration) {
         self.completed.fetch_add(1, Ordering::Relaxed);
@@ -125,9 +125,9 @@ impl Figures {
 
     /// Returns the current statistics.
     #[must_use]
-    pub fn snapshot(&self) -> FiguresSnapshot {
+    pub fn snapshot(&self) -> CallStatsSnapshot {
         let errors = self.errors.load(Ordering::Relaxed);
-        FiguresSnapshot {
+        CallStatsSnapshot {
             calls: self.completed.load(Ordering::Relaxed)
                 + self.abandoned.load(Ordering::Relaxed)
                 + errors,
@@ -138,14 +138,14 @@ impl Figures {
         }
     }
 
-    /// Stores a snapshot and drops those that [`Figures::recent`] no longer needs. Call this every
+    /// Stores a snapshot and drops those that [`CallStats::recent`] no longer needs. Call this every
     /// [`MARK_EVERY`].
     pub fn mark(&self, now: Duration) {
         let _ = self.since_giving_up(now);
         let snapshot = self.snapshot();
         let mut marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
         marks.push_back((now, snapshot));
-        let is_old = |(at, _): &(Duration, FiguresSnapshot)| now.saturating_sub(*at) >= RECENT;
+        let is_old = |(at, _): &(Duration, CallStatsSnapshot)| now.saturating_sub(*at) >= RECENT;
         while marks.get(1).is_some_and(is_old) {
             marks.pop_front();
         }
@@ -161,7 +161,7 @@ impl Figures {
     /// Returns the statistics since the newest mark that is at least [`MARK_EVERY`] old, or since
     /// the first mark.
     #[must_use]
-    pub fn latest(&self, now: Duration) -> FiguresSnapshot {
+    pub fn latest(&self, now: Duration) -> CallStatsSnapshot {
         let snapshot = self.snapshot();
         let marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
         let old = marks
@@ -175,15 +175,15 @@ impl Figures {
 
     /// Returns the statistics of the last minute, or since the first mark.
     #[must_use]
-    pub fn recent(&self, now: Duration) -> Recent {
+    pub fn recent(&self, now: Duration) -> RecentStats {
         let snapshot = self.snapshot();
         let marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
         match marks.front() {
-            Some((at, earlier)) => Recent {
+            Some((at, earlier)) => RecentStats {
                 within: now.saturating_sub(*at),
                 figures: snapshot.since(earlier),
             },
-            None => Recent {
+            None => RecentStats {
                 within: Duration::ZERO,
                 figures: snapshot,
             },
@@ -191,7 +191,7 @@ impl Figures {
     }
 }
 
-impl FiguresSnapshot {
+impl CallStatsSnapshot {
     /// Merges in another host's statistics.
     pub fn merge(&mut self, other: &Self) {
         self.calls += other.calls;
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn recent_is_the_last_minute_and_what_is_older_does_not_count() {
-        let figures = Figures::default();
+        let figures = CallStats::default();
         let second = Duration::from_secs;
         for number in 0..=30 {
             figures.mark(second(10 * number));
@@ -239,7 +239,7 @@ mod tests {
 
     #[test]
     fn what_a_version_did_is_not_recent_once_another_one_answers() {
-        let figures = Figures::default();
+        let figures = CallStats::default();
         figures.mark(Duration::ZERO);
         figures.faulted();
         figures.begin_anew(Duration::from_secs(9));
@@ -251,7 +251,7 @@ mod tests {
 
     #[test]
     fn failures_and_abandoned_messages_age() {
-        let (figures, second) = (Figures::default(), Duration::from_secs);
+        let (figures, second) = (CallStats::default(), Duration::from_secs);
         figures.mark(second(0));
         figures.refused_or_failed();
         figures.gave_up();
@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn a_host_that_has_just_started_shows_all_that_it_has() {
-        let figures = Figures::default();
+        let figures = CallStats::default();
         figures.refused_or_failed();
         figures.faulted();
         let recent = figures.recent(Duration::from_secs(5));

@@ -3,7 +3,7 @@
 //! Calls are counted at their origin, from the caller's perspective, so they include network time
 //! and retries on other hosts.
 
-use super::{Figures, FiguresSnapshot};
+use super::{CallStats, CallStatsSnapshot};
 use arc_swap::ArcSwap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,16 +14,16 @@ const CALLERS_MAX: usize = 32;
 /// The name of the shared overflow entry.
 const OTHERS: &str = "others";
 
-type Known = BTreeMap<Arc<str>, Arc<Figures>>;
+type StatsByCaller = BTreeMap<Arc<str>, Arc<CallStats>>;
 
 /// Statistics per caller. Every call is counted, so lookups use no lock and no counter shared by
 /// all threads.
 #[derive(Default)]
-pub struct Callers(ArcSwap<Known>);
+pub struct Callers(ArcSwap<StatsByCaller>);
 
 impl Callers {
     /// Records a call from `caller`.
-    pub fn count(&self, caller: &Arc<str>, count: impl FnOnce(&Figures)) {
+    pub fn count(&self, caller: &Arc<str>, count: impl FnOnce(&CallStats)) {
         if !self.0.load().contains_key(caller) {
             self.add(caller);
         }
@@ -38,7 +38,7 @@ impl Callers {
             return;
         }
         self.0.rcu(|known| {
-            let mut known = Known::clone(known);
+            let mut known = StatsByCaller::clone(known);
             let name = match known.len() < CALLERS_MAX - 1 {
                 true => Arc::clone(caller),
                 false => OTHERS.into(),
@@ -50,10 +50,10 @@ impl Callers {
 
     /// Returns the current statistics of all callers.
     #[must_use]
-    pub fn snapshot(&self) -> Vec<(Arc<str>, FiguresSnapshot)> {
+    pub fn snapshot(&self) -> Vec<(Arc<str>, CallStatsSnapshot)> {
         let known = self.0.load();
         let snapshot =
-            |(name, figures): (&Arc<str>, &Arc<Figures>)| (Arc::clone(name), figures.snapshot());
+            |(name, figures): (&Arc<str>, &Arc<CallStats>)| (Arc::clone(name), figures.snapshot());
         known.iter().map(snapshot).collect()
     }
 }
@@ -68,7 +68,7 @@ mod tests {
         for number in 0..100 {
             for _ in 0..2 {
                 let name: Arc<str> = format!("caller-{number:02}").into();
-                callers.count(&name, Figures::refused_or_failed);
+                callers.count(&name, CallStats::refused_or_failed);
             }
         }
         let counted = callers.snapshot();

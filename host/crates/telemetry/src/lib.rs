@@ -1,14 +1,14 @@
 //! Observability: the log, per-service metrics and traces.
 
-use bookshop_os::{Clock, console, structured};
+use bookshop_os::{Clock, console, json_stderr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+pub mod call_stats;
 pub mod callers;
 pub mod counters;
 pub mod exposition;
 pub mod fields;
-pub mod figures;
 pub mod histogram;
 pub mod log_ring;
 mod masking;
@@ -17,16 +17,16 @@ pub mod output;
 pub mod rate;
 pub mod traces;
 
-pub use bookshop_os::structured::timestamp;
+pub use bookshop_os::json_stderr::timestamp;
+pub use call_stats::{CallStats, CallStatsSnapshot};
 pub use callers::Callers;
 pub use counters::{Counters, CountersSnapshot, LogCounters, LogSnapshot};
 pub use fields::{Call, Fields};
-pub use figures::{Figures, FiguresSnapshot};
 pub use log_ring::Level;
 use log_ring::{LogRecord, LogRing};
 use masking::masked;
 pub use metrics::Metrics;
-use output::Unfinished;
+use output::PartialLines;
 use rate::TokenBucket;
 
 /// Memory budget for the lines that `logs` can show. Older lines remain only in the captured
@@ -120,7 +120,7 @@ impl Log {
 /// Writes a line to stderr.
 fn hear(record: &LogRecord) {
     let time = timestamp(record.wall_ms);
-    if structured::is_on() {
+    if json_stderr::is_on() {
         let line = serde_json::to_value(record).ok();
         let mut line = line.and_then(|line| line.as_object().cloned());
         // Sequence numbers are only assigned in the ring.
@@ -128,7 +128,7 @@ fn hear(record: &LogRecord) {
             .for_each(|line| drop(line.remove("sequence")));
         let mut line = line.unwrap_or_default();
         line.insert("time".into(), time.into());
-        return structured::write(line);
+        return json_stderr::write(line);
     }
     let (level, service) = (record.level.name(), record.service.as_deref());
     let (service, message) = (service.unwrap_or("host"), &record.message);
@@ -154,7 +154,7 @@ pub struct ServiceLog {
     service: Arc<str>,
     guest: Mutex<TokenBucket>,
     failures: Mutex<TokenBucket>,
-    unfinished: Unfinished,
+    unfinished: PartialLines,
 }
 
 impl ServiceLog {
@@ -167,7 +167,7 @@ impl ServiceLog {
             service,
             guest,
             failures: Mutex::new(TokenBucket::new(FAILURES_PER_SECOND, FAILURES_PER_SECOND)),
-            unfinished: Unfinished::default(),
+            unfinished: PartialLines::default(),
         }
     }
 

@@ -42,9 +42,9 @@ pub fn masked(text: &str) -> Cow<'_, str> {
 }
 
 /// Start, end and replacement of each match.
-type Found = Vec<(usize, usize, &'static str)>;
+type Replacements = Vec<(usize, usize, &'static str)>;
 
-fn addresses(text: &str, found: &mut Found) {
+fn addresses(text: &str, found: &mut Replacements) {
     let is_local = |byte: &u8| byte.is_ascii_alphanumeric() || b"._%+-".contains(byte);
     let is_domain = |byte: &u8| byte.is_ascii_alphanumeric() || b".-".contains(byte);
     // In a URL query, `@` is encoded as %40.
@@ -73,7 +73,7 @@ fn addresses(text: &str, found: &mut Found) {
     }
 }
 
-fn cards(text: &str, found: &mut Found) {
+fn cards(text: &str, found: &mut Replacements) {
     let bytes = text.as_bytes();
     let mut at = 0;
     while at < bytes.len() {
@@ -121,7 +121,7 @@ fn is_card(digits: &[u8]) -> bool {
         && sum.sum::<u32>() % 10 == 0
 }
 
-fn codes(text: &str, found: &mut Found) {
+fn codes(text: &str, found: &mut Replacements) {
     // Byte offsets match those in `text`.
     let lower = text.to_ascii_lowercase();
     for name in CODE_NAMES {

@@ -36,12 +36,12 @@ pub type Labels = Vec<(String, String)>;
 /// All metrics of one service on one host. Allocates nothing while empty.
 #[derive(Default)]
 pub struct Metrics {
-    known: RwLock<Known>,
+    known: RwLock<MetricTable>,
     told: Mutex<BTreeSet<MetricError>>,
 }
 
 #[derive(Default)]
-struct Known {
+struct MetricTable {
     metrics: BTreeMap<String, Metric>,
     series: usize,
 }
@@ -128,7 +128,7 @@ impl Metrics {
     }
 }
 
-impl Known {
+impl MetricTable {
     /// Updates the series if it exists, and returns whether it does.
     fn change(&self, name: &str, labels: &[String], values: &[String], change: Change) -> bool {
         let metric = self.metrics.get(name);

@@ -16,23 +16,23 @@ pub const WAIT_MAX: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 pub struct Output {
     level: Level,
-    begun: Arc<Mutex<Begun>>,
+    begun: Arc<Mutex<PartialLine>>,
 }
 
 /// An unterminated line.
 #[derive(Default)]
-struct Begun {
+struct PartialLine {
     bytes: Vec<u8>,
     since: Duration,
     /// The call that is writing.
     call: Call,
-    /// Whether the line is registered in `Unfinished`.
+    /// Whether the line is registered in `PartialLines`.
     is_listed: bool,
 }
 
 /// Outputs with an unterminated line.
 #[derive(Default)]
-pub(super) struct Unfinished(Mutex<Vec<(Level, Weak<Mutex<Begun>>)>>);
+pub(super) struct PartialLines(Mutex<Vec<(Level, Weak<Mutex<PartialLine>>)>>);
 
 impl Output {
     /// Creates an output that logs at `level`.

@@ -25,15 +25,15 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The unread response bytes of one connection. Clones share the count.
 #[derive(Debug, Clone, Default)]
-pub struct Unread(Arc<AtomicUsize>);
+pub struct UnreadBytes(Arc<AtomicUsize>);
 
 /// The unsent part of one response.
-pub struct Answer {
+pub struct SlicedBody {
     rest: Bytes,
-    unread: Unread,
+    unread: UnreadBytes,
 }
 
-impl Unread {
+impl UnreadBytes {
     /// Checks whether a call to `service` may start. The check is repeated at the end, because many
     /// calls may start before the first finishes.
     ///
@@ -54,7 +54,7 @@ impl Unread {
     /// # Errors
     /// Returns [`CallError::Unavailable`] and discards this response if too many response bytes are
     /// unread.
-    pub fn answer(&self, bytes: Bytes, service: &str) -> Result<Answer, CallError> {
+    pub fn answer(&self, bytes: Bytes, service: &str) -> Result<SlicedBody, CallError> {
         if self.is_full() {
             return Err(CallError::Unavailable {
                 service: service.to_owned(),
@@ -70,9 +70,9 @@ impl Unread {
 
     /// Wraps a small response, such as an error, that is sent regardless of the limit.
     #[must_use]
-    pub fn refusal(&self, bytes: Bytes) -> Answer {
+    pub fn refusal(&self, bytes: Bytes) -> SlicedBody {
         self.0.fetch_add(bytes.len(), Ordering::Relaxed);
-        Answer {
+        SlicedBody {
             rest: bytes,
             unread: self.clone(),
         }
@@ -87,7 +87,7 @@ impl Unread {
     }
 }
 
-impl Body for Answer {
+impl Body for SlicedBody {
     type Data = Bytes;
     type Error = Infallible;
 
@@ -113,7 +113,7 @@ impl Body for Answer {
     }
 }
 
-impl Drop for Answer {
+impl Drop for SlicedBody {
     fn drop(&mut self) {
         self.unread.taken(self.rest.len());
     }
@@ -126,7 +126,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_answer_comes_whole_in_slices_and_is_then_forgotten() {
-        let (unread, bytes) = (Unread::default(), Bytes::from(vec![7; 150_000]));
+        let (unread, bytes) = (UnreadBytes::default(), Bytes::from(vec![7; 150_000]));
         let answer = unread
             .answer(bytes.clone(), "orders")
             .expect("nothing is unread");
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn who_does_not_read_gets_no_more_until_what_waits_is_dropped() {
-        let unread = Unread::default();
+        let unread = UnreadBytes::default();
         let bytes = Bytes::from(vec![7; UNREAD_BYTES_MAX]);
         let first = unread.answer(bytes, "orders").expect("nothing is unread");
         assert_eq!(unread.check("orders"), Ok(()));

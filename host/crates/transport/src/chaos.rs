@@ -21,7 +21,7 @@ mod rule;
 mod tests;
 
 pub use percent::Percent;
-pub use rule::{Delay, Fault, Rule, Timed, milliseconds};
+pub use rule::{Delay, ExpiringValue, Fault, Rule, milliseconds};
 
 /// Maximum message delay: longer than almost every deadline, yet short enough to keep the backlog
 /// small.
@@ -31,7 +31,7 @@ pub const LASTS_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The outcome for one message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
+pub enum MessageAction {
     /// Send the message now.
     Deliver,
     /// Send the message after this delay, at most [`DELAY_MAX`]. Later messages do not wait for it.
@@ -104,10 +104,10 @@ impl Chaos {
     /// # Panics
     /// Panics if `to` is out of range, which is a bug in the caller.
     #[must_use]
-    pub fn fate(&self, to: usize) -> Fate {
+    pub fn fate(&self, to: usize) -> MessageAction {
         let link = &self.0.links[to];
         if !link.is_faulty.load(Ordering::Relaxed) {
-            return Fate::Deliver;
+            return MessageAction::Deliver;
         }
         let rule = *link.lock();
         let os = &self.0.os;

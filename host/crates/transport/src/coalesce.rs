@@ -24,7 +24,7 @@ const ENOUGH_BYTES: usize = 4 << 10;
 const JOIN_WITHIN: Duration = Duration::from_millis(20);
 
 /// A body with the same content in fewer chunks.
-pub struct Pieces {
+pub struct CoalescedBody {
     body: Body,
     clock: Arc<dyn Clock>,
     /// Buffered small chunks.
@@ -36,7 +36,7 @@ pub struct Pieces {
     pause: Option<Sleep>,
 }
 
-impl Pieces {
+impl CoalescedBody {
     /// Wraps `body` to coalesce its chunks.
     pub fn new(body: Body, clock: Arc<dyn Clock>) -> Self {
         Self {
@@ -62,7 +62,7 @@ impl Pieces {
     }
 }
 
-impl http_body::Body for Pieces {
+impl http_body::Body for CoalescedBody {
     type Data = Bytes;
     type Error = wasmtime_wasi_http::Error;
 
@@ -174,7 +174,7 @@ mod tests {
             clock: Arc::clone(&clock),
             waiting: None,
         };
-        let mut pieces = Pieces::new(scripted.boxed_unsync(), clock);
+        let mut pieces = CoalescedBody::new(scripted.boxed_unsync(), clock);
         let mut came = Vec::new();
         while let Some(frame) = pieces.frame().await {
             came.push(match frame.map(Frame::into_data) {

@@ -1,8 +1,8 @@
 //! Replicates components to a majority of hosts, so that the cluster state never refers to code
 //! that one host's failure could lose.
 
-use crate::components::{Carrier, CarryError};
-use bookshop_config::Pinned;
+use crate::components::{ComponentClient, ComponentTransferError};
+use bookshop_config::PinnedComponent;
 use bookshop_control::registry::Component;
 use bookshop_os::task::{self, Task};
 use bookshop_runtime::Digest;
@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 /// A component is on too few hosts, or on no reachable host.
 #[derive(Debug, thiserror::Error)]
-pub enum SpreadError {
+pub enum ReplicationError {
     /// The component must first be uploaded to this host.
     #[error(
         "its bytes are not on this host; apply the file with `bookshop-host apply`, which uploads them"
@@ -37,15 +37,15 @@ pub enum SpreadError {
 
 /// This host's components, and access to those of its peers.
 #[derive(Clone)]
-pub struct Spread {
+pub struct ComponentReplicator {
     depot: SharedDepot,
-    carrier: Carrier,
+    carrier: ComponentClient,
 }
 
-impl Spread {
+impl ComponentReplicator {
     /// Creates a replicator for `depot` that transfers through `carrier`.
     #[must_use]
-    pub fn new(depot: SharedDepot, carrier: Carrier) -> Self {
+    pub fn new(depot: SharedDepot, carrier: ComponentClient) -> Self {
         Self { depot, carrier }
     }
 
@@ -57,8 +57,8 @@ impl Spread {
 
     /// Returns a loadable reference to a local component.
     #[must_use]
-    pub fn pinned(&self, digest: Digest) -> Pinned {
-        Pinned {
+    pub fn pinned(&self, digest: Digest) -> PinnedComponent {
+        PinnedComponent {
             path: self.depot.path(&digest),
             digest,
         }
@@ -67,10 +67,10 @@ impl Spread {
     /// Ensures that a local component is on the disks of a majority of hosts.
     ///
     /// # Errors
-    /// See [`SpreadError`].
-    pub async fn to_majority(&self, digest: &str) -> Result<(), SpreadError> {
+    /// See [`ReplicationError`].
+    pub async fn to_majority(&self, digest: &str) -> Result<(), ReplicationError> {
         if !self.depot.has(digest).await? {
-            return Err(SpreadError::NotHere);
+            return Err(ReplicationError::NotHere);
         }
         let others: Vec<usize> = self.carrier.others().collect();
         let all = others.len() + 1;
@@ -109,7 +109,7 @@ impl Spread {
         if is_majority(have, all) {
             return Ok(());
         }
-        Err(SpreadError::Minority {
+        Err(ReplicationError::Minority {
             have,
             all,
             problems,
@@ -120,12 +120,12 @@ impl Spread {
     /// fetches from a peer.
     ///
     /// # Errors
-    /// See [`SpreadError`].
+    /// See [`ReplicationError`].
     pub async fn obtain(
         &self,
         component: &Component,
         file: Option<PathBuf>,
-    ) -> Result<(), SpreadError> {
+    ) -> Result<(), ReplicationError> {
         let digest = &component.digest;
         if self.depot.has(digest).await? {
             return Ok(());
@@ -156,10 +156,10 @@ impl Spread {
                 Err(error) => problems.push(self.said(host, &error)),
             }
         }
-        Err(SpreadError::Nowhere(problems))
+        Err(ReplicationError::Nowhere(problems))
     }
 
-    fn said(&self, host: usize, error: &CarryError) -> String {
+    fn said(&self, host: usize, error: &ComponentTransferError) -> String {
         format!("{} {error}", self.carrier.name(host))
     }
 }
@@ -168,7 +168,9 @@ fn is_majority(have: usize, all: usize) -> bool {
     have * 2 > all
 }
 
-async fn done<T>(task: Task<Result<T, CarryError>>) -> Result<T, CarryError> {
+async fn done<T>(
+    task: Task<Result<T, ComponentTransferError>>,
+) -> Result<T, ComponentTransferError> {
     task.await
-        .unwrap_or_else(|ended| Err(CarryError::from(ended)))
+        .unwrap_or_else(|ended| Err(ComponentTransferError::from(ended)))
 }

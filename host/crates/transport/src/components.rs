@@ -6,7 +6,7 @@
 use crate::lane::Lane;
 use crate::message;
 use crate::peers::Peers;
-use crate::wire::{ExchangeError, Wire};
+use crate::wire::{ExchangeError, PeerConnections};
 use bookshop_os::Os;
 use bookshop_os::clock::timeout;
 use bookshop_os::task::TaskError;
@@ -31,9 +31,9 @@ pub const CARRY_TIMEOUT: Duration = Duration::from_secs(60);
 /// A failed component transfer. The message is meant to follow the peer's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct CarryError(String);
+pub struct ComponentTransferError(String);
 
-impl From<TaskError> for CarryError {
+impl From<TaskError> for ComponentTransferError {
     fn from(ended: TaskError) -> Self {
         Self(format!("could not be queried to completion: {ended}"))
     }
@@ -41,16 +41,16 @@ impl From<TaskError> for CarryError {
 
 /// Fetches components from peers and uploads components to them.
 #[derive(Clone)]
-pub struct Carrier {
+pub struct ComponentClient {
     peers: Arc<Peers>,
-    wire: Arc<Wire>,
+    wire: Arc<PeerConnections>,
     os: Os,
 }
 
-impl Carrier {
+impl ComponentClient {
     /// Creates a carrier that uses one thread's connections.
     #[must_use]
-    pub fn new(peers: Arc<Peers>, wire: Arc<Wire>, os: Os) -> Self {
+    pub fn new(peers: Arc<Peers>, wire: Arc<PeerConnections>, os: Os) -> Self {
         Self { peers, wire, os }
     }
 
@@ -68,8 +68,8 @@ impl Carrier {
     /// Returns whether a peer has a component on disk.
     ///
     /// # Errors
-    /// See [`CarryError`].
-    pub async fn has(&self, host: usize, digest: &str) -> Result<bool, CarryError> {
+    /// See [`ComponentTransferError`].
+    pub async fn has(&self, host: usize, digest: &str) -> Result<bool, ComponentTransferError> {
         let asked = self.ask(host, Method::HEAD, digest, Bytes::new());
         let status = within(&self.os, QUESTION_TIMEOUT, asked).await?.status();
         match status {
@@ -82,13 +82,20 @@ impl Carrier {
     /// Uploads a component to a peer. It is durable there when this returns.
     ///
     /// # Errors
-    /// See [`CarryError`].
-    pub async fn hand(&self, host: usize, digest: &str, bytes: Bytes) -> Result<(), CarryError> {
+    /// See [`ComponentTransferError`].
+    pub async fn hand(
+        &self,
+        host: usize,
+        digest: &str,
+        bytes: Bytes,
+    ) -> Result<(), ComponentTransferError> {
         let handed = self.ask(host, Method::PUT, digest, bytes);
         let status = within(&self.os, CARRY_TIMEOUT, handed).await?.status();
         match status {
             StatusCode::OK => Ok(()),
-            StatusCode::INSUFFICIENT_STORAGE => Err(CarryError("has no disk space for it".into())),
+            StatusCode::INSUFFICIENT_STORAGE => {
+                Err(ComponentTransferError("has no disk space for it".into()))
+            }
             _ => Err(unexpected(status)),
         }
     }
@@ -96,8 +103,12 @@ impl Carrier {
     /// Fetches a component from a peer. Returns `None` if the peer does not have it.
     ///
     /// # Errors
-    /// See [`CarryError`].
-    pub async fn fetch(&self, host: usize, digest: &str) -> Result<Option<Bytes>, CarryError> {
+    /// See [`ComponentTransferError`].
+    pub async fn fetch(
+        &self,
+        host: usize,
+        digest: &str,
+    ) -> Result<Option<Bytes>, ComponentTransferError> {
         let fetched = async {
             let response = self.ask(host, Method::GET, digest, Bytes::new()).await?;
             match response.status() {
@@ -107,8 +118,9 @@ impl Carrier {
             }
             let body = Limited::new(response.into_body(), COMPONENT_BYTES_MAX).collect();
             let body = body.await;
-            let body =
-                body.map_err(|error| CarryError(format!("aborted the transfer: {error}")))?;
+            let body = body.map_err(|error| {
+                ComponentTransferError(format!("aborted the transfer: {error}"))
+            })?;
             Ok(Some(body.to_bytes()))
         };
         within(&self.os, CARRY_TIMEOUT, fetched).await
@@ -120,19 +132,19 @@ impl Carrier {
         method: Method,
         digest: &str,
         bytes: Bytes,
-    ) -> Result<Response<Incoming>, CarryError> {
+    ) -> Result<Response<Incoming>, ComponentTransferError> {
         let request: Request<Body> = Request::builder()
             .method(method)
             .uri(format!("https://peer{COMPONENT_PATH}{digest}"))
             .body(message::full(bytes))
-            .map_err(|error| CarryError(format!("cannot be queried: {error}")))?;
+            .map_err(|error| ComponentTransferError(format!("cannot be queried: {error}")))?;
         let exchanged = self.wire.exchange(host, Lane::Bulk, request).await;
         exchanged.map_err(|error| match error {
             ExchangeError::NotSent { reason, .. }
             | ExchangeError::Refused { reason }
             | ExchangeError::Lost { reason }
-            | ExchangeError::Reset { reason } => CarryError(reason),
-            busy @ ExchangeError::Busy => CarryError(busy.to_string()),
+            | ExchangeError::Reset { reason } => ComponentTransferError(reason),
+            busy @ ExchangeError::Busy => ComponentTransferError(busy.to_string()),
         })
     }
 }
@@ -140,15 +152,15 @@ impl Carrier {
 async fn within<T>(
     os: &Os,
     time: Duration,
-    work: impl Future<Output = Result<T, CarryError>>,
-) -> Result<T, CarryError> {
+    work: impl Future<Output = Result<T, ComponentTransferError>>,
+) -> Result<T, ComponentTransferError> {
     let done = timeout(os.clock.as_ref(), time, work).await;
     done.unwrap_or_else(|_elapsed| {
         let reason = format!("did not respond within {} s", time.as_secs());
-        Err(CarryError(reason))
+        Err(ComponentTransferError(reason))
     })
 }
 
-fn unexpected(status: StatusCode) -> CarryError {
-    CarryError(format!("responded with {status}"))
+fn unexpected(status: StatusCode) -> ComponentTransferError {
+    ComponentTransferError(format!("responded with {status}"))
 }

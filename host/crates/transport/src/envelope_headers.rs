@@ -36,7 +36,7 @@ const CALLER_MAX: usize = 80;
 /// An envelope header is missing or invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the header {header} is {problem}")]
-pub struct HeadError {
+pub struct EnvelopeHeaderError {
     /// The header's name.
     pub header: &'static str,
     /// A description of the problem.
@@ -82,20 +82,20 @@ fn different(mut value: HeaderValue) -> HeaderValue {
 /// Reads an envelope that arrived at `now`.
 ///
 /// # Errors
-/// [`HeadError`]: a required header is missing, or a header is invalid.
-pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
+/// [`EnvelopeHeaderError`]: a required header is missing, or a header is invalid.
+pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, EnvelopeHeaderError> {
     let text = |header: &HeaderName, name: &'static str| {
-        let value = headers.get(header).ok_or(HeadError {
+        let value = headers.get(header).ok_or(EnvelopeHeaderError {
             header: name,
             problem: "missing",
         })?;
-        value.to_str().map_err(|_| HeadError {
+        value.to_str().map_err(|_| EnvelopeHeaderError {
             header: name,
             problem: "not visible ASCII",
         })
     };
     let invalid = |header: &'static str| {
-        move |_| HeadError {
+        move |_| EnvelopeHeaderError {
             header,
             problem: "not a number",
         }
@@ -103,7 +103,7 @@ pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
     let parent: TraceParent =
         text(&TRACEPARENT, trace::HEADER)?
             .parse()
-            .map_err(|_| HeadError {
+            .map_err(|_| EnvelopeHeaderError {
                 header: trace::HEADER,
                 problem: "not of the form 00-TRACE-SPAN-FLAGS",
             })?;
@@ -119,7 +119,7 @@ pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, HeadError> {
         .map(|_| text(&IDEMPOTENCY_KEY, "idempotency-key"))
         .transpose()?;
     let too_long = |header, length: usize, max| {
-        (length <= max).then_some(()).ok_or(HeadError {
+        (length <= max).then_some(()).ok_or(EnvelopeHeaderError {
             header,
             problem: "too long",
         })

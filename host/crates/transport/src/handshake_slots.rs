@@ -21,16 +21,16 @@ pub const CROWDED: &str = "too many connections are unauthenticated, and it was 
 
 /// A host's handshake slots.
 #[derive(Default)]
-pub struct Greetings(Mutex<Waiting>);
+pub struct HandshakeSlots(Mutex<PendingHandshakes>);
 
 #[derive(Default)]
-struct Waiting {
+struct PendingHandshakes {
     next: u64,
     /// Keyed by arrival number, so the first is the oldest.
-    places: BTreeMap<u64, Place>,
+    places: BTreeMap<u64, PendingHandshake>,
 }
 
-struct Place {
+struct PendingHandshake {
     address: IpAddr,
     is_of_host: bool,
     /// Dropping this notifies the connection.
@@ -38,43 +38,43 @@ struct Place {
 }
 
 /// A slot, released on drop.
-pub struct Greeting {
-    greetings: Arc<Greetings>,
+pub struct HandshakeSlot {
+    greetings: Arc<HandshakeSlots>,
     number: u64,
     lost: oneshot::Receiver<()>,
 }
 
-impl Greetings {
+impl HandshakeSlots {
     /// Takes a slot for a connection from `address`, possibly evicting another connection.
     /// `is_of_host` is true if the address belongs to a cluster host.
-    pub fn enter(self: &Arc<Self>, address: IpAddr, is_of_host: bool) -> Greeting {
+    pub fn enter(self: &Arc<Self>, address: IpAddr, is_of_host: bool) -> HandshakeSlot {
         let (held, lost) = oneshot::channel();
         let mut waiting = self.waiting();
         waiting.make_room(address, is_of_host);
         let number = waiting.next;
         waiting.next += 1;
-        let place = Place {
+        let place = PendingHandshake {
             address,
             is_of_host,
             _held: held,
         };
         waiting.places.insert(number, place);
         drop(waiting);
-        Greeting {
+        HandshakeSlot {
             greetings: Arc::clone(self),
             number,
             lost,
         }
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Waiting> {
+    fn waiting(&self) -> MutexGuard<'_, PendingHandshakes> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Waiting {
+impl PendingHandshakes {
     fn make_room(&mut self, address: IpAddr, is_of_host: bool) {
-        let own = |place: &Place| place.address == address;
+        let own = |place: &PendingHandshake| place.address == address;
         if !is_of_host
             && self.places.values().filter(|place| own(place)).count() >= PLACES_OF_STRANGER
         {
@@ -86,14 +86,14 @@ impl Waiting {
     }
 
     /// Evicts the oldest matching connection and returns whether there was one.
-    fn end_oldest(&mut self, is_one: impl Fn(&Place) -> bool) -> bool {
+    fn end_oldest(&mut self, is_one: impl Fn(&PendingHandshake) -> bool) -> bool {
         let oldest = self.places.iter().find(|(_, place)| is_one(place));
         let oldest = oldest.map(|(number, _)| *number);
         oldest.is_some_and(|number| self.places.remove(&number).is_some())
     }
 }
 
-impl Greeting {
+impl HandshakeSlot {
     /// Resolves when this connection is evicted.
     pub async fn lost(&mut self) {
         // The sender never sends; it is only dropped.
@@ -101,7 +101,7 @@ impl Greeting {
     }
 }
 
-impl Drop for Greeting {
+impl Drop for HandshakeSlot {
     fn drop(&mut self) {
         self.greetings.waiting().places.remove(&self.number);
     }
@@ -122,14 +122,14 @@ mod tests {
         ])
     }
 
-    fn is_lost(greeting: &mut Greeting) -> bool {
+    fn is_lost(greeting: &mut HandshakeSlot) -> bool {
         !matches!(
             greeting.lost.try_recv(),
             Err(oneshot::error::TryRecvError::Empty)
         )
     }
 
-    fn lost(greetings: &mut [Greeting]) -> Vec<usize> {
+    fn lost(greetings: &mut [HandshakeSlot]) -> Vec<usize> {
         let greetings = greetings.iter_mut().enumerate();
         let lost = greetings.filter_map(|(place, greeting)| is_lost(greeting).then_some(place));
         lost.collect()
@@ -137,20 +137,20 @@ mod tests {
 
     #[test]
     fn one_stranger_gets_only_a_part_of_the_places() {
-        let greetings = Arc::new(Greetings::default());
+        let greetings = Arc::new(HandshakeSlots::default());
         let mut other = greetings.enter(stranger(2), false);
         let enter = |_| greetings.enter(stranger(1), false);
-        let mut same: Vec<Greeting> = (0..PLACES_OF_STRANGER + 3).map(enter).collect();
+        let mut same: Vec<HandshakeSlot> = (0..PLACES_OF_STRANGER + 3).map(enter).collect();
         assert_eq!(lost(&mut same), [0, 1, 2]);
         assert!(!is_lost(&mut other));
     }
 
     #[test]
     fn strangers_lose_their_places_to_hosts_and_hosts_to_none_of_them() {
-        let greetings = Arc::new(Greetings::default());
+        let greetings = Arc::new(HandshakeSlots::default());
         let mut host = greetings.enter(HOST, true);
         let enter = |number| greetings.enter(stranger(number), false);
-        let mut strangers: Vec<Greeting> = (0..PLACES).map(enter).collect();
+        let mut strangers: Vec<HandshakeSlot> = (0..PLACES).map(enter).collect();
         assert_eq!(lost(&mut strangers), [0]);
         let mut another = greetings.enter(HOST, true);
         assert_eq!(lost(&mut strangers), [0, 1]);
@@ -162,8 +162,9 @@ mod tests {
 
     #[test]
     fn where_all_have_the_address_of_a_host_the_slowest_goes() {
-        let greetings = Arc::new(Greetings::default());
-        let mut all: Vec<Greeting> = (0..=PLACES).map(|_| greetings.enter(HOST, true)).collect();
+        let greetings = Arc::new(HandshakeSlots::default());
+        let mut all: Vec<HandshakeSlot> =
+            (0..=PLACES).map(|_| greetings.enter(HOST, true)).collect();
         assert_eq!(lost(&mut all), [0]);
     }
 }

@@ -4,20 +4,22 @@
 //! does not name another host of this cluster is closed before any data is read. Calls go to
 //! [`Dispatch`] for local execution only.
 
-use crate::chaos::{Chaos, Fate};
+use crate::backpressure::UnreadBytes;
+use crate::chaos::{Chaos, MessageAction};
+use crate::coalesce::CoalescedBody;
 use crate::components::COMPONENT_PATH;
-use crate::greetings::{CROWDED, Greetings};
+use crate::handshake_slots::{CROWDED, HandshakeSlots};
 use crate::lane::{CONNECTION_WINDOW_BYTES, FORWARD_WINDOW_BYTES};
-use crate::message::{self, SERVICE, TYPE, TYPES_PATH, WAIT_PATH, Waited, Waiting};
+use crate::message::{
+    self, SERVICE, TYPE, TYPES_PATH, WAIT_PATH, WaitRequestBody, WaitResponseBody,
+};
 use crate::peers::Peers;
-use crate::peers::leads::Led;
-use crate::pieces::Pieces;
-use crate::probe::{self, Introducer, Introduction};
+use crate::peers::leaders::LeaderReport;
+use crate::probe::{self, ProbeBuilder, ProbeMessage};
 use crate::replicas::{HELLO_PATH, SNAPSHOT_PATH, Sources};
-use crate::unread::Unread;
-use crate::{Refusals, handshake, head};
+use crate::{Refusals, envelope_headers, handshake};
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Dispatch, Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::CALL_PATH;
 use bookshop_certificates::Credentials;
@@ -79,13 +81,13 @@ pub struct Incoming {
     /// Injected faults on the links back to them.
     pub chaos: Chaos,
     /// Builds this host's probe responses.
-    pub introducer: Arc<Introducer>,
+    pub introducer: Arc<ProbeBuilder>,
     /// Serves requests from replicas on other hosts. `None` if this host has no replicas.
     pub replicas: Option<Sources>,
     /// This host's components, stored by digest. `None` if the cluster has no control state.
     pub components: Option<SharedDepot>,
     /// Slots for unauthenticated connections.
-    pub greetings: Arc<Greetings>,
+    pub greetings: Arc<HandshakeSlots>,
     /// The rate-limited log of refused connections.
     pub refusals: Arc<Refusals>,
     /// The OS interface.
@@ -113,7 +115,7 @@ impl Incoming {
             Err(reason) => return self.refusals.report(&self.os, address, "peer", &reason),
         };
         let incoming = Arc::clone(&self);
-        let unread = Unread::default();
+        let unread = UnreadBytes::default();
         let has_asked = Arc::new(AtomicBool::new(false));
         let asked = Arc::clone(&has_asked);
         let service = service_fn(move |request| {
@@ -169,7 +171,7 @@ impl Incoming {
         &self,
         peer: usize,
         request: Request<Arriving>,
-        unread: &Unread,
+        unread: &UnreadBytes,
     ) -> Response<Body> {
         let response = if request.headers().contains_key(SERVICE) {
             self.forwarded(request).await
@@ -198,10 +200,10 @@ impl Incoming {
         };
         let response = response.unwrap_or_else(|error| message::failure(&error));
         match self.chaos.fate(peer) {
-            Fate::Deliver => {}
-            Fate::Delay(delay) => sleep(self.os.clock.as_ref(), delay).await,
+            MessageAction::Deliver => {}
+            MessageAction::Delay(delay) => sleep(self.os.clock.as_ref(), delay).await,
             // The peer eventually times out and cancels, which drops this future.
-            Fate::Drop => std::future::pending().await,
+            MessageAction::Drop => std::future::pending().await,
         }
         response
     }
@@ -209,9 +211,9 @@ impl Incoming {
     async fn call(
         &self,
         request: Request<Arriving>,
-        unread: &Unread,
+        unread: &UnreadBytes,
     ) -> Result<Response<Body>, CallError> {
-        let envelope = head::read(request.headers(), self.os.clock.monotonic())
+        let envelope = envelope_headers::read(request.headers(), self.os.clock.monotonic())
             .map_err(|error| malformed(error.to_string()))?;
         let path = &request.uri().path()[CALL_PATH.len()..];
         let (slot, function) = self.find(path)?;
@@ -229,7 +231,7 @@ impl Incoming {
                 let partition = slot.locate(slice);
                 let led = slot
                     .group(partition)
-                    .map(|it| Led::from(&*it.standing().borrow()));
+                    .map(|it| LeaderReport::from(&*it.standing().borrow()));
                 Ok(message::refusal(&error, led.as_ref(), partition))
             }
             (_, called) => called,
@@ -242,7 +244,7 @@ impl Incoming {
         function: Arc<FunctionType>,
         envelope: Envelope,
         request: Request<Arriving>,
-        unread: &Unread,
+        unread: &UnreadBytes,
         extent: &mut Extent,
     ) -> Result<Response<Body>, CallError> {
         let service = || slot.service.name.to_string();
@@ -294,7 +296,7 @@ impl Incoming {
             types: Some(Arc::clone(&known)),
             arguments: Payload::Values(arguments),
             envelope,
-            reach: Reach::Here,
+            reach: CallLocality::Here,
         };
         let Payload::Values(results) = Arc::clone(&self.dispatch).dispatch(invocation).await?
         else {
@@ -346,7 +348,7 @@ impl Incoming {
     }
 
     async fn waited(&self, request: Request<Arriving>) -> Result<Response<Body>, CallError> {
-        let envelope = head::read(request.headers(), self.os.clock.monotonic())
+        let envelope = envelope_headers::read(request.headers(), self.os.clock.monotonic())
             .map_err(|error| malformed(error.to_string()))?;
         let service = request.uri().path()[WAIT_PATH.len()..].to_owned();
         let slot = self.services.find(&service);
@@ -363,7 +365,7 @@ impl Incoming {
             .await
             .map_err(|Elapsed| malformed("timed out reading the wait request".into()))?
             .map_err(|error| malformed(format!("cannot read the wait request: {error}")))?;
-        let Waiting { after, timeout_ms } = serde_json::from_slice(&bytes)
+        let WaitRequestBody { after, timeout_ms } = serde_json::from_slice(&bytes)
             .map_err(|error| malformed(format!("invalid wait request: {error}")))?;
         let waits = &self.services.waits;
         let beyond = waits.beyond(
@@ -377,12 +379,12 @@ impl Incoming {
         let position = timeout_at(clock, envelope.deadline, beyond)
             .await
             .unwrap_or(Ok(after))?;
-        let answer = json!(Waited { position }).to_string();
+        let answer = json!(WaitResponseBody { position }).to_string();
         Ok(Response::new(message::full(answer.into())))
     }
 
     async fn forwarded(&self, request: Request<Arriving>) -> Result<Response<Body>, CallError> {
-        let envelope = head::read(request.headers(), self.os.clock.monotonic())
+        let envelope = envelope_headers::read(request.headers(), self.os.clock.monotonic())
             .map_err(|error| malformed(error.to_string()))?;
         let name = request.headers()[SERVICE].to_str().unwrap_or_default();
         let slot = self
@@ -402,7 +404,7 @@ impl Incoming {
             types: None,
             arguments: Payload::Request(request),
             envelope,
-            reach: Reach::Here,
+            reach: CallLocality::Here,
         };
         match Arc::clone(&self.dispatch).dispatch(invocation).await? {
             Payload::Response(response) => {
@@ -421,7 +423,7 @@ impl Incoming {
                     return Err(error);
                 }
                 let clock = Arc::clone(&self.os.clock);
-                Ok(response.map(|body| Pieces::new(body, clock).boxed_unsync()))
+                Ok(response.map(|body| CoalescedBody::new(body, clock).boxed_unsync()))
             }
             Payload::Values(_) | Payload::Request(_) => Err(malformed(
                 "the service did not return an HTTP response".into(),
@@ -440,7 +442,7 @@ impl Incoming {
             .map_err(|Elapsed| malformed("timed out reading the probe".into()))?
             .map_err(|error| malformed(format!("cannot read the probe: {error}")))?
             .to_bytes();
-        let said: Introduction = serde_json::from_slice(&bytes)
+        let said: ProbeMessage = serde_json::from_slice(&bytes)
             .map_err(|error| malformed(format!("invalid probe: {error}")))?;
         let known = self.peers.get(peer);
         if said.host != known.name.as_str() {

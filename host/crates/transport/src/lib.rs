@@ -2,7 +2,7 @@
 //!
 //! Hosts use HTTP/2 over mutual TLS 1.3. The router calls [`outgoing`], and [`incoming`] calls
 //! `Dispatch`. [`peers`] holds this host's view of the others, which [`probe`] updates. [`wire`]
-//! owns the connections, and [`message`] and [`head`] define the message format. Messages between
+//! owns the connections, and [`message`] and [`envelope_headers`] define the message format. Messages between
 //! replicas use separate connections and a separate format: see [`replicas`]. [`components`]
 //! transfers code.
 
@@ -12,21 +12,21 @@ use bookshop_telemetry::rate::TokenBucket;
 use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 
+pub mod backpressure;
 pub mod chaos;
+pub mod coalesce;
 pub mod component_replication;
 pub mod components;
-pub mod greetings;
+pub mod envelope_headers;
 pub mod handshake;
-pub mod head;
+pub mod handshake_slots;
 pub mod incoming;
 pub mod lane;
 pub mod message;
 pub mod outgoing;
 pub mod peers;
-pub mod pieces;
 pub mod probe;
 pub mod replicas;
-pub mod unread;
 pub mod wire;
 
 /// Rate and burst limits for logging refused connections. The rest are only counted.

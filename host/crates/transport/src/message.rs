@@ -7,16 +7,16 @@
 //!   does not know these hashes responds with a failure and the header `bookshop-unknown-types`.
 //! - Function types, sent to such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with
 //!   [`SentTypes`](bookshop_services::remote_types::SentTypes) as JSON. The response is 200.
-//! - Wait for changes: `POST /changes/SERVICE` with [`Waiting`] as JSON. The response is 200 with
-//!   [`Waited`], sent on a change or timeout.
+//! - Wait for changes: `POST /changes/SERVICE` with [`WaitRequestBody`] as JSON. The response is 200 with
+//!   [`WaitResponseBody`], sent on a change or timeout.
 //! - HTTP request for a handler: the original request, with the handler's service in
 //!   `bookshop-service`. The response is the handler's.
 //! - Failure: a status of 400 or above with the header `bookshop-error` and the body
 //!   `{"error": …, "led": …}`. The error uses the format of [`bookshop_call::call_error::wire`]. A
-//!   host with a replica of the service adds the current leader as [`Led`].
+//!   host with a replica of the service adds the current leader as [`LeaderReport`].
 
-use crate::head;
-use crate::peers::leads::Led;
+use crate::envelope_headers;
+use crate::peers::leaders::LeaderReport;
 use bookshop_call::call_error::{CallError, wire as error_wire};
 use bookshop_call::envelope::trace;
 use bookshop_values::payload::Body;
@@ -61,7 +61,7 @@ pub const WAIT_PATH: &str = "/changes/";
 
 /// A request to wait for changes to a service.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Waiting {
+pub struct WaitRequestBody {
     /// The position that the caller has already seen.
     pub after: u64,
     /// The maximum time to wait.
@@ -70,7 +70,7 @@ pub struct Waiting {
 
 /// The result of a wait.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Waited {
+pub struct WaitResponseBody {
     /// The service's current position. Unchanged after a timeout.
     pub position: u64,
 }
@@ -164,7 +164,7 @@ pub fn failure(error: &CallError) -> Response<Body> {
 
 /// Builds an error response that includes the leader, for a host with a replica of the service.
 #[must_use]
-pub fn refusal(error: &CallError, led: Option<&Led>, partition: u32) -> Response<Body> {
+pub fn refusal(error: &CallError, led: Option<&LeaderReport>, partition: u32) -> Response<Body> {
     let body = json!({ "error": error_wire::to_json(error), "led": led, "partition": partition })
         .to_string();
     let mut response = Response::new(full(body.into()));
@@ -275,7 +275,7 @@ fn strip(headers: &mut HeaderMap) {
     for (_, kept) in OF_CLIENT {
         headers.remove(kept);
     }
-    head::strip(headers);
+    envelope_headers::strip(headers);
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@
 use crate::lane::Lane;
 use crate::message::{self, TYPE, TYPES_PATH, UNKNOWN_TYPES, VALUES};
 use crate::peers::Peers;
-use crate::peers::leads::Led;
-use crate::wire::{ExchangeError, Wire};
+use crate::peers::leaders::LeaderReport;
+use crate::wire::{ExchangeError, PeerConnections};
 use bookshop_call::call_error::{CallError, wire as error_wire};
 use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::{CALL_PATH, Signature};
@@ -28,8 +28,8 @@ use std::time::Duration;
 use wasmtime::component::Val;
 
 mod forwarding;
-pub mod leading;
-mod waiting;
+pub mod leader_calls;
+mod wait;
 
 /// The retry delay suggested when too many calls are in flight: about one round of calls.
 const BUSY_RETRY_AFTER: Duration = Duration::from_millis(50);
@@ -41,22 +41,22 @@ const ERROR_BYTES_MAX: usize = 64 << 10;
 /// One thread's client for services on other hosts.
 pub struct Outgoing {
     peers: Arc<Peers>,
-    wire: Arc<Wire>,
+    wire: Arc<PeerConnections>,
     /// Number of waits for changes in flight.
     waits: AtomicU32,
     os: Os,
 }
 
 /// A failed attempt on one host.
-struct Failed {
+struct FailedAttempt {
     error: CallError,
     /// Whether the host certainly did not execute the call, so that another host may be tried.
     did_nothing: bool,
     /// The service's leader, if the host reported it.
-    led: Option<Led>,
+    led: Option<LeaderReport>,
 }
 
-impl Failed {
+impl FailedAttempt {
     /// Returns whether the call may be retried on another host: it was not executed, or an
     /// idempotency key (`has_key`) prevents a second effect.
     fn may_be_repeated(&self, has_key: bool) -> bool {
@@ -67,7 +67,7 @@ impl Failed {
 impl Outgoing {
     /// Creates a client that calls `peers` over `wire`.
     #[must_use]
-    pub fn new(peers: Arc<Peers>, wire: Arc<Wire>, os: Os) -> Self {
+    pub fn new(peers: Arc<Peers>, wire: Arc<PeerConnections>, os: Os) -> Self {
         Self {
             peers,
             wire,
@@ -178,7 +178,7 @@ impl Outgoing {
         function: &Signature,
         envelope: &Envelope,
         body: Bytes,
-    ) -> Result<Vec<Val>, Failed> {
+    ) -> Result<Vec<Val>, FailedAttempt> {
         envelope.sent(index);
         let mut sent = self.send(index, function, envelope, body.clone()).await;
         match &sent {
@@ -243,7 +243,7 @@ impl Outgoing {
         let headers = request.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(VALUES));
         headers.insert(TYPE, function.hash.clone());
-        crate::head::write(envelope, self.os.clock.monotonic(), headers);
+        crate::envelope_headers::write(envelope, self.os.clock.monotonic(), headers);
         self.wire
             .exchange_before(index, lane, request, envelope.deadline)
             .await
@@ -256,12 +256,12 @@ impl Outgoing {
         slot: &Slot,
         function: &Signature,
         response: Response<Incoming>,
-    ) -> Result<Vec<Val>, Failed> {
+    ) -> Result<Vec<Val>, FailedAttempt> {
         let limits: &Limits = &slot.service.config.limits;
         let results = &function.types.results;
         // The call was executed, so a bad response must not be treated as a call that had no
         // effect.
-        let unreadable = |message: String| Failed {
+        let unreadable = |message: String| FailedAttempt {
             error: CallError::Incompatible {
                 service: slot.service.name.to_string(),
                 message: format!("on {}: {message}", self.peers.get(index).name),
@@ -284,7 +284,7 @@ impl Outgoing {
                 )),
                 message::ReadError::BrokenOff(reason) => {
                     let reason = format!("aborted its response: {reason}");
-                    Failed {
+                    FailedAttempt {
                         error: self.unavailable(index, slot, &reason, true),
                         did_nothing: false,
                         led: None,
@@ -303,7 +303,7 @@ impl Outgoing {
         index: usize,
         (slot, partition): (&Slot, u32),
         response: Response<Incoming>,
-    ) -> Failed {
+    ) -> FailedAttempt {
         let status = response.status();
         let read = message::read(response.into_body(), ERROR_BYTES_MAX as u64).await;
         let said = read.ok().and_then(|bytes| {
@@ -315,8 +315,9 @@ impl Outgoing {
             let partition = serde_json::from_value(value["partition"].take()).unwrap_or(partition);
             Some((error, led, partition))
         });
-        let Some((error, led, partition)): Option<(CallError, Option<Led>, u32)> = said else {
-            return Failed {
+        let Some((error, led, partition)): Option<(CallError, Option<LeaderReport>, u32)> = said
+        else {
+            return FailedAttempt {
                 error: self.unavailable(
                     index,
                     slot,
@@ -343,7 +344,7 @@ impl Outgoing {
             self.peers
                 .learn(slot.service.id, partition, led.term, leader);
         }
-        Failed {
+        FailedAttempt {
             error: error.on_host(self.peers.get(index).name.as_str()),
             did_nothing,
             led,
@@ -355,11 +356,11 @@ impl Outgoing {
     /// One lost or failed connection proves nothing about the others, so this triggers an immediate
     /// probe. Only the probe decides whether to exclude the peer and abort everything in flight to
     /// it.
-    fn failed(&self, index: usize, slot: &Slot, error: ExchangeError) -> Failed {
+    fn failed(&self, index: usize, slot: &Slot, error: ExchangeError) -> FailedAttempt {
         match error {
             ExchangeError::NotSent { reason, .. } => {
                 self.peers.get(index).probe_now();
-                Failed {
+                FailedAttempt {
                     error: self.unavailable(index, slot, &reason, false),
                     did_nothing: true,
                     led: None,
@@ -367,18 +368,18 @@ impl Outgoing {
             }
             ExchangeError::Lost { reason } | ExchangeError::Reset { reason } => {
                 self.peers.get(index).probe_now();
-                Failed {
+                FailedAttempt {
                     error: self.unavailable(index, slot, &reason, true),
                     did_nothing: false,
                     led: None,
                 }
             }
-            ExchangeError::Refused { reason } => Failed {
+            ExchangeError::Refused { reason } => FailedAttempt {
                 error: self.unavailable(index, slot, &reason, false),
                 did_nothing: true,
                 led: None,
             },
-            ExchangeError::Busy => Failed {
+            ExchangeError::Busy => FailedAttempt {
                 error: CallError::Overloaded {
                     service: slot.service.name.to_string(),
                     retry_after: BUSY_RETRY_AFTER,
@@ -476,7 +477,7 @@ mod tests {
 
     #[track_caller]
     fn check(error: CallError, did_nothing: bool, expected: [bool; 2]) {
-        let failed = Failed {
+        let failed = FailedAttempt {
             error,
             did_nothing,
             led: None,

@@ -15,12 +15,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::watch;
 
-pub mod leads;
+pub mod leaders;
+mod location;
 mod peer;
-mod place;
 mod view;
 
-use leads::{Lead, Leads, Led};
+use leaders::{KnownLeader, LeaderReport, LeaderTable};
 pub use peer::Peer;
 pub use view::{Health, View};
 
@@ -41,7 +41,7 @@ const SILENCE_ELECTIONS: u32 = 3;
 
 /// A peer's response to a probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said {
+pub struct ProbeReport {
     /// The state of each service, by name.
     pub services: BTreeMap<String, String>,
     /// The probe's round-trip time.
@@ -49,7 +49,7 @@ pub struct Said {
     /// How far the peer's wall clock is ahead of this host's, in milliseconds.
     pub skew_ms: i64,
     /// The leaders of the groups that the peer has replicas of, by group name.
-    pub leads: BTreeMap<String, Led>,
+    pub leads: BTreeMap<String, LeaderReport>,
 }
 
 /// All peers, indexed by their position in the configuration.
@@ -61,7 +61,7 @@ pub struct Peers {
     names: BTreeMap<String, ServiceId>,
     /// The service and partition of each group, by group name.
     groups: BTreeMap<String, (ServiceId, u32)>,
-    leads: Leads,
+    leads: LeaderTable,
     /// `cluster.election-timeout`.
     election: Duration,
     started: Duration,
@@ -98,7 +98,7 @@ impl Peers {
                 .flat_map(|(id, service)| service.groups().map(move |group| (id, group)))
                 .map(|(id, group)| (group.to_string(), (id, group.place())))
                 .collect(),
-            leads: Leads::new(
+            leads: LeaderTable::new(
                 config
                     .services
                     .iter()
@@ -156,7 +156,7 @@ impl Peers {
 
     /// Subscribes to the known leader of a replicated service's partition.
     #[must_use]
-    pub fn lead(&self, service: ServiceId, partition: u32) -> watch::Receiver<Lead> {
+    pub fn lead(&self, service: ServiceId, partition: u32) -> watch::Receiver<KnownLeader> {
         self.leads.watch(service, partition)
     }
 
@@ -174,7 +174,7 @@ impl Peers {
     }
 
     /// Records the leaders that a peer reported for its groups.
-    pub fn heard(&self, leads: &BTreeMap<String, Led>) {
+    pub fn heard(&self, leads: &BTreeMap<String, LeaderReport>) {
         for (name, led) in leads {
             if let Some((service, partition)) = self.groups.get(name) {
                 self.learn(*service, *partition, led.term, led.leader.as_deref());
@@ -271,7 +271,7 @@ impl Peers {
     }
 
     /// Records a successful probe.
-    pub fn answered(&self, index: usize, said: Said) {
+    pub fn answered(&self, index: usize, said: ProbeReport) {
         self.heard(&said.leads);
         let peer = &self.peers[index];
         let mut record = peer.record();

@@ -5,9 +5,9 @@
 //! until it does.
 
 use crate::lane::Lane;
-use crate::peers::leads::Led;
-use crate::peers::{Peers, Said};
-use crate::wire::{ExchangeError, Wire};
+use crate::peers::leaders::LeaderReport;
+use crate::peers::{Peers, ProbeReport};
+use crate::wire::{ExchangeError, PeerConnections};
 use bookshop_os::Os;
 use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::task::{self, Task};
@@ -43,7 +43,7 @@ pub enum Intention {
 
 /// A host's self-description, sent in probes and their responses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Introduction {
+pub struct ProbeMessage {
     /// The host's name.
     pub host: String,
     /// The host's peer address. It is authenticated by the certificate, so a host can return on
@@ -60,14 +60,14 @@ pub struct Introduction {
     pub services: BTreeMap<String, String>,
     /// The known leaders of the groups that the host has replicas of, by group name.
     #[serde(default)]
-    pub leads: BTreeMap<String, Led>,
+    pub leads: BTreeMap<String, LeaderReport>,
     /// For each group, the term in which an operator chose the leader, if known.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub chosen: BTreeMap<String, u64>,
 }
 
-/// Builds this host's `Introduction`.
-pub struct Introducer {
+/// Builds this host's `ProbeMessage`.
+pub struct ProbeBuilder {
     /// The host's name.
     pub host: String,
     /// The host's peer address.
@@ -80,10 +80,10 @@ pub struct Introducer {
     pub os: Os,
 }
 
-impl Introducer {
+impl ProbeBuilder {
     /// Returns the host's current introduction.
     #[must_use]
-    pub fn introduction(&self) -> Introduction {
+    pub fn introduction(&self) -> ProbeMessage {
         let state = |slot: &bookshop_services::Slot| {
             let state = slot.state();
             (slot.service.name.to_string(), state.name().to_owned())
@@ -91,11 +91,11 @@ impl Introducer {
         let led = |slot: &bookshop_services::Slot| {
             let names = slot.service.config.groups().map(|name| name.to_string());
             let groups = slot.groups.iter();
-            let led = groups.map(|group| Led::from(&*group.standing().borrow()));
+            let led = groups.map(|group| LeaderReport::from(&*group.standing().borrow()));
             names.zip(led).collect::<Vec<_>>()
         };
         let intention = *self.intention.borrow();
-        Introduction {
+        ProbeMessage {
             host: self.host.clone(),
             peer: self.peer,
             wall_ms: milliseconds(self.os.clock.wall()),
@@ -121,8 +121,8 @@ pub struct Schedule {
 #[must_use]
 pub fn start(
     peers: &Arc<Peers>,
-    wire: &Arc<Wire>,
-    introducer: &Arc<Introducer>,
+    wire: &Arc<PeerConnections>,
+    introducer: &Arc<ProbeBuilder>,
     schedule: Schedule,
 ) -> Vec<Task<()>> {
     let probing = |index| {
@@ -146,8 +146,8 @@ pub fn start(
 /// calls.
 pub async fn announce(
     peers: &Arc<Peers>,
-    wire: &Arc<Wire>,
-    introducer: &Arc<Introducer>,
+    wire: &Arc<PeerConnections>,
+    introducer: &Arc<ProbeBuilder>,
     within: Duration,
 ) {
     let telling: Vec<Task<()>> = peers
@@ -174,8 +174,8 @@ pub async fn announce(
 async fn probe(
     index: usize,
     peers: &Peers,
-    wire: &Wire,
-    introducer: &Introducer,
+    wire: &PeerConnections,
+    introducer: &ProbeBuilder,
     within: Duration,
 ) {
     let clock = introducer.os.clock.as_ref();
@@ -196,7 +196,7 @@ async fn probe(
             let halfway = milliseconds(wall + round_trip / 2);
             peers.answered(
                 index,
-                Said {
+                ProbeReport {
                     services: answer.services,
                     leads: answer.leads,
                     round_trip,
@@ -215,9 +215,9 @@ async fn probe(
 async fn ask(
     index: usize,
     peers: &Peers,
-    wire: &Wire,
-    introducer: &Introducer,
-) -> Result<Introduction, String> {
+    wire: &PeerConnections,
+    introducer: &ProbeBuilder,
+) -> Result<ProbeMessage, String> {
     let own = serde_json::to_vec(&introducer.introduction())
         .map_err(|error| format!("cannot be probed: {error}"))?;
     let body: Body = Full::new(Bytes::from(own))
@@ -248,7 +248,7 @@ async fn ask(
             String::from_utf8_lossy(&bytes)
         ));
     }
-    let answer: Introduction = serde_json::from_slice(&bytes)
+    let answer: ProbeMessage = serde_json::from_slice(&bytes)
         .map_err(|error| format!("sent an invalid probe response: {error}"))?;
     let name = peers.get(index).name.as_str();
     if answer.host != name {
@@ -268,11 +268,11 @@ mod tests {
     #[test]
     fn what_a_host_says_of_four_thousand_services_fits_into_a_probe() {
         let name = |number: u32| format!("s{number:062}");
-        let led = Led {
+        let led = LeaderReport {
             term: u64::MAX,
             leader: Some("h".repeat(63)),
         };
-        let introduction = Introduction {
+        let introduction = ProbeMessage {
             host: "h".repeat(63),
             peer: SocketAddr::from(([127; 4], u16::MAX)),
             wall_ms: i64::MAX,

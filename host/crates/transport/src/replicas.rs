@@ -10,17 +10,17 @@
 //! are dropped, and the groups retransmit.
 
 use crate::Refusals;
-use crate::chaos::{Chaos, Fate};
+use crate::chaos::{Chaos, MessageAction};
 use crate::peers::Peers;
-use crate::wire::Wire;
+use crate::wire::PeerConnections;
 use bookshop_certificates::Credentials;
 use bookshop_config::{ClusterName, Config, HostName};
 use bookshop_os::Os;
-use bookshop_os::network::Accepted;
+use bookshop_os::network::AcceptedStream;
 use bookshop_os::task::{self, Task};
 use bookshop_replica::network::{Frame, Incoming, ReplicaLane, ReplicaNetwork};
 use bookshop_telemetry::Log;
-use presence::{Change, Presence, Way};
+use presence::{Change, Direction, Presence};
 use queue::Queue;
 pub use requests::{HELLO_PATH, REQUEST_BYTES_MAX, SNAPSHOT_PATH, Sources, seal};
 use std::collections::BTreeSet;
@@ -52,15 +52,15 @@ pub const ACCEPTED_MAX: usize = 64;
 pub type Receive = Box<dyn Fn(Incoming) + Send + Sync>;
 
 /// The dependencies of `Replicas`.
-pub struct Parts {
+pub struct ReplicasOptions {
     /// The peer table.
     pub peers: Arc<Peers>,
     /// The hosts to connect to.
     pub partners: Vec<HostName>,
     /// This thread's connections for calls.
-    pub wire: Arc<Wire>,
+    pub wire: Arc<PeerConnections>,
     /// Incoming replica connections, before their handshake.
-    pub accepted: mpsc::Receiver<Accepted>,
+    pub accepted: mpsc::Receiver<AcceptedStream>,
     /// The cluster name, which must match on both sides.
     pub cluster: ClusterName,
     /// The TLS credentials.
@@ -78,7 +78,7 @@ pub struct Parts {
 /// The connections to all remote replicas. Dropping this closes them.
 pub struct Replicas {
     inner: Arc<Inner>,
-    wire: Arc<Wire>,
+    wire: Arc<PeerConnections>,
     _tasks: Vec<Task<()>>,
 }
 
@@ -127,8 +127,8 @@ impl Replicas {
     /// Starts connecting and accepting. Must be called within the runtime of the thread that is to
     /// run `receive`.
     #[must_use]
-    pub fn start(parts: Parts, receive: Receive) -> Arc<Self> {
-        let Parts {
+    pub fn start(parts: ReplicasOptions, receive: Receive) -> Arc<Self> {
+        let ReplicasOptions {
             peers,
             partners,
             wire,
@@ -193,12 +193,14 @@ impl ReplicaNetwork for Replicas {
             return;
         };
         let due = match inner.chaos.fate(index) {
-            Fate::Deliver => None,
-            Fate::Delay(delay) => Some(inner.os.clock.monotonic().saturating_add(delay)),
-            Fate::Drop => return,
+            MessageAction::Deliver => None,
+            MessageAction::Delay(delay) => Some(inner.os.clock.monotonic().saturating_add(delay)),
+            MessageAction::Drop => return,
         };
         let queue = &link.queues[frame.lane.index()];
-        if let Err(queue::Full { is_news: true }) = queue.push(&frame.service, &frame.body, due) {
+        if let Err(queue::QueueFull { is_news: true }) =
+            queue.push(&frame.service, &frame.body, due)
+        {
             let (lane, host) = (frame.lane.name(), &inner.peers.get(index).name);
             inner.log.warn(
                 None,
@@ -217,7 +219,7 @@ impl ReplicaNetwork for Replicas {
 
 impl Inner {
     /// Records that a control connection to or from a peer went up or down.
-    fn note(&self, index: usize, way: Way, is_up: bool, reason: &str) {
+    fn note(&self, index: usize, way: Direction, is_up: bool, reason: &str) {
         let change = {
             let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
             presence[index].note(way, is_up)
@@ -242,7 +244,7 @@ impl Inner {
     }
 
     /// Returns whether the control connection in this direction is up.
-    fn is_up(&self, index: usize, way: Way) -> bool {
+    fn is_up(&self, index: usize, way: Direction) -> bool {
         self.presence()[index].is_up(way)
     }
 

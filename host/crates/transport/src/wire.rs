@@ -1,10 +1,10 @@
 //! Connections to peers: HTTP/2 over mutual TLS 1.3, opened on first use.
 //!
-//! Each thread that makes calls has a dedicated [`Wire`], so a call never changes threads. This
+//! Each thread that makes calls has a dedicated [`PeerConnections`], so a call never changes threads. This
 //! module exchanges a request for a response, which `outgoing` and `probe` interpret. It also
 //! determines whether the peer may have acted on a failed request.
 
-use crate::chaos::{Chaos, Fate};
+use crate::chaos::{Chaos, MessageAction};
 use crate::lane::Lane;
 use crate::message::ANSWER_HEADER_BYTES_MAX;
 use crate::peers::{Health, Peer, Peers};
@@ -73,7 +73,7 @@ pub enum ExchangeError {
 }
 
 /// One thread's connections to all peers.
-pub struct Wire {
+pub struct PeerConnections {
     links: Vec<[Link; Lane::COUNT]>,
     peers: Arc<Peers>,
     credentials: Credentials,
@@ -84,19 +84,19 @@ pub struct Wire {
 /// Holds at most one connection.
 #[derive(Default)]
 struct Link {
-    open: Mutex<Option<Open>>,
+    open: Mutex<Option<OpenConnection>>,
     /// Held while connecting, so that concurrent calls share the new connection.
     connecting: tokio::sync::Mutex<()>,
     under_way: AtomicU32,
 }
 
-struct Open {
+struct OpenConnection {
     sender: SendRequest<Body>,
     is_retired: Arc<AtomicBool>,
     task: Task<()>,
 }
 
-impl Wire {
+impl PeerConnections {
     /// Creates a wire with no open connections.
     #[must_use]
     pub fn new(peers: Arc<Peers>, credentials: Credentials, chaos: Chaos, os: Os) -> Self {
@@ -142,13 +142,13 @@ impl Wire {
         deadline: Duration,
     ) -> Result<Response<Incoming>, ExchangeError> {
         let (peer, link) = (self.peers.get(index), &self.links[index][lane.index()]);
-        let Some(_under_way) = UnderWay::enter(&link.under_way) else {
+        let Some(_under_way) = InFlightGuard::enter(&link.under_way) else {
             return Err(ExchangeError::Busy);
         };
         match self.chaos.fate(index) {
-            Fate::Deliver => {}
-            Fate::Delay(delay) => sleep(self.os.clock.as_ref(), delay).await,
-            Fate::Drop => return Err(vanished(peer).await),
+            MessageAction::Deliver => {}
+            MessageAction::Delay(delay) => sleep(self.os.clock.as_ref(), delay).await,
+            MessageAction::Drop => return Err(vanished(peer).await),
         }
         let mut request = Box::new(request);
         for _ in 0..CONNECTIONS_PER_MESSAGE_MAX {
@@ -227,7 +227,7 @@ impl Link {
             .map(|open| open.sender.clone())
     }
 
-    fn set(&self, open: Open) {
+    fn set(&self, open: OpenConnection) {
         let mut place = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(old) = place.replace(open) {
             // Let the old connection finish its requests, which their deadlines bound. It then
@@ -248,9 +248,9 @@ impl Link {
 }
 
 /// A guard that counts one request in flight until it completes or is abandoned.
-struct UnderWay<'a>(&'a AtomicU32);
+struct InFlightGuard<'a>(&'a AtomicU32);
 
-impl<'a> UnderWay<'a> {
+impl<'a> InFlightGuard<'a> {
     fn enter(count: &'a AtomicU32) -> Option<Self> {
         let entered = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
             (count < UNDER_WAY_MAX).then_some(count + 1)
@@ -259,7 +259,7 @@ impl<'a> UnderWay<'a> {
     }
 }
 
-impl Drop for UnderWay<'_> {
+impl Drop for InFlightGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
@@ -293,7 +293,7 @@ async fn connect(
     lane: Lane,
     credentials: &Credentials,
     os: &Os,
-) -> Result<Open, String> {
+) -> Result<OpenConnection, String> {
     let (mut breaks, mut changes) = (peer.breaks(), credentials.changes());
     let (address, stream) = peer.place.connect(os).await?;
     let config = match lane {
@@ -344,7 +344,7 @@ async fn connect(
             }
         }
     });
-    Ok(Open {
+    Ok(OpenConnection {
         sender,
         is_retired,
         task,
@@ -394,9 +394,9 @@ mod tests {
     #[test]
     fn a_connection_has_2048_calls_under_way_at_most() {
         let count = AtomicU32::new(0);
-        let mut calls: Vec<_> = std::iter::from_fn(|| UnderWay::enter(&count)).collect();
+        let mut calls: Vec<_> = std::iter::from_fn(|| InFlightGuard::enter(&count)).collect();
         assert_eq!(calls.len(), 2_048);
         calls.pop();
-        assert!(UnderWay::enter(&count).is_some());
+        assert!(InFlightGuard::enter(&count).is_some());
     }
 }

@@ -20,9 +20,9 @@
 //! Resources, streams and futures have no JSON form, so users cannot call functions that use them.
 
 mod arguments;
-mod known;
+mod deserialize;
+mod obsolete_fields;
 mod read;
-mod reading;
 mod wording;
 mod write;
 
@@ -30,9 +30,9 @@ mod write;
 mod tests;
 
 pub use arguments::{ArgumentsError, arguments};
-pub use known::keep_known_fields;
+pub use obsolete_fields::keep_known_fields;
 pub use read::{JsonError, from_json};
-pub use write::{Written, to_json};
+pub use write::{ShapedValue, to_json};
 
 /// Integers up to this value are exact in an `f64`, and therefore in every JSON parser.
 const EXACT_MAX: u64 = 1 << 53;

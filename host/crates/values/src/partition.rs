@@ -17,7 +17,7 @@ pub struct Argument {
 
 /// The reason that a function has no usable partition key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum NoArgument {
+pub enum PartitionKeyError {
     /// No argument or record field has that name.
     #[error("has no argument or record field of that name")]
     Missing,
@@ -31,8 +31,8 @@ impl Argument {
     /// that has one.
     ///
     /// # Errors
-    /// See [`NoArgument`].
-    pub fn find(parameters: &[(String, Shape)], name: &str) -> Result<Self, NoArgument> {
+    /// See [`PartitionKeyError`].
+    pub fn find(parameters: &[(String, Shape)], name: &str) -> Result<Self, PartitionKeyError> {
         let places = parameters.iter().enumerate();
         let direct = places
             .clone()
@@ -49,9 +49,9 @@ impl Argument {
             })
         };
         let found = direct.or_else(in_record);
-        let (parameter, field, shape) = found.ok_or(NoArgument::Missing)?;
+        let (parameter, field, shape) = found.ok_or(PartitionKeyError::Missing)?;
         if !has_text(shape) {
-            return Err(NoArgument::OtherType);
+            return Err(PartitionKeyError::OtherType);
         }
         Ok(Self { parameter, field })
     }
@@ -155,7 +155,11 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(parameters: &[(&str, Shape)], arguments: &[Val], expected: Result<&str, NoArgument>) {
+    fn check(
+        parameters: &[(&str, Shape)],
+        arguments: &[Val],
+        expected: Result<&str, PartitionKeyError>,
+    ) {
         let parameters: Vec<_> = parameters
             .iter()
             .map(|(name, shape)| ((*name).to_owned(), shape.clone()))
@@ -197,13 +201,17 @@ mod tests {
         check(
             &[("order", record("no", Shape::U32))],
             &[],
-            Err(NoArgument::Missing),
+            Err(PartitionKeyError::Missing),
         );
-        check(&[("id", Shape::Bool)], &[], Err(NoArgument::OtherType));
+        check(
+            &[("id", Shape::Bool)],
+            &[],
+            Err(PartitionKeyError::OtherType),
+        );
         check(
             &[("id", Shape::Option(Box::new(Shape::String)))],
             &[],
-            Err(NoArgument::OtherType),
+            Err(PartitionKeyError::OtherType),
         );
     }
 }

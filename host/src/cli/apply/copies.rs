@@ -3,7 +3,7 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use bookshop_admin::groups::{GroupPart, unsettled};
+use bookshop_admin::groups::{GroupSummary, unsettled};
 use bookshop_admin::parent::HostStatus;
 use bookshop_config::{Config, GroupName, Host, ServiceConfig};
 use bookshop_os::clock::sleep;
@@ -22,7 +22,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 struct Status {
     hosts: Vec<HostStatus>,
     #[serde(default)]
-    groups: Vec<GroupPart>,
+    groups: Vec<GroupSummary>,
 }
 
 impl Status {

@@ -6,7 +6,7 @@ use crate::cli::apply::{Proposal, lines};
 use crate::cli::cluster_state::{WITHIN, active};
 use crate::cli::failure::Failure;
 use crate::cli::output::Style;
-use bookshop_control::difference::Losses;
+use bookshop_control::difference::DataLossPolicy;
 use bookshop_control::registry::Value;
 use bookshop_os::{Os, console};
 use std::path::Path;
@@ -49,7 +49,7 @@ async fn compare(path: &Path, admin: Admin, os: &Os) -> Result<Option<String>, F
     }
     let kept_in = state.data.as_deref();
     let proposal = proposal.with_data(&admin, os).await;
-    let changes = proposal.changes(&current, Losses::Refused, kept_in)?;
+    let changes = proposal.changes(&current, DataLossPolicy::Refused, kept_in)?;
     let shown = lines(
         &changes,
         &proposal.config,
@@ -62,7 +62,13 @@ async fn compare(path: &Path, admin: Admin, os: &Os) -> Result<Option<String>, F
         current.revision
     );
     console::line(&format!("{since}\n{}", shown.join("\n")));
-    let put = proposal.put_in_force(current.revision, &changes, Losses::Refused, &admin, os);
+    let put = proposal.put_in_force(
+        current.revision,
+        &changes,
+        DataLossPolicy::Refused,
+        &admin,
+        os,
+    );
     let revision = put.await?;
     Ok(Some(format!(
         "revision {revision} is active; rolling out, one host at a time"

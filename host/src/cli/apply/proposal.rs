@@ -5,13 +5,16 @@ use crate::cli::build;
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
 use crate::cli::output;
-use crate::cli::pack::given::Opened;
+use crate::cli::pack::cluster_input::OpenedClusterFile;
+use bookshop_admin::control::{
+    ApplyRequest, ApplyResponse, CompatibilityRequest, CompatibilityResponse, ControlStatus,
+    MissingComponentsRequest, MissingComponentsResponse, UploadResponse,
+};
 use bookshop_admin::data::Data;
-use bookshop_admin::registry::{Apply, Candidate, ControlPart, Done, Fits, Kept, Missing, Wanted};
 use bookshop_config::Config;
 use bookshop_control::components::digests;
 use bookshop_control::difference::{
-    Change, Losses, Side, StoredService, difference, note_kept_state, refusals, summary,
+    Change, DataLossPolicy, Side, StoredService, difference, note_kept_state, refusals, summary,
 };
 use bookshop_control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
 use bookshop_os::{Os, console, process};
@@ -39,7 +42,7 @@ pub struct Proposal {
     /// Local paths of components that hosts may lack.
     files: BTreeMap<Digest, PathBuf>,
     /// The source of the file. A packed application's components are unpacked there.
-    opened: Option<Opened>,
+    opened: Option<OpenedClusterFile>,
     /// The state stored on the hosts, if it was requested.
     data: Option<Data>,
 }
@@ -50,7 +53,7 @@ impl Proposal {
     /// # Errors
     /// The file is invalid, or a component is missing.
     pub async fn read(path: &Path, os: &Os) -> Result<Self, Failure> {
-        let opened = Opened::read(path, os)?;
+        let opened = OpenedClusterFile::read(path, os)?;
         fetch::components(&opened.config, os).await?;
         let config = opened.config.clone();
         let target = build::target(&config);
@@ -128,7 +131,7 @@ impl Proposal {
     pub fn changes(
         &self,
         value: &Value,
-        losses: Losses,
+        losses: DataLossPolicy,
         kept_in: Option<&Path>,
     ) -> Result<Vec<Change>, Failure> {
         // Parse it under the same path so that relative paths resolve the same way.
@@ -178,8 +181,8 @@ impl Proposal {
         let named = self.components.iter().flat_map(Component::named);
         let digests: Vec<Digest> = named.map(|it| it.digest).collect();
         let path = "/v1/control/components/missing";
-        let wanted = json!(Wanted { digests });
-        let Missing { missing } = admin.post(os, path, &wanted, WITHIN).await?;
+        let wanted = json!(MissingComponentsRequest { digests });
+        let MissingComponentsResponse { missing } = admin.post(os, path, &wanted, WITHIN).await?;
         for digest in &missing {
             // Without a local file, a peer may have the component. If none does, the host reports
             // an error.
@@ -191,7 +194,7 @@ impl Proposal {
             })?;
             let size = output::size(bytes.len() as u64);
             console::line(&format!("sending {} ({size})", file.display()));
-            let kept: Kept = admin
+            let kept: UploadResponse = admin
                 .hand_over(os, Bytes::from(bytes), COMPONENT_WITHIN)
                 .await?;
             if kept.digest != *digest {
@@ -220,12 +223,12 @@ impl Proposal {
         if let ([other], true) = (others.as_slice(), self.text == current.config)
             && let Some(newest) = other.named().last()
         {
-            let candidate = json!(Candidate {
+            let candidate = json!(CompatibilityRequest {
                 service: newest.service,
                 digest: newest.digest,
             });
             let path = "/v1/control/fits";
-            let _: Fits = admin.post(os, path, &candidate, WITHIN).await?;
+            let _: CompatibilityResponse = admin.post(os, path, &candidate, WITHIN).await?;
         }
         Ok(())
     }
@@ -240,7 +243,7 @@ impl Proposal {
         self,
         base: u64,
         changes: &[Change],
-        losses: Losses,
+        losses: DataLossPolicy,
         admin: &Admin,
         os: &Os,
     ) -> Result<u64, Failure> {
@@ -249,7 +252,7 @@ impl Proposal {
             0 => "the first file".into(),
             _ => summary(changes, SUMMARY_BYTES_MAX),
         };
-        let apply = Apply {
+        let apply = ApplyRequest {
             application: Application {
                 base,
                 config: self.text.clone(),
@@ -257,18 +260,18 @@ impl Proposal {
                 by: who(),
                 summary,
             },
-            accept_data_loss: losses == Losses::Accepted,
+            accept_data_loss: losses == DataLossPolicy::Accepted,
         };
         let path = "/v1/control/apply";
         match admin.post(os, path, &json!(apply), WITHIN).await {
-            Ok(Done { revision }) => Ok(revision),
+            Ok(ApplyResponse { revision }) => Ok(revision),
             Err(failure) => self.active_after(base, admin, os).await.ok_or(failure),
         }
     }
 
     /// Returns the active revision if it is newer than `base` and identical to this proposal.
     async fn active_after(&self, base: u64, admin: &Admin, os: &Os) -> Option<u64> {
-        let state: ControlPart = admin.get(os, "/v1/control", WITHIN).await.ok()?;
+        let state: ControlStatus = admin.get(os, "/v1/control", WITHIN).await.ok()?;
         let current = state.current?;
         (current.revision > base && self.is(&current)).then_some(current.revision)
     }

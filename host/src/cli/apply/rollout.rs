@@ -2,9 +2,9 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use bookshop_admin::registry::ControlPart;
+use bookshop_admin::control::ControlStatus;
 use bookshop_config::{Config, duration};
-use bookshop_control::registry::{Outcome, Standing, Withdrawal};
+use bookshop_control::registry::{HostProgress, Outcome, Withdrawal};
 use bookshop_os::clock::sleep;
 use bookshop_os::{Os, console};
 use clap::Args;
@@ -154,17 +154,18 @@ async fn wait(
 }
 
 /// Returns the withdrawal, if a host rolled back part of `revision`.
-fn withdrawn(state: &ControlPart, revision: u64) -> Option<&Withdrawal> {
+fn withdrawn(state: &ControlStatus, revision: u64) -> Option<&Withdrawal> {
     let mut history = state.history.iter();
     let next = history.find(|it| it.revision == revision + 1)?;
     next.withdrawal.as_ref()
 }
 
 /// Returns the control state from the first host that responds, or `None` if no host does.
-async fn state(config: &Config, admin: &Admin, os: &Os) -> Option<ControlPart> {
+async fn state(config: &Config, admin: &Admin, os: &Os) -> Option<ControlStatus> {
     let own = config.hosts.iter().map(|host| Admin::of(config, host));
     for admin in std::iter::once(admin.clone()).chain(own) {
-        let state: Result<ControlPart, Failure> = admin.get(os, "/v1/control", ANSWER_WITHIN).await;
+        let state: Result<ControlStatus, Failure> =
+            admin.get(os, "/v1/control", ANSWER_WITHIN).await;
         if let Ok(state) = state {
             return Some(state);
         }
@@ -172,7 +173,7 @@ async fn state(config: &Config, admin: &Admin, os: &Os) -> Option<ControlPart> {
     None
 }
 
-fn progress(config: &Config, revision: u64, standings: &[Standing]) -> Progress {
+fn progress(config: &Config, revision: u64, standings: &[HostProgress]) -> Progress {
     let mut progress = Progress {
         running: BTreeSet::new(),
         ready: BTreeSet::new(),
@@ -183,12 +184,12 @@ fn progress(config: &Config, revision: u64, standings: &[Standing]) -> Progress 
         let name = host.name.to_string();
         let standing = standings.iter().find(|standing| standing.host == name);
         match standing.filter(|standing| standing.revision >= revision) {
-            Some(Standing {
+            Some(HostProgress {
                 outcome: Outcome::Failed(reason),
                 revision: failed,
                 ..
             }) if *failed == revision => progress.failed.push((name, reason.clone())),
-            Some(Standing {
+            Some(HostProgress {
                 outcome: Outcome::Ready,
                 revision: ready,
                 ..
@@ -217,7 +218,7 @@ mod tests {
         });
         let text = format!("[cluster]\nname = \"shop\"\n{}", hosts.concat());
         let config = Config::parse(Path::new("shop.toml"), &text).expect("a valid cluster file");
-        let standing = |host: &str, revision, outcome| Standing {
+        let standing = |host: &str, revision, outcome| HostProgress {
             host: host.into(),
             revision,
             outcome,

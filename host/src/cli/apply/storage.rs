@@ -22,11 +22,11 @@ struct Status {
 #[derive(Deserialize)]
 struct Service {
     name: String,
-    storage: Option<Stored>,
+    storage: Option<StorageUsage>,
 }
 
 #[derive(Deserialize)]
-struct Stored {
+struct StorageUsage {
     bytes: u64,
 }
 

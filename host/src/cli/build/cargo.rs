@@ -1,6 +1,6 @@
 //! Runs cargo once for each stale package.
 
-use crate::cli::build::{BuildError, Made, stale};
+use crate::cli::build::{BuildError, BuildOutcome, staleness};
 use crate::cli::progress::Progress;
 use bookshop_os::disk::resolved;
 use bookshop_os::process::{self, Program};
@@ -62,24 +62,24 @@ pub fn made(
     target: &Path,
     package: &str,
     started: Duration,
-) -> Made {
+) -> BuildOutcome {
     let disk = os.disk.as_ref();
     if disk.modified(wasm).is_err() {
-        return Made::Not(format!(
+        return BuildOutcome::Not(format!(
             "cargo built the package {package}, but {} does not exist; wasm must name the file that cargo writes: the package name with - replaced by _, plus .wasm",
             wasm.display()
         ));
     }
     let (started, now) = (UNIX_EPOCH + started, UNIX_EPOCH + os.clock.wall());
     let target = resolved(target);
-    stale::note(disk, wasm, workspace, |file| {
+    staleness::note(disk, wasm, workspace, |file| {
         let is_by_cargo = file.starts_with(&target) || file.ends_with("Cargo.lock");
         !is_by_cargo
             && disk
                 .modified(file)
                 .is_ok_and(|at| started < at && at <= now)
     });
-    Made::Well
+    BuildOutcome::Well
 }
 
 fn cargo(workspace: &Path, target: &Path, package: &str) -> io::Result<Program> {

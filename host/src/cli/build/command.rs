@@ -2,7 +2,7 @@
 //! terminal.
 
 use crate::cli::build::record::{self, Record, Sources};
-use crate::cli::build::{Made, Reason, cargo, tools, watched};
+use crate::cli::build::{BuildOutcome, Reason, cargo, sources, tools};
 use crate::cli::progress::Progress;
 use bookshop_config::BuildCommand;
 use bookshop_os::process::{self, Program};
@@ -19,7 +19,7 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reas
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
     };
-    let files = watched::look(disk, &build.watch).files;
+    let files = sources::look(disk, &build.watch).files;
     let Some(record) = Record::read(disk, wasm) else {
         // The component was built manually, or by a released version that kept no such record.
         let is_newer = |file: &PathBuf| disk.modified(file).is_ok_and(|changed| changed > made);
@@ -50,7 +50,7 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reas
 /// found by content.
 pub fn adopt(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) {
     if Record::read(disk, wasm).is_none() {
-        let files = watched::look(disk, &build.watch).files;
+        let files = sources::look(disk, &build.watch).files;
         note(
             disk,
             wasm,
@@ -74,7 +74,7 @@ fn note(disk: &dyn Disk, wasm: &Path, build: &BuildCommand, sources: Sources) {
 
 /// How a build command's output is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Voice {
+pub enum OutputMode {
     /// Streamed to the terminal.
     Own,
     /// Printed in one piece at the end, because other builds run concurrently.
@@ -87,17 +87,17 @@ pub async fn build(
     service: &str,
     build: &BuildCommand,
     wasm: &Path,
-    voice: Voice,
+    voice: OutputMode,
     os: &Os,
     progress: &dyn Progress,
-) -> Made {
+) -> BuildOutcome {
     match attempt(service, build, wasm, voice, os, progress).await {
-        Ok(()) => Made::Well,
+        Ok(()) => BuildOutcome::Well,
         Err(Some(why)) => {
             progress.say(&format!("{service}: {why}"));
-            Made::Refused
+            BuildOutcome::Refused
         }
-        Err(None) => Made::Refused,
+        Err(None) => BuildOutcome::Refused,
     }
 }
 
@@ -106,7 +106,7 @@ async fn attempt(
     service: &str,
     build: &BuildCommand,
     wasm: &Path,
-    voice: Voice,
+    voice: OutputMode,
     os: &Os,
     progress: &dyn Progress,
 ) -> Result<(), Option<String>> {
@@ -118,7 +118,7 @@ async fn attempt(
         Ok(is_well)
     };
     let disk = os.disk.as_ref();
-    let watched = watched::look(disk, &build.watch);
+    let watched = sources::look(disk, &build.watch);
     if let Some(path) = watched.missing {
         let path = path.display();
         return Err(Some(format!(
@@ -142,7 +142,7 @@ async fn attempt(
         prepared.map_err(|error| Some(chain(&error)))?;
     }
     // Read the sources first, so that edits during the build make the component stale again.
-    let files = watched::look(disk, &build.watch).files;
+    let files = sources::look(disk, &build.watch).files;
     let sources = Sources::read(disk, &build.folder, &files);
     if let Some(before) = Record::read(disk, wasm) {
         let changed = sources.changed(&before.sources, &build.folder);
@@ -165,7 +165,11 @@ async fn attempt(
 
 /// Returns whether `command` succeeded, and its output if it was captured. All its output goes to
 /// standard error, like cargo's, so that standard output holds only the CLI's results.
-async fn run(command: &str, folder: &Path, voice: Voice) -> Result<(bool, String), Option<String>> {
+async fn run(
+    command: &str,
+    folder: &Path,
+    voice: OutputMode,
+) -> Result<(bool, String), Option<String>> {
     let script = format!("exec 1>&2; PATH=\"$PATH:$1\"\n{command}");
     // Put this binary on `PATH` so that commands can call it by name.
     let own = process::current_program().ok();
@@ -180,8 +184,8 @@ async fn run(command: &str, folder: &Path, voice: Voice) -> Result<(bool, String
         ..Program::new("/bin/sh", arguments)
     };
     let ended = match voice {
-        Voice::Own => shell.run_attached().await.map(|it| (it, String::new())),
-        Voice::Shared => shell.run().await,
+        OutputMode::Own => shell.run_attached().await.map(|it| (it, String::new())),
+        OutputMode::Shared => shell.run().await,
     };
     let (status, said) = ended.map_err(|error| {
         let folder = folder.display();

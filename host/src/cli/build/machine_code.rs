@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use wasmtime::Engine;
 
 /// A component that could not be read or compiled.
-pub struct Failed {
+pub struct CompileFailure {
     /// The file.
     pub wasm: PathBuf,
     /// The reason.
@@ -23,14 +23,14 @@ pub async fn compile(
     compiler: &Compiler,
     os: &Os,
     progress: &dyn Progress,
-) -> (usize, Vec<Failed>) {
+) -> (usize, Vec<CompileFailure>) {
     let mut failures = Vec::new();
     let mut missing = Vec::new();
     for wasm in files {
         match digest(wasm, os) {
             Ok(digest) if compiler.is_compiled(&digest, engine) => {}
             Ok(digest) => missing.push((wasm, digest)),
-            Err(error) => failures.push(Failed {
+            Err(error) => failures.push(CompileFailure {
                 wasm: wasm.clone(),
                 error,
             }),
@@ -51,7 +51,7 @@ pub async fn compile(
                 compiled += 1;
                 progress.done(&name, os.clock.monotonic().saturating_sub(started));
             }
-            Err(source) => failures.push(Failed {
+            Err(source) => failures.push(CompileFailure {
                 wasm: wasm.clone(),
                 error: LoadError::uncompiled(wasm, source),
             }),

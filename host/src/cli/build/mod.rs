@@ -29,20 +29,20 @@ use std::time::UNIX_EPOCH;
 mod cargo;
 mod command;
 mod error;
-mod machine;
+mod machine_code;
+mod parallel;
 mod record;
 mod report;
-mod side_by_side;
-mod stale;
+mod sources;
+mod staleness;
 mod tools;
-mod watched;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use error::BuildError;
 pub use report::BuildReport;
-pub use stale::Reason;
+pub use staleness::Reason;
 
 /// Arguments of `build`.
 #[derive(Debug, Args)]
@@ -135,7 +135,7 @@ pub fn staleness(config: &Config, service: &ServiceConfig, os: &Os) -> Option<Re
 fn stale_in(config: &Config, target: &Path, service: &ServiceConfig, os: &Os) -> Option<Reason> {
     let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(target));
     match service.build.as_ref()? {
-        Build::Cargo(_) => stale::reason(disk, &wasm, &config.workspace()),
+        Build::Cargo(_) => staleness::reason(disk, &wasm, &config.workspace()),
         Build::Command(build) => command::reason(disk, &wasm, build),
     }
 }
@@ -145,8 +145,8 @@ fn stale_in(config: &Config, target: &Path, service: &ServiceConfig, os: &Os) ->
 pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
     let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(&target(config)));
     fingerprint(&match &service.build {
-        Some(Build::Cargo(_)) => stale::files(disk, &wasm, &config.workspace()),
-        Some(Build::Command(build)) => watched::look(disk, &build.watch).files,
+        Some(Build::Cargo(_)) => staleness::files(disk, &wasm, &config.workspace()),
+        Some(Build::Command(build)) => sources::look(disk, &build.watch).files,
         None => vec![wasm],
     })
 }
@@ -157,7 +157,7 @@ pub fn given(service: &ServiceConfig, os: &Os) -> u64 {
     let paths: Vec<PathBuf> = around.files.iter().chain(&around.stdin).cloned().collect();
     let files_max = usize::try_from(service.limits.files_bytes / ENTRY_BYTES).unwrap_or(usize::MAX);
     let is_read = |path: &Path| !paths.iter().any(|root| is_left_out(path, root));
-    fingerprint(&watched::find(os.disk.as_ref(), &paths, files_max, is_read).files)
+    fingerprint(&sources::find(os.disk.as_ref(), &paths, files_max, is_read).files)
 }
 
 fn fingerprint(files: &[PathBuf]) -> u64 {
@@ -225,7 +225,7 @@ fn choose<'a>(
 }
 
 /// The outcome of building one component.
-enum Made {
+enum BuildOutcome {
     /// The component is up to date.
     Well,
     /// The compiler failed and has printed its errors.
@@ -248,7 +248,7 @@ async fn wasm(
         let wasm = service.wasm_path(target);
         match (&service.build, stale_in(config, target, service, os)) {
             (Some(build), Some(reason)) => stale.push((service, build, reason)),
-            (Some(Build::Cargo(_)), None) => stale::adopt(disk, &wasm, &workspace),
+            (Some(Build::Cargo(_)), None) => staleness::adopt(disk, &wasm, &workspace),
             (Some(Build::Command(build)), None) => command::adopt(disk, &wasm, build),
             (None, _) => {}
         }
@@ -270,7 +270,7 @@ async fn wasm(
     if stale.iter().any(|(_, build, _)| is_cargo(build)) {
         cargo::prepare(&workspace, os, progress).await?;
     }
-    let mut commands = side_by_side::build(target, &stale, os, progress).await;
+    let mut commands = parallel::build(target, &stale, os, progress).await;
     // Two services may run the same package.
     let mut packages: BTreeMap<&str, bool> = BTreeMap::new();
     for (service, build, reason) in stale {
@@ -280,7 +280,7 @@ async fn wasm(
             Build::Cargo(package) => {
                 let now = UNIX_EPOCH + os.clock.wall();
                 if !packages.contains_key(package.as_str()) {
-                    for warning in stale::touch(disk, &wasm, &workspace, now) {
+                    for warning in staleness::touch(disk, &wasm, &workspace, now) {
                         progress.say(&warning);
                     }
                 }
@@ -294,14 +294,14 @@ async fn wasm(
                 packages.insert(package, is_built);
                 match is_built {
                     true => cargo::made(os, &wasm, &workspace, target, package, started),
-                    false => Made::Refused,
+                    false => BuildOutcome::Refused,
                 }
             }
         };
         match made {
-            Made::Well => report.built.push((name, reason)),
-            Made::Refused => report.unbuilt.push(name),
-            Made::Not(why) => report.failed.push((name, why)),
+            BuildOutcome::Well => report.built.push((name, reason)),
+            BuildOutcome::Refused => report.unbuilt.push(name),
+            BuildOutcome::Not(why) => report.failed.push((name, why)),
         }
     }
     Ok(())
@@ -340,7 +340,8 @@ async fn machine_code(
             .push(service.name.to_string());
     }
     let paths: Vec<PathBuf> = files.keys().cloned().collect();
-    let (compiled, failures) = machine::compile(&paths, &engine, &compiler, os, progress).await;
+    let (compiled, failures) =
+        machine_code::compile(&paths, &engine, &compiler, os, progress).await;
     report.compiled = compiled;
     for failure in failures {
         let services = files.remove(&failure.wasm).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Runs the build commands of several services concurrently.
 
-use crate::cli::build::command::{self, Voice};
-use crate::cli::build::{Made, Reason};
+use crate::cli::build::command::{self, OutputMode};
+use crate::cli::build::{BuildOutcome, Reason};
 use crate::cli::progress::Progress;
 use bookshop_config::{Build, BuildCommand, ServiceConfig};
 use bookshop_os::{Os, task};
@@ -18,7 +18,7 @@ pub async fn build(
     stale: &[(&ServiceConfig, &Build, Reason)],
     os: &Os,
     progress: &dyn Progress,
-) -> BTreeMap<String, Made> {
+) -> BTreeMap<String, BuildOutcome> {
     let command = |(service, build, _): &(&ServiceConfig, &Build, Reason)| match build {
         Build::Command(build) => Some((
             service.name.to_string(),
@@ -29,13 +29,13 @@ pub async fn build(
     };
     let commands: Vec<_> = stale.iter().filter_map(command).collect();
     let voice = match commands.len() {
-        1 => Voice::Own,
-        _ => Voice::Shared,
+        1 => OutputMode::Own,
+        _ => OutputMode::Shared,
     };
     let build = async |(name, wasm, build): (String, PathBuf, BuildCommand)| {
         let started = os.clock.monotonic();
         let made = command::build(&name, &build, &wasm, voice, os, progress).await;
-        if matches!(made, Made::Well) && voice == Voice::Shared {
+        if matches!(made, BuildOutcome::Well) && voice == OutputMode::Shared {
             let took = os.clock.monotonic().saturating_sub(started);
             progress.say(&format!("built {name} in {:.1} s", took.as_secs_f64()));
         }

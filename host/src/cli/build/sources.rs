@@ -14,7 +14,7 @@ const WRITTEN: [&str; 3] = ["node_modules", "target", "__pycache__"];
 
 /// The current sources of a component.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Watched {
+pub struct SourceFiles {
     /// The files.
     pub files: Vec<PathBuf>,
     /// A path listed in the cluster file that does not exist.
@@ -24,7 +24,7 @@ pub struct Watched {
 }
 
 /// Finds the sources in `watch`, recursing into directories.
-pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> Watched {
+pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> SourceFiles {
     find(disk, watch, FILES_MAX, is_source)
 }
 
@@ -35,8 +35,8 @@ pub fn find(
     watch: &[PathBuf],
     files_max: usize,
     wanted: impl Fn(&Path) -> bool,
-) -> Watched {
-    let mut watched = Watched::default();
+) -> SourceFiles {
+    let mut watched = SourceFiles::default();
     let mut left: Vec<(PathBuf, usize)> = watch.iter().map(|path| (path.clone(), 0)).collect();
     while let Some((path, depth)) = left.pop() {
         if let Ok(below) = disk.list(&path) {

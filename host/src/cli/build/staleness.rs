@@ -4,7 +4,7 @@
 //! times are compared instead.
 
 use crate::cli::build::record::{self, Record, Sources};
-use crate::cli::build::watched;
+use crate::cli::build::sources;
 use bookshop_os::Disk;
 use bookshop_os::disk::resolved;
 use std::collections::BTreeSet;
@@ -91,7 +91,7 @@ pub fn files(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Vec<PathBuf> {
     let inputs = inputs(disk, wasm, &resolved(workspace)).unwrap_or_default();
     let paths: Vec<PathBuf> = inputs.into_iter().map(|input| input.path).collect();
     // Build scripts can also list whole directories.
-    watched::look(disk, &paths).files
+    sources::look(disk, &paths).files
 }
 
 fn sources(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Sources {

@@ -49,14 +49,22 @@ async fn check_command(name: &str, command: &str, install: Option<&str>, expecte
         folder: folder.clone(),
     };
     let wasm = folder.join("a.wasm");
-    let made = command::build("greeter", &build, &wasm, command::Voice::Own, &os, &said).await;
+    let made = command::build(
+        "greeter",
+        &build,
+        &wasm,
+        command::OutputMode::Own,
+        &os,
+        &said,
+    )
+    .await;
     let said = said
         .0
         .into_inner()
         .expect("the lock is not poisoned")
         .join("\n");
     expected.assert_eq(&said.replace(&folder.display().to_string(), "HERE"));
-    let is_well = matches!(made, Made::Well);
+    let is_well = matches!(made, BuildOutcome::Well);
     let is_stale = command::reason(&RealDisk, &wasm, &build).is_some();
     assert_ne!(is_well, is_stale, "a successful build is up to date");
     let other = BuildCommand {
@@ -98,7 +106,7 @@ async fn contents_decide_what_is_stale() {
     };
     let rebuilt = async |expected: Option<Reason>| {
         assert_eq!(command::reason(&RealDisk, &wasm, &build), expected);
-        command::build("a", &build, &wasm, command::Voice::Own, &os, &said).await;
+        command::build("a", &build, &wasm, command::OutputMode::Own, &os, &said).await;
         assert_eq!(command::reason(&RealDisk, &wasm, &build), None);
     };
     write(&source, "one");

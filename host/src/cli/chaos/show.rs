@@ -2,7 +2,7 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
 use bookshop_admin::chaos::{Faults, FaultyLink};
 use bookshop_config::duration;
@@ -38,7 +38,7 @@ fn text(faults: &Faults, style: Style) -> String {
         table(&faults.links).lines(style)
     };
     for missing in &faults.missing {
-        let who = style.paint(Paint::Warn, &missing.host);
+        let who = style.paint(TextStyle::Warn, &missing.host);
         lines.push(format!(
             "{who} did not report its faults: {}",
             missing.reason
@@ -81,13 +81,13 @@ fn rest(milliseconds: u64) -> String {
 
 /// Shows a dash for an absent fault, and for the duration of a fault that lasts until healed.
 fn or_nothing(text: Option<String>) -> Cell {
-    text.map_or_else(|| Cell::new(Paint::Dim, "-"), Into::into)
+    text.map_or_else(|| Cell::new(TextStyle::Dim, "-"), Into::into)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bookshop_admin::chaos::Missing;
+    use bookshop_admin::chaos::MissingHost;
     use bookshop_transport::chaos::Percent;
     use expect_test::expect;
 
@@ -120,7 +120,7 @@ mod tests {
                     ..link("beta", "alpha")
                 },
             ],
-            missing: vec![Missing {
+            missing: vec![MissingHost {
                 host: "gamma".into(),
                 reason: "it does not run".into(),
             }],

@@ -22,7 +22,7 @@ pub(super) fn misfits(config: &Config, os: &Os) -> BTreeMap<String, String> {
         return misfits;
     }
     for host in &config.hosts {
-        let Ok(Some(folder)) = storage::folder(config, &host.name, os) else {
+        let Ok(Some(folder)) = storage::data_directory(config, &host.name, os) else {
             continue;
         };
         let kept = folder.read(false);

@@ -1,7 +1,7 @@
 //! Generates `docs/configuration.md` from the `config-keys` reference, with one section per table
 //! of a cluster file.
 
-use bookshop_config::{Absent, Config, KeyDoc, Kind, reference};
+use bookshop_config::{Config, KeyDoc, Kind, WhenOmitted, reference};
 use expect_test::expect_file;
 use std::path::Path;
 
@@ -72,9 +72,9 @@ fn section(table: &KeyDoc) -> String {
 fn row(key: &KeyDoc) -> String {
     let literal = |value| format!("`{}`", key.kind.literal(value));
     let default = match key.absent {
-        Absent::Refused(_) => "required".to_owned(),
-        Absent::Default(default) => literal(default),
-        Absent::Unused => "none".to_owned(),
+        WhenOmitted::Refused(_) => "required".to_owned(),
+        WhenOmitted::Default(default) => literal(default),
+        WhenOmitted::Unused => "none".to_owned(),
     };
     let form = match key.range {
         Some((least, greatest)) => format!("{} to {}", literal(least), literal(greatest)),

@@ -1,7 +1,7 @@
 //! Applications embedded in the binary by `host/crates/embedded/build.rs` when the `demo` feature is enabled:
 //! cluster files and components.
 
-use crate::cli::pack::{Application, Parts, packed, part};
+use crate::cli::pack::{Application, PackedPaths, packed, part};
 use bookshop_config::Config;
 use bookshop_embedded::demos;
 use bytes::Bytes;
@@ -16,9 +16,9 @@ pub fn application(name: &str) -> Option<Application> {
     for service in config.own_services() {
         let wasm = part(&service.name, "wasm");
         files.insert(wasm.clone(), component(&service.wasm)?);
-        let own = Parts {
+        let own = PackedPaths {
             wasm,
-            ..Parts::default()
+            ..PackedPaths::default()
         };
         parts.insert(service.name.to_string(), own);
     }

@@ -3,7 +3,7 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::launcher;
-use crate::cli::pack::given::{self, Given};
+use crate::cli::pack::cluster_input::{self, ClusterInput};
 use crate::cli::pack::{Application, CLUSTER_FILE};
 use crate::cli::run;
 use bookshop_config::{Config, Host};
@@ -55,9 +55,9 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         return launch(&application, &folder, |_| first, os).await;
     }
     let shop = match &arguments.application {
-        Some(file) => match given::read(file, os)? {
-            Given::Packed(application) => Some(application),
-            Given::File(_) => None,
+        Some(file) => match cluster_input::read(file, os)? {
+            ClusterInput::Packed(application) => Some(application),
+            ClusterInput::File(_) => None,
         },
         None => embedded::application(SHOP),
     };

@@ -3,9 +3,9 @@
 use crate::cli::admin::Admin;
 use crate::cli::backup;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::groups::GroupPart;
+use bookshop_admin::groups::GroupSummary;
 use bookshop_admin::groups::snapshots::Snapshots;
 use bookshop_config::{GroupName, HostName};
 use bookshop_os::Os;
@@ -66,7 +66,7 @@ pub enum Command {
 #[derive(Debug, Deserialize)]
 struct Status {
     #[serde(default)]
-    groups: Vec<GroupPart>,
+    groups: Vec<GroupSummary>,
 }
 
 #[derive(Debug, Args)]
@@ -134,7 +134,7 @@ pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
             json,
             admin,
         }) => {
-            let mut groups: Vec<GroupPart> = Vec::new();
+            let mut groups: Vec<GroupSummary> = Vec::new();
             for group in groups_of(&service, &admin, os).await? {
                 let path = format!("/v1/groups/{group}");
                 groups.push(admin.get(os, &path, WITHIN).await?);
@@ -242,7 +242,7 @@ impl Change {
     }
 }
 
-fn text(group: &GroupPart, style: Style) -> String {
+fn text(group: &GroupSummary, style: Style) -> String {
     let mut table = Table::new(&[
         "HOST",
         ">ID",
@@ -254,7 +254,7 @@ fn text(group: &GroupPart, style: Style) -> String {
         "ACTIVE",
         "STATE HASH",
     ]);
-    let nothing = || Cell::new(Paint::Dim, "-");
+    let nothing = || Cell::new(TextStyle::Dim, "-");
     let number = |number: Option<u64>| number.map_or_else(nothing, |it| it.to_string().into());
     for replica in &group.replicas {
         let hash = replica.state_hash.as_deref().map(|hash| {
@@ -270,7 +270,7 @@ fn text(group: &GroupPart, style: Style) -> String {
             }
         });
         let hash = match &replica.diverged {
-            Some(_) => Cell::new(Paint::Bad, "diverged"),
+            Some(_) => Cell::new(TextStyle::Bad, "diverged"),
             None => hash.map_or_else(nothing, Cell::from),
         };
         let newest = group.newest();
@@ -287,7 +287,7 @@ fn text(group: &GroupPart, style: Style) -> String {
             number(replica.lag.or(behind)),
             match replica.active {
                 Some(true) => Cell::from("yes"),
-                Some(false) => Cell::new(Paint::Bad, "no"),
+                Some(false) => Cell::new(TextStyle::Bad, "no"),
                 None => nothing(),
             },
             hash,
@@ -305,7 +305,7 @@ fn text(group: &GroupPart, style: Style) -> String {
     if !group.is_complete() {
         let (copies, wanted) = (group.copies, group.copies_wanted);
         let summary = format!("{copies} of {wanted} replicas are voters with the complete state:");
-        lines.push(style.paint(Paint::Warn, &summary));
+        lines.push(style.paint(TextStyle::Warn, &summary));
         lines.extend(group.missing().iter().map(|it| format!("  {it}")));
     }
     for replica in &group.replicas {
@@ -318,7 +318,7 @@ fn text(group: &GroupPart, style: Style) -> String {
 
 fn snapshots(taken: &Snapshots, style: Style) -> String {
     let mut table = Table::new(&["HOST", ">APPLIED", ">CHECKPOINT", "LOG"]);
-    let nothing = || Cell::new(Paint::Dim, "-");
+    let nothing = || Cell::new(TextStyle::Dim, "-");
     for replica in &taken.replicas {
         let Some(positions) = &replica.positions else {
             let error = replica.error.as_deref().unwrap_or("no response");
@@ -326,7 +326,7 @@ fn snapshots(taken: &Snapshots, style: Style) -> String {
                 replica.host.as_str().into(),
                 nothing(),
                 nothing(),
-                Cell::new(Paint::Bad, error),
+                Cell::new(TextStyle::Bad, error),
             ]);
             continue;
         };
@@ -350,10 +350,10 @@ fn snapshots(taken: &Snapshots, style: Style) -> String {
 /// Returns a role's cell, coloured by health.
 fn role(role: &str) -> Cell {
     let paint = match role {
-        "leader" => Paint::Good,
-        "unreachable" => Paint::Bad,
-        "candidate" => Paint::Warn,
-        _ => Paint::Plain,
+        "leader" => TextStyle::Good,
+        "unreachable" => TextStyle::Bad,
+        "candidate" => TextStyle::Warn,
+        _ => TextStyle::Plain,
     };
     Cell::new(paint, role)
 }
@@ -365,7 +365,7 @@ mod tests {
 
     #[test]
     fn members_are_a_table() {
-        let group: GroupPart = serde_json::from_value(json!({
+        let group: GroupSummary = serde_json::from_value(json!({
             "service": "orders", "partition": 0, "leader": "beta", "term": 7, "kept_out": ["delta"], "replicas": [
                 { "host": "alpha", "role": "follower", "applied": 1230, "id": 1, "member": "voter", "matched": 1232, "lag": 2, "active": true, "state_hash": "00112233445566778899", "state_hash_at": 1200 },
                 { "host": "beta", "role": "leader", "applied": 1234, "id": 2, "member": "voter", "matched": 1234, "lag": 0, "active": true, "state_hash": null, "state_hash_at": null },
@@ -388,7 +388,7 @@ mod tests {
 
     #[test]
     fn copies_that_are_missing_are_said_below_the_table() {
-        let group: GroupPart = serde_json::from_value(json!({
+        let group: GroupSummary = serde_json::from_value(json!({
             "service": "orders", "partition": 0, "leader": "alpha", "term": 7, "copies": 1, "copies_wanted": 3, "replicas": [
                 { "host": "alpha", "role": "leader", "applied": 1234, "id": 1, "member": "voter", "matched": 1234, "lag": 0, "active": true, "state_hash": null, "state_hash_at": null },
                 { "host": "beta", "role": "unreachable", "applied": null, "state_hash": null, "state_hash_at": null },

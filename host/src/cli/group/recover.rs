@@ -6,9 +6,9 @@ use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::storage::Place;
 use bookshop_config::{Config, GroupName, HostName};
-use bookshop_groups::offline::{Forced, Survivor};
+use bookshop_groups::offline::{ForcedRecovery, Survivor};
 use bookshop_os::Os;
-use bookshop_os::disk::FolderLock;
+use bookshop_os::disk::DirectoryLock;
 use bookshop_replica::founding::Founding;
 use clap::Args;
 use serde_json::{Value, json};
@@ -86,7 +86,7 @@ async fn force(
     host: &HostName,
     service: &str,
     os: &Os,
-) -> Result<Forced, Failure> {
+) -> Result<ForcedRecovery, Failure> {
     let survivor = Survivor::open(folder, host, service, os);
     let survivor = survivor.map_err(|error| Failure::operation(&error))?;
     let voters = survivor.voters();
@@ -105,7 +105,11 @@ async fn force(
 }
 
 /// Locks a host's data directory so that the host cannot start during the operation.
-pub(in crate::cli) fn lock(folder: &Path, host: &HostName, os: &Os) -> Result<FolderLock, Failure> {
+pub(in crate::cli) fn lock(
+    folder: &Path,
+    host: &HostName,
+    os: &Os,
+) -> Result<DirectoryLock, Failure> {
     os.disk.lock(folder).map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => Failure::failed(format!(
             "host {host} is running: its data directory {} is in use; stop it first (`bookshop-host stop-host {host}`)",
@@ -144,7 +148,7 @@ pub(in crate::cli) async fn answering(
     answering
 }
 
-fn as_json(service: &str, host: &HostName, forced: &Forced) -> Value {
+fn as_json(service: &str, host: &HostName, forced: &ForcedRecovery) -> Value {
     let hosts = forced.hosts.iter().filter(|it| *it != host);
     json!({
         "service": service,
@@ -158,7 +162,7 @@ fn as_json(service: &str, host: &HostName, forced: &Forced) -> Value {
     })
 }
 
-fn text(service: &str, host: &HostName, forced: &Forced) -> String {
+fn text(service: &str, host: &HostName, forced: &ForcedRecovery) -> String {
     let others: Vec<&str> = forced
         .hosts
         .iter()
@@ -199,7 +203,7 @@ mod tests {
     #[test]
     fn it_says_what_may_be_lost() {
         let host = |name: &str| name.parse::<HostName>().expect("a name");
-        let forced = Forced {
+        let forced = ForcedRecovery {
             was: 2,
             id: 1_000_001,
             known: 118,

@@ -1,6 +1,6 @@
 //! Decodes a component's interfaces, functions and requirements, without compiling or running it.
 
-use bookshop_runtime::imports::offered::{self, Given, Requirement};
+use bookshop_runtime::imports::host_interfaces::{self, ImportGrants, Requirement};
 use bookshop_runtime::linker;
 use bookshop_runtime::{self as component, Digest};
 use bookshop_types::interface;
@@ -97,16 +97,16 @@ pub fn describe(path: &Path, bytes: &[u8]) -> Result<Description, String> {
     };
     let mut outside: Vec<&str> = imports
         .iter()
-        .filter_map(|import| offered::grant_outside(&import.name))
+        .filter_map(|import| host_interfaces::grant_outside(&import.name))
         .collect();
     outside.dedup();
-    let given = Given {
+    let given = ImportGrants {
         reaches_outside: is_http || !outside.is_empty(),
-        ..Given::default()
+        ..ImportGrants::default()
     };
     let grants: Vec<&str> = imports
         .iter()
-        .filter_map(|import| offered::missing_grant(&import.name, given))
+        .filter_map(|import| host_interfaces::missing_grant(&import.name, given))
         .collect::<std::collections::BTreeSet<_>>()
         .into_iter()
         .collect();
@@ -158,7 +158,7 @@ fn interfaces<'a>(
 }
 
 fn provider(name: &str, has_types_only: bool) -> Provider {
-    match offered::requirement(name) {
+    match host_interfaces::requirement(name) {
         Requirement::Free => Provider::Host,
         Requirement::Http
         | Requirement::Postgres

@@ -1,7 +1,7 @@
 //! Formats a component description as text.
 
 use crate::cli::inspect::describe::{Description, Interface, Provider};
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 
 /// Formats the description in sections. The WIT, without WASI's packages, comes last because it is
 /// the longest.
@@ -70,12 +70,12 @@ fn functions(interface: &Interface) -> impl Iterator<Item = String> {
         .map(|function| format!("    {function}"))
 }
 
-fn origin(import: &Interface) -> (Paint, &'static str) {
+fn origin(import: &Interface) -> (TextStyle, &'static str) {
     match import.provider {
-        Some(Provider::Host) => (Paint::Dim, "from the host"),
-        Some(Provider::Grant) => (Paint::Warn, "from the host, with a grant"),
-        Some(Provider::Service) => (Paint::Plain, "from another service"),
-        Some(Provider::Types) | None => (Paint::Dim, "types only"),
-        Some(Provider::Nobody) => (Paint::Bad, "not offered by this host"),
+        Some(Provider::Host) => (TextStyle::Dim, "from the host"),
+        Some(Provider::Grant) => (TextStyle::Warn, "from the host, with a grant"),
+        Some(Provider::Service) => (TextStyle::Plain, "from another service"),
+        Some(Provider::Types) | None => (TextStyle::Dim, "types only"),
+        Some(Provider::Nobody) => (TextStyle::Bad, "not offered by this host"),
     }
 }

@@ -1,9 +1,11 @@
 //! Runs all hosts of the cluster file as child processes.
 
 use crate::cli::admin::Admin;
-use crate::cli::apply::edited;
-use crate::cli::launcher::keeper::{KILL_AFTER, Keeping, Order, Report, keep};
+use crate::cli::apply::local_edits;
 use crate::cli::launcher::readiness::until_up;
+use crate::cli::launcher::supervisor::{
+    KILL_AFTER, SupervisorCommand, SupervisorEvent, SupervisorOptions, keep,
+};
 use crate::cli::launcher::{Options, RunError};
 use crate::cli::output;
 use bookshop_admin::parent::{FromParent, HostRequest, HostStatus};
@@ -13,7 +15,7 @@ use bookshop_os::process::{self, Program};
 use bookshop_os::service_manager::{self, State};
 use bookshop_os::signal::StopSignals;
 use bookshop_os::task::{self, Task};
-use bookshop_os::{Os, console, structured};
+use bookshop_os::{Os, console, json_stderr};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::sync::Arc;
@@ -36,7 +38,7 @@ struct Cluster {
     /// Message appended to that announcement.
     greeting: Option<String>,
     os: Os,
-    hosts: BTreeMap<String, Kept>,
+    hosts: BTreeMap<String, SupervisedHost>,
     started: Duration,
     /// Whether any host has served yet.
     has_served: bool,
@@ -44,8 +46,8 @@ struct Cluster {
     give_up_at: Duration,
 }
 
-struct Kept {
-    orders: mpsc::Sender<Order>,
+struct SupervisedHost {
+    orders: mpsc::Sender<SupervisorCommand>,
     task: Task<()>,
     status: HostStatus,
     since: Duration,
@@ -85,13 +87,13 @@ pub async fn run(options: &Options, config: Arc<Config>) -> Result<(), RunError>
             name.clone().into(),
             "--supervised".into(),
         ];
-        if structured::is_on() {
+        if json_stderr::is_on() {
             arguments.extend(["--log".into(), "json".into()]);
         }
         if let Some(data) = &options.data {
             arguments.extend(["--data".into(), data.clone().into()]);
         }
-        let (orders, task) = keep(Keeping {
+        let (orders, task) = keep(SupervisorOptions {
             name: name.clone(),
             program: Program::new(path.clone(), arguments),
             restart: options.restart,
@@ -107,7 +109,7 @@ pub async fn run(options: &Options, config: Arc<Config>) -> Result<(), RunError>
         };
         cluster.hosts.insert(
             name,
-            Kept {
+            SupervisedHost {
                 orders,
                 task,
                 status,
@@ -131,9 +133,9 @@ pub async fn run(options: &Options, config: Arc<Config>) -> Result<(), RunError>
             () = signals.next() => break,
             () = &mut patience, if is_patient => is_patient = false,
             report = reports.recv() => match report {
-                Some((name, Report::State { state, pid })) => cluster.changed(&name, state, pid).await,
-                Some((name, Report::NotStarted(reason))) => cluster.not_started(&name, reason),
-                Some((name, Report::Request(number, request))) => cluster.request(&name, number, request).await,
+                Some((name, SupervisorEvent::State { state, pid })) => cluster.changed(&name, state, pid).await,
+                Some((name, SupervisorEvent::NotStarted(reason))) => cluster.not_started(&name, reason),
+                Some((name, SupervisorEvent::Request(number, request))) => cluster.request(&name, number, request).await,
                 None => break,
             },
         }
@@ -161,7 +163,7 @@ impl Cluster {
         if self.has_served || now < self.give_up_at {
             return None;
         }
-        let reason = |(name, kept): (&String, &Kept)| {
+        let reason = |(name, kept): (&String, &SupervisedHost)| {
             let failure = kept.failure.as_ref()?;
             Some(format!("{name}: {failure}"))
         };
@@ -198,7 +200,7 @@ impl Cluster {
             // A full queue means that the host is not reading. It will receive the next update.
             let _ = kept
                 .orders
-                .try_send(Order::Tell(FromParent::Hosts(statuses.clone())));
+                .try_send(SupervisorCommand::Tell(FromParent::Hosts(statuses.clone())));
         }
         let is_new = self.announcing.is_none();
         if is_new && statuses.iter().all(|status| status.state == "running") {
@@ -220,7 +222,7 @@ impl Cluster {
                 console::line(&greeting);
             }
             if let Some(first) = hosts.first().filter(|_| config.cluster.control) {
-                edited::put_in_force(&config.path, Admin::of(&config, first), &os).await;
+                local_edits::put_in_force(&config.path, Admin::of(&config, first), &os).await;
             }
         }));
     }
@@ -242,9 +244,9 @@ impl Cluster {
         };
         let (reply, done) = oneshot::channel();
         let order = if is_stop {
-            Order::Stop(reply)
+            SupervisorCommand::Stop(reply)
         } else {
-            Order::Start(reply)
+            SupervisorCommand::Start(reply)
         };
         if target == from && is_stop {
             // Respond first, because a stopped host cannot receive the response.
@@ -275,7 +277,7 @@ impl Cluster {
             }
             if let (Ok(answer), Some(back), false) = (done.await, back, is_own && is_stop) {
                 let _ = back
-                    .send(Order::Tell(FromParent::Answer(number, answer)))
+                    .send(SupervisorCommand::Tell(FromParent::Answer(number, answer)))
                     .await;
             }
         })
@@ -288,14 +290,14 @@ impl Cluster {
             // responses anyway.
             let _ = kept
                 .orders
-                .try_send(Order::Tell(FromParent::Answer(number, answer)));
+                .try_send(SupervisorCommand::Tell(FromParent::Answer(number, answer)));
         }
     }
 
     /// Drains all hosts concurrently and waits for the last one.
-    async fn quit(&mut self, reports: &mut mpsc::Receiver<(String, Report)>) {
+    async fn quit(&mut self, reports: &mut mpsc::Receiver<(String, SupervisorEvent)>) {
         for kept in self.hosts.values() {
-            let _ = kept.orders.send(Order::Quit).await;
+            let _ = kept.orders.send(SupervisorCommand::Quit).await;
         }
         // Keepers finish when their hosts exit. Discard their reports until then.
         while reports.recv().await.is_some() {}
@@ -340,7 +342,7 @@ fn running(file: &Config, os: &Os) -> Vec<config::Host> {
     }
 }
 
-impl Kept {
+impl SupervisedHost {
     fn status_at(&self, now: Duration) -> HostStatus {
         let uptime = self
             .status

@@ -3,8 +3,8 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
-use bookshop_admin::registry::ControlPart;
-use bookshop_admin::status::HostPart;
+use bookshop_admin::control::ControlStatus;
+use bookshop_admin::status::HostStatusReport;
 use bookshop_config::{Config, Host};
 use bookshop_os::clock::sleep;
 use bookshop_os::{Os, console};
@@ -43,7 +43,8 @@ async fn missing(config: &Config, hosts: &[Host], os: &Os) -> BTreeSet<String> {
     let mut missing = BTreeSet::new();
     for host in hosts {
         let admin = Admin::of(config, host);
-        let part: Result<HostPart, Failure> = admin.get(os, "/v1/status?scope=host", WITHIN).await;
+        let part: Result<HostStatusReport, Failure> =
+            admin.get(os, "/v1/status?scope=host", WITHIN).await;
         match part {
             Ok(part) => missing.extend(part.waits),
             Err(_) => drop(missing.insert(format!("{} is not responding", host.name))),
@@ -55,7 +56,7 @@ async fn missing(config: &Config, hosts: &[Host], os: &Os) -> BTreeSet<String> {
     else {
         return missing;
     };
-    let state: Result<ControlPart, Failure> =
+    let state: Result<ControlStatus, Failure> =
         Admin::of(config, host).get(os, "/v1/control", WITHIN).await;
     if !state.is_ok_and(|state| state.current.is_some()) {
         missing.insert("the cluster's control state has no revision yet".into());

@@ -5,7 +5,7 @@ use bookshop_admin::parent::{FromParent, HostRequest, ToParent, send};
 use bookshop_os::clock::timeout;
 use bookshop_os::process::{Child, ChildInput, Program};
 use bookshop_os::task::{self, Task};
-use bookshop_os::{Os, console, structured};
+use bookshop_os::{Os, console, json_stderr};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::sync::{mpsc, oneshot};
@@ -26,7 +26,7 @@ const LAST_LINES: Duration = Duration::from_secs(1);
 const REASON: &str = "error: ";
 
 /// A command to a keeper.
-pub enum Order {
+pub enum SupervisorCommand {
     /// Drain the host and leave it stopped.
     Stop(oneshot::Sender<Result<String, String>>),
     /// Start the host if it is stopped.
@@ -38,7 +38,7 @@ pub enum Order {
 }
 
 /// An event reported by a keeper.
-pub enum Report {
+pub enum SupervisorEvent {
     /// The host's state changed.
     State {
         /// One of the states of [`bookshop_admin::parent::HostStatus`].
@@ -53,7 +53,7 @@ pub enum Report {
 }
 
 /// Settings for supervising a host.
-pub struct Keeping {
+pub struct SupervisorOptions {
     /// The host's name.
     pub name: String,
     /// The command to run.
@@ -63,20 +63,20 @@ pub struct Keeping {
     /// The host's drain timeout.
     pub drain_timeout: Duration,
     /// Channel for reports, each with the host's name.
-    pub reports: mpsc::Sender<(String, Report)>,
+    pub reports: mpsc::Sender<(String, SupervisorEvent)>,
     /// Operating system access.
     pub os: Os,
 }
 
 /// Starts the host and its keeper task. Dropping the task kills the host.
 #[must_use]
-pub fn keep(keeping: Keeping) -> (mpsc::Sender<Order>, Task<()>) {
+pub fn keep(keeping: SupervisorOptions) -> (mpsc::Sender<SupervisorCommand>, Task<()>) {
     let (orders, receiver) = mpsc::channel(ORDERS_MAX);
     (orders, task::spawn(keeping.run(receiver)))
 }
 
 /// How a host process ended.
-enum End {
+enum ProcessExit {
     /// It exited unexpectedly.
     Died {
         /// Description of the exit.
@@ -90,8 +90,8 @@ enum End {
     Quit,
 }
 
-impl Keeping {
-    async fn run(self, mut orders: mpsc::Receiver<Order>) {
+impl SupervisorOptions {
+    async fn run(self, mut orders: mpsc::Receiver<SupervisorCommand>) {
         let mut backoff = Duration::ZERO;
         loop {
             let started = self.os.clock.monotonic();
@@ -101,18 +101,18 @@ impl Keeping {
                 Err(error) => {
                     let how = format!("cannot be started: {error}");
                     let reason = Some(how.clone());
-                    End::Died { how, reason }
+                    ProcessExit::Died { how, reason }
                 }
             };
             let is_wanted = match end {
-                End::Quit => return,
-                End::Stopped(reply) => {
+                ProcessExit::Quit => return,
+                ProcessExit::Stopped(reply) => {
                     self.report("stopped", None).await;
                     // The operator may have disconnected.
                     let _ = reply.send(Ok(format!("host {} is stopped", self.name)));
                     false
                 }
-                End::Died { how, reason } => {
+                ProcessExit::Died { how, reason } => {
                     let lived = self.os.clock.monotonic().saturating_sub(started);
                     backoff = if lived >= LIVED_LONG {
                         Duration::ZERO
@@ -135,7 +135,7 @@ impl Keeping {
                     )
                     .await;
                     if let Some(reason) = reason {
-                        let report = Report::NotStarted(reason);
+                        let report = SupervisorEvent::NotStarted(reason);
                         // Ignore the error, as in `report`.
                         let _ = self.reports.send((self.name.clone(), report)).await;
                     }
@@ -150,23 +150,23 @@ impl Keeping {
     }
 
     /// Waits until the host should start (`false`) or the launcher is shutting down (`true`).
-    async fn pause(&self, pause: Duration, orders: &mut mpsc::Receiver<Order>) -> bool {
+    async fn pause(&self, pause: Duration, orders: &mut mpsc::Receiver<SupervisorCommand>) -> bool {
         let until = self.os.clock.monotonic().saturating_add(pause);
         loop {
             tokio::select! {
                 biased;
                 order = orders.recv() => match order {
-                    None | Some(Order::Quit) => return true,
-                    Some(Order::Start(reply)) => {
+                    None | Some(SupervisorCommand::Quit) => return true,
+                    Some(SupervisorCommand::Start(reply)) => {
                         let _ = reply.send(Ok(format!("host {} is starting", self.name)));
                         return false;
                     }
-                    Some(Order::Stop(reply)) => {
+                    Some(SupervisorCommand::Stop(reply)) => {
                         self.report("stopped", None).await;
                         let _ = reply.send(Ok(format!("host {} is stopped", self.name)));
                         return Box::pin(self.pause(Duration::MAX, orders)).await;
                     }
-                    Some(Order::Tell(_)) => {}
+                    Some(SupervisorCommand::Tell(_)) => {}
                 },
                 () = self.os.clock.sleep_until(until) => return false,
             }
@@ -174,7 +174,11 @@ impl Keeping {
     }
 
     /// Supervises one process until it exits.
-    async fn attend(&self, mut child: Child, orders: &mut mpsc::Receiver<Order>) -> End {
+    async fn attend(
+        &self,
+        mut child: Child,
+        orders: &mut mpsc::Receiver<SupervisorCommand>,
+    ) -> ProcessExit {
         let pid = child.id();
         self.report("starting", pid).await;
         let mut input = child.stdin.take();
@@ -199,19 +203,19 @@ impl Keeping {
                     };
                     let said = said.and_then(Result::ok).flatten();
                     let reason = (!has_served).then(|| said.unwrap_or_else(|| how.clone()));
-                    return End::Died { how, reason };
+                    return ProcessExit::Died { how, reason };
                 }
                 order = orders.recv() => match order {
-                    None | Some(Order::Quit) => {
+                    None | Some(SupervisorCommand::Quit) => {
                         self.end(child, input, pid).await;
-                        return End::Quit;
+                        return ProcessExit::Quit;
                     }
-                    Some(Order::Stop(reply)) => {
+                    Some(SupervisorCommand::Stop(reply)) => {
                         self.end(child, input, pid).await;
-                        return End::Stopped(reply);
+                        return ProcessExit::Stopped(reply);
                     }
-                    Some(Order::Start(reply)) => drop(reply.send(Ok(format!("host {} is already running", self.name)))),
-                    Some(Order::Tell(message)) => {
+                    Some(SupervisorCommand::Start(reply)) => drop(reply.send(Ok(format!("host {} is already running", self.name)))),
+                    Some(SupervisorCommand::Tell(message)) => {
                         if let Some(input) = &mut input {
                             // A host that has closed its input is about to exit, which is detected
                             // above.
@@ -225,7 +229,7 @@ impl Keeping {
                         self.report("running", pid).await;
                     }
                     Some(ToParent::Restarting) => self.report("restarting", pid).await,
-                    Some(ToParent::Request(number, request)) => drop(self.reports.send((self.name.clone(), Report::Request(number, request))).await),
+                    Some(ToParent::Request(number, request)) => drop(self.reports.send((self.name.clone(), SupervisorEvent::Request(number, request))).await),
                     None => {}
                 },
             }
@@ -258,7 +262,7 @@ impl Keeping {
         // The receiver is dropped only during shutdown.
         let _ = self
             .reports
-            .send((self.name.clone(), Report::State { state, pid }))
+            .send((self.name.clone(), SupervisorEvent::State { state, pid }))
             .await;
     }
 }
@@ -281,13 +285,13 @@ async fn print(name: String, stderr: impl AsyncRead + Unpin) -> Option<String> {
     let mut lines = BufReader::new(stderr).lines();
     let mut reason = None;
     while let Ok(Some(line)) = lines.next_line().await {
-        let said = if structured::is_on() {
-            let line = structured::of_host(&name, &line);
+        let said = if json_stderr::is_on() {
+            let line = json_stderr::of_host(&name, &line);
             let said = line
                 .get("message")
                 .and_then(|it| it.as_str())
                 .map(str::to_owned);
-            structured::write(line);
+            json_stderr::write(line);
             said.unwrap_or_default()
         } else {
             console::line(&format!("{name} | {line}"));

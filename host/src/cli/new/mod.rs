@@ -12,7 +12,7 @@ use bookshop_config::{InterfaceName, ServiceName};
 use bookshop_os::{Disk, Os, console};
 use clap::{Args, ValueEnum};
 use language::Language;
-use service::{Imported, Interface, Offers, Plan, find};
+use service::{ImportedInterface, Interface, Plan, ServiceExports, find};
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
@@ -131,16 +131,16 @@ fn make(
     disk: &dyn Disk,
 ) -> Result<String, Failure> {
     let offers = match answers_http {
-        true => Offers::Http("/".to_owned()),
+        true => ServiceExports::Http("/".to_owned()),
         false => {
             let interface = exported(arguments, name.as_str(), FIRST, language)?;
             refuse_known(&interface, None, disk)?;
-            Offers::Functions(interface)
+            ServiceExports::Functions(interface)
         }
     };
     let service = match &offers {
-        Offers::Http(_) => FIRST.to_owned(),
-        Offers::Functions(interface) => interface.name.clone(),
+        ServiceExports::Http(_) => FIRST.to_owned(),
+        ServiceExports::Functions(interface) => interface.name.clone(),
     };
     let plan = Plan {
         name: service
@@ -200,7 +200,7 @@ fn add(
         )));
     }
     let offers = match answers_http {
-        true => Offers::Http(application.free_path(name.as_str())),
+        true => ServiceExports::Http(application.free_path(name.as_str())),
         false => {
             let interface = exported(
                 arguments,
@@ -209,7 +209,7 @@ fn add(
                 language,
             )?;
             refuse_known(&interface, Some(application), disk)?;
-            Offers::Functions(interface)
+            ServiceExports::Functions(interface)
         }
     };
     let plan = Plan {
@@ -306,7 +306,7 @@ fn imported(
     arguments: &Arguments,
     application: Option<&Application>,
     disk: &dyn Disk,
-) -> Result<Vec<Imported>, Failure> {
+) -> Result<Vec<ImportedInterface>, Failure> {
     let folders = application.map_or_else(Vec::new, |it| wit_folders(&it.root, disk));
     let import = |name: &String| {
         let mut known = Vec::new();

@@ -24,14 +24,14 @@ pub struct Plan {
     /// The implementation language.
     pub language: Language,
     /// The service's exports.
-    pub offers: Offers,
+    pub offers: ServiceExports,
     /// The service's imports.
-    pub imports: Vec<Imported>,
+    pub imports: Vec<ImportedInterface>,
 }
 
 /// The exports of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Offers {
+pub enum ServiceExports {
     /// An HTTP handler for requests under this path.
     Http(String),
     /// Functions that other services call.
@@ -61,14 +61,14 @@ impl fmt::Display for Interface {
 }
 
 /// An imported interface and the packages that it was resolved in.
-pub struct Imported {
+pub struct ImportedInterface {
     /// The packages.
     pub resolve: Resolve,
     /// The interface.
     pub interface: InterfaceId,
 }
 
-impl Imported {
+impl ImportedInterface {
     /// Returns the name by which a world imports the interface.
     pub fn name(&self) -> String {
         let name = self.resolve.id_of(self.interface);
@@ -83,15 +83,15 @@ impl Plan {
     /// Returns a message if an imported package cannot be written.
     pub fn files(self) -> Result<BTreeMap<String, String>, String> {
         let written = match &self.offers {
-            Offers::Http(_) => self.language.http(),
-            Offers::Functions(_) => self.language.functions(),
+            ServiceExports::Http(_) => self.language.http(),
+            ServiceExports::Functions(_) => self.language.functions(),
         };
         let mut made: BTreeMap<String, String> = written
             .iter()
             .map(|(path, text)| ((*path).to_owned(), self.fill(text)))
             .collect();
         if self.language == Language::Rust
-            && matches!(self.offers, Offers::Http(_))
+            && matches!(self.offers, ServiceExports::Http(_))
             && !self.imports.is_empty()
         {
             import_in_rust(&mut made);
@@ -101,13 +101,13 @@ impl Plan {
             made.insert("wit/world.wit".to_owned(), world);
         }
         let mut used = self.imports;
-        if matches!(self.offers, Offers::Http(_)) && self.language != Language::Rust {
+        if matches!(self.offers, ServiceExports::Http(_)) && self.language != Language::Rust {
             used.push(
                 find(crate::cli::wit::packages::built_in(), HANDLER)
                     .expect("the HTTP handler interface is built in"),
             );
         }
-        for Imported { resolve, interface } in used {
+        for ImportedInterface { resolve, interface } in used {
             let package = resolve.interfaces[interface]
                 .package
                 .expect("the interface belongs to a package");
@@ -122,10 +122,12 @@ impl Plan {
     /// HTTP crate includes one.
     fn world(&self) -> Option<String> {
         let (head, export) = match &self.offers {
-            Offers::Http(_) if self.language == Language::Rust && self.imports.is_empty() => {
+            ServiceExports::Http(_)
+                if self.language == Language::Rust && self.imports.is_empty() =>
+            {
                 return None;
             }
-            Offers::Http(_) => {
+            ServiceExports::Http(_) => {
                 let export = match self.language {
                     Language::Rust => String::new(),
                     _ => format!("  export {HANDLER};\n"),
@@ -135,7 +137,7 @@ impl Plan {
                     export,
                 )
             }
-            Offers::Functions(Interface {
+            ServiceExports::Functions(Interface {
                 package,
                 name,
                 version,
@@ -171,7 +173,7 @@ impl Plan {
             ..
         } = self.language.recipe();
         let mut lines = vec![format!("[service.{}]", self.name)];
-        if let Offers::Http(path) = &self.offers {
+        if let ServiceExports::Http(path) = &self.offers {
             lines.push(format!("http = {{ path = {path:?} }}"));
         }
         if is_pooled {
@@ -191,11 +193,13 @@ impl Plan {
     /// Returns an example command for a host with this HTTP address.
     pub fn example(&self, http: SocketAddr) -> String {
         match &self.offers {
-            Offers::Http(path) => {
+            ServiceExports::Http(path) => {
                 let path = path.trim_end_matches('/');
                 format!("curl localhost:{}{path}/Ann", http.port())
             }
-            Offers::Functions(_) => format!("bookshop-host call {}.greet '\"Ann\"'", self.name),
+            ServiceExports::Functions(_) => {
+                format!("bookshop-host call {}.greet '\"Ann\"'", self.name)
+            }
         }
     }
 
@@ -205,7 +209,7 @@ impl Plan {
         let mut text = text
             .replace("{{name}}", name)
             .replace("{{snake}}", &snake(name));
-        if let Offers::Functions(interface) = &self.offers {
+        if let ServiceExports::Functions(interface) = &self.offers {
             let camel = camel(&interface.name);
             let lower = camel[..1].to_lowercase() + &camel[1..];
             let path = format!(
@@ -245,7 +249,7 @@ fn import_in_rust(files: &mut BTreeMap<String, String>) {
 
 /// Finds an interface by its full name, such as `wasi:http/types@0.2.12`, with or without the
 /// version.
-pub fn find(resolve: Resolve, name: &str) -> Option<Imported> {
+pub fn find(resolve: Resolve, name: &str) -> Option<ImportedInterface> {
     let is_meant = |id: InterfaceId| {
         resolve
             .id_of(id)
@@ -256,7 +260,7 @@ pub fn find(resolve: Resolve, name: &str) -> Option<Imported> {
         .iter()
         .map(|(id, _)| id)
         .find(|id| is_meant(*id))?;
-    Some(Imported { resolve, interface })
+    Some(ImportedInterface { resolve, interface })
 }
 
 fn snake(name: &str) -> String {

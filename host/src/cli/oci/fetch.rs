@@ -5,7 +5,7 @@ use super::registry::Registry;
 use super::{component, wasm};
 use crate::cli::failure::Failure;
 use crate::cli::pack::image::{Manifest, digest};
-use bookshop_config::{Artifact, Config, Pulled, ServiceName};
+use bookshop_config::{Artifact, Config, PulledComponent, ServiceName};
 use bookshop_os::disk::Entry;
 use bookshop_os::process::{self, Program};
 use bookshop_os::{Os, console, listeners, trust};
@@ -34,7 +34,7 @@ impl From<FetchError> for Failure {
 /// A registry does not have a component, or the component cannot be written.
 pub async fn components(config: &Config, os: &Os) -> Result<(), FetchError> {
     for service in &config.services {
-        let Some(Pulled { artifact, path }) = &service.pulled else {
+        let Some(PulledComponent { artifact, path }) = &service.pulled else {
             continue;
         };
         if service.pinned.is_some() || is_file(path, os) {

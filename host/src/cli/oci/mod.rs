@@ -5,7 +5,7 @@
 //! the application format, and [`fetch`] downloads the artifacts that a cluster file names.
 
 use crate::cli::failure::Failure;
-use crate::cli::pack::{self, Destination, Image, Unusable, image};
+use crate::cli::pack::{self, Destination, Image, InvalidPackInput, image};
 use bookshop_config::Artifact;
 use bookshop_os::{Os, console, trust};
 use bookshop_runtime::depot::COMPONENT_BYTES_MAX;
@@ -63,7 +63,7 @@ pub struct Pull {
 
 /// The result of a push or pull.
 #[derive(Debug, Serialize)]
-struct Moved {
+struct TransferOutput {
     /// Immutable reference to the artifact.
     reference: String,
     file: PathBuf,
@@ -75,7 +75,7 @@ enum PullError {
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
-    Unusable(#[from] Unusable),
+    Unusable(#[from] InvalidPackInput),
 }
 
 impl From<RegistryError> for Failure {
@@ -210,7 +210,7 @@ fn print(artifact: &Artifact, digest: String, file: PathBuf, json: bool) -> Resu
 }
 
 fn report(artifact: &Artifact, file: PathBuf, json: bool) -> Result<(), Failure> {
-    let moved = Moved {
+    let moved = TransferOutput {
         reference: artifact.to_string(),
         file,
     };
@@ -230,7 +230,7 @@ async fn component(
 }
 
 fn too_large(bytes_max: u64) -> PullError {
-    Unusable::new(format!("it is larger than {bytes_max} bytes")).into()
+    InvalidPackInput::new(format!("it is larger than {bytes_max} bytes")).into()
 }
 
 /// Downloads all blobs that a manifest references.

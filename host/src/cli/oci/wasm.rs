@@ -2,7 +2,7 @@
 //! (<https://tag-runtime.cncf.io/wgs/wasm/deliverables/wasm-oci-artifact/>).
 
 use crate::cli::inspect::describe::{Interface, describe};
-use crate::cli::pack::Unusable;
+use crate::cli::pack::InvalidPackInput;
 use crate::cli::pack::image::{Descriptor, Image, Manifest};
 use bookshop_os::http::excerpt;
 use bytes::Bytes;
@@ -67,7 +67,7 @@ pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
 ///
 /// # Errors
 /// The manifest has no component, or several.
-pub fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, Unusable> {
+pub fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, InvalidPackInput> {
     if manifest.is_application() {
         return Ok(None);
     }
@@ -75,11 +75,11 @@ pub fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, Unusable> {
     let mut found = layers.filter(|layer| LAYERS.contains(&layer.media_type.as_str()));
     match (found.next(), found.next()) {
         (Some(layer), None) => Ok(Some(layer)),
-        (_, Some(_)) => Err(Unusable::new("it has several components")),
+        (_, Some(_)) => Err(InvalidPackInput::new("it has several components")),
         (None, None) => {
             let types = manifest.layers.iter().map(|it| it.media_type.as_str());
             let types = Vec::from_iter(types.collect::<BTreeSet<_>>()).join(", ");
-            Err(Unusable::new(format!(
+            Err(InvalidPackInput::new(format!(
                 "it is neither a component nor an application: its layers are of type [{}], not {WASM}",
                 excerpt(&types)
             )))

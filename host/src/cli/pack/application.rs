@@ -1,7 +1,7 @@
 //! The layout of a packed application: its cluster file, plus one directory with every file that it
 //! references.
 
-use super::Unusable;
+use super::InvalidPackInput;
 use bookshop_config::{ClusterName, Config, ConfigError};
 use bookshop_os::Disk;
 use bookshop_os::disk::bulk::{Durability, write_files};
@@ -32,21 +32,21 @@ impl Application {
     ///
     /// # Errors
     /// A path is outside [`PARTS`] or conflicts with another.
-    pub fn new(text: String, files: BTreeMap<String, Bytes>) -> Result<Self, Unusable> {
+    pub fn new(text: String, files: BTreeMap<String, Bytes>) -> Result<Self, InvalidPackInput> {
         for name in files.keys() {
             let mut parts = name.strip_suffix('/').unwrap_or(name).split('/');
             if parts.next() != Some(PARTS) || name == PARTS {
                 let message =
                     format!("it contains {name}, but an application's files must be in {PARTS}");
-                return Err(Unusable::new(message));
+                return Err(InvalidPackInput::new(message));
             }
             if !parts.all(|part| !matches!(part, "" | "." | "..") && !part.contains('\0')) {
                 let message = format!("it contains {name}, which escapes its directory");
-                return Err(Unusable::new(message));
+                return Err(InvalidPackInput::new(message));
             }
             let above = name.rmatch_indices('/').map(|(end, _)| &name[..end]);
             if let Some(file) = above.into_iter().find(|above| files.contains_key(*above)) {
-                return Err(Unusable::new(format!(
+                return Err(InvalidPackInput::new(format!(
                     "it contains {file} as both a file and a directory"
                 )));
             }

@@ -3,7 +3,7 @@
 //! The output depends only on names and contents. The input is untrusted: every length is checked
 //! against the available bytes before use, nothing is copied, and nothing is written to disk.
 
-use super::Unusable;
+use super::InvalidPackInput;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -103,7 +103,7 @@ fn sum(header: &[u8]) -> u64 {
 /// # Errors
 /// The archive is truncated or corrupt, or contains something not allowed in a packed application:
 /// links, devices, escaping paths or duplicate names.
-pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
+pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, InvalidPackInput> {
     let mut files = read_with_folders(archive, ENTRIES_MAX)?;
     files.retain(|name, _| !name.ends_with('/'));
     Ok(files)
@@ -116,18 +116,18 @@ pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, Unusable> {
 pub fn read_with_folders(
     archive: &Bytes,
     entries_max: usize,
-) -> Result<BTreeMap<String, Bytes>, Unusable> {
+) -> Result<BTreeMap<String, Bytes>, InvalidPackInput> {
     let mut files = BTreeMap::new();
     let mut at = 0;
     let mut long_name = None;
     for _ in 0..=entries_max {
         let header = archive.get(at..at + BLOCK);
-        let header = header.ok_or_else(|| Unusable::new("it is truncated"))?;
+        let header = header.ok_or_else(|| InvalidPackInput::new("it is truncated"))?;
         if header.iter().all(|byte| *byte == 0) {
             return Ok(files);
         }
         if octal(&header[field::SUM]) != Some(sum(header)) {
-            return Err(Unusable::new(format!("it is corrupt at byte {at}")));
+            return Err(InvalidPackInput::new(format!("it is corrupt at byte {at}")));
         }
         let name = match long_name.take() {
             Some(name) => inside(name)?,
@@ -139,13 +139,13 @@ pub fn read_with_folders(
         let content = size
             .and_then(|size| Some(start..start.checked_add(size)?))
             .filter(|content| content.end <= archive.len())
-            .ok_or_else(|| Unusable::new(format!("{name} is longer than the archive")))?;
+            .ok_or_else(|| InvalidPackInput::new(format!("{name} is longer than the archive")))?;
         at = content.end.next_multiple_of(BLOCK);
         match header[field::KIND] {
             b'0' | 0 => {
                 let content = archive.slice(content);
                 if files.insert(name.clone(), content).is_some() {
-                    return Err(Unusable::new(format!("it contains {name} twice")));
+                    return Err(InvalidPackInput::new(format!("it contains {name} twice")));
                 }
             }
             b'5' => drop(files.insert(format!("{name}/"), Bytes::new())),
@@ -154,17 +154,17 @@ pub fn read_with_folders(
             // entry.
             b'x' | b'g' if !renames(&archive[content.clone()]) => {}
             b'x' | b'g' | b'K' => {
-                return Err(Unusable::new("it has names longer than 100 bytes"));
+                return Err(InvalidPackInput::new("it has names longer than 100 bytes"));
             }
-            b'1' | b'2' => return Err(Unusable::new(format!("{name} is a link"))),
+            b'1' | b'2' => return Err(InvalidPackInput::new(format!("{name} is a link"))),
             _ => {
-                return Err(Unusable::new(format!(
+                return Err(InvalidPackInput::new(format!(
                     "{name} is neither a file nor a directory"
                 )));
             }
         }
     }
-    Err(Unusable::new(format!(
+    Err(InvalidPackInput::new(format!(
         "it has more than {entries_max} files"
     )))
 }
@@ -176,14 +176,14 @@ fn renames(extended: &[u8]) -> bool {
 }
 
 /// Reads a string that ends at a NUL byte or at the end of its field.
-fn text(field: &[u8]) -> Result<String, Unusable> {
+fn text(field: &[u8]) -> Result<String, InvalidPackInput> {
     let end = field.iter().position(|byte| *byte == 0);
     let text = std::str::from_utf8(&field[..end.unwrap_or(field.len())]);
     text.map(str::to_owned)
-        .map_err(|_| Unusable::new("it has names that are not UTF-8"))
+        .map_err(|_| InvalidPackInput::new("it has names that are not UTF-8"))
 }
 
-fn name(header: &[u8]) -> Result<String, Unusable> {
+fn name(header: &[u8]) -> Result<String, InvalidPackInput> {
     let mut name = text(&header[field::NAME])?;
     if header[field::MAGIC] == *MAGIC {
         let prefix = text(&header[field::PREFIX])?;
@@ -195,14 +195,14 @@ fn name(header: &[u8]) -> Result<String, Unusable> {
 }
 
 /// Normalizes a name, refusing paths that escape the archive.
-fn inside(name: String) -> Result<String, Unusable> {
+fn inside(name: String) -> Result<String, InvalidPackInput> {
     let shown = name.strip_prefix("./").unwrap_or(&name);
     let is_inside = |part: &str| part != ".." && part != ".";
     // A directory's name ends with a slash.
     let inner = shown.strip_suffix('/').unwrap_or(shown);
     match inner.is_empty() || (!inner.starts_with('/') && inner.split('/').all(is_inside)) {
         true => Ok(inner.to_owned()),
-        false => Err(Unusable::new(format!(
+        false => Err(InvalidPackInput::new(format!(
             "the path {name:?} escapes the archive"
         ))),
     }

@@ -1,7 +1,7 @@
 //! Bundles the services' directories into one image layer, a tar archive. A manifest is too small
 //! for one layer per file of a large site.
 
-use super::{Unusable, archive};
+use super::{InvalidPackInput, archive};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ pub fn split(files: &Files) -> (Files, Option<Bytes>) {
 ///
 /// # Errors
 /// The bundle is corrupt.
-pub fn read(bundle: &Bytes) -> Result<Files, Unusable> {
+pub fn read(bundle: &Bytes) -> Result<Files, InvalidPackInput> {
     // The bundle's size bounds the number of entries.
     archive::read_with_folders(bundle, usize::MAX)
 }

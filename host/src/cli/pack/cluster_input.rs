@@ -9,7 +9,7 @@ use bookshop_config::{Config, ConfigError};
 use bookshop_os::Os;
 use bookshop_os::disk::Entry;
 use bookshop_os::disk::bulk::Durability;
-use bookshop_os::temporary::TemporaryFolder;
+use bookshop_os::temp_dir::TemporaryDirectory;
 use bytes::Bytes;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 pub(super) const BYTES_MAX: u64 = 1 << 30;
 
 /// The contents of a cluster file argument.
-pub enum Given {
+pub enum ClusterInput {
     /// The text of a cluster file.
     File(String),
     /// A packed application.
@@ -30,7 +30,7 @@ pub enum Given {
 ///
 /// # Errors
 /// The file is unreadable, corrupt or of an unsupported type.
-pub fn read(path: &Path, os: &Os) -> Result<Given, ConfigError> {
+pub fn read(path: &Path, os: &Os) -> Result<ClusterInput, ConfigError> {
     if let Ok(Entry::File { bytes }) = os.disk.entry(path)
         && bytes > BYTES_MAX
     {
@@ -43,20 +43,20 @@ pub fn read(path: &Path, os: &Os) -> Result<Given, ConfigError> {
         let text = String::from_utf8(bytes);
         let text = text.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error));
         return match text {
-            Ok(text) => Ok(Given::File(text)),
+            Ok(text) => Ok(ClusterInput::File(text)),
             Err(error) => Err(ConfigError::unreadable(path, &error)),
         };
     }
     let image = Image::from_archive(&Bytes::from(bytes));
     let application = image.and_then(|image| image.application());
-    application.map(Given::Packed).map_err(|error| {
+    application.map(ClusterInput::Packed).map_err(|error| {
         let message = format!("cannot use {}: {error}", path.display());
         ConfigError::unusable(path, message)
     })
 }
 
 /// A cluster file with readable components, whether plain or packed.
-pub struct Opened {
+pub struct OpenedClusterFile {
     /// The path that the user gave.
     pub path: PathBuf,
     /// The parsed cluster file.
@@ -64,18 +64,18 @@ pub struct Opened {
     /// The cluster file's text.
     pub text: String,
     /// Temporary directory with a packed application's components, deleted on drop.
-    unpacked: Option<TemporaryFolder>,
+    unpacked: Option<TemporaryDirectory>,
 }
 
-impl Opened {
+impl OpenedClusterFile {
     /// Opens `path`. It is read only once, so it may be a pipe.
     ///
     /// # Errors
     /// See [`read`]. Also fails if the cluster file is invalid or there is no space to unpack.
     pub fn read(path: &Path, os: &Os) -> Result<Self, ConfigError> {
         let application = match read(path, os)? {
-            Given::Packed(application) => application,
-            Given::File(text) => {
+            ClusterInput::Packed(application) => application,
+            ClusterInput::File(text) => {
                 return Ok(Self {
                     path: path.to_owned(),
                     config: check::parse(path, &text, os)?,
@@ -84,7 +84,7 @@ impl Opened {
                 });
             }
         };
-        let folder = TemporaryFolder::new().map_err(|error| {
+        let folder = TemporaryDirectory::new().map_err(|error| {
             let message = format!(
                 "cannot unpack {}: cannot create a temporary directory: {error}; set TMPDIR to another location",
                 path.display()
@@ -114,9 +114,9 @@ impl Opened {
 /// unpacked cluster file, or `None` if `path` is a plain cluster file.
 ///
 /// # Errors
-/// See [`Opened::read`].
+/// See [`OpenedClusterFile::read`].
 pub fn install(path: &Path, data: Option<&Path>, os: &Os) -> Result<Option<PathBuf>, ConfigError> {
-    let Given::Packed(application) = read(path, os)? else {
+    let ClusterInput::Packed(application) = read(path, os)? else {
         return Ok(None);
     };
     let home = application.home(path)?;

@@ -2,15 +2,15 @@
 
 use super::Application;
 use super::application::PARTS;
-use super::given::Opened;
-use super::text::{Parts, packed};
+use super::cluster_input::OpenedClusterFile;
+use super::text::{PackedPaths, packed};
 use crate::cli::build;
 use crate::cli::failure::Failure;
 use bookshop_config::{Config, ServiceConfig, ServiceName};
 use bookshop_control::components::digests;
 use bookshop_os::Os;
-use bookshop_runtime::files::protected::{Protected, is_left_out};
-use bookshop_runtime::files::{ENTRY_BYTES, FilesError, Folder, Given, Node};
+use bookshop_runtime::files::protected::{ProtectedPaths, is_left_out};
+use bookshop_runtime::files::{ENTRY_BYTES, FilesError, MemoryDirectory, Node, ServiceFiles};
 use bookshop_runtime::{digest, short_digest};
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
@@ -28,7 +28,7 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
     // Reports missing components with a suggested fix.
     digests(config, &target, os).map_err(|error| Failure::operation(&error))?;
     let (mut files, mut parts) = (Files::new(), BTreeMap::new());
-    let protected = Protected::of(config);
+    let protected = ProtectedPaths::of(config);
     for service in config.own_services() {
         let wasm = service.wasm_path(&target);
         let code = os
@@ -62,10 +62,10 @@ pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Resul
     if let Some(name) = names.find(|name| is_left_out(Path::new(name), Path::new(PARTS))) {
         return Err(refusal(&format!("it contains {name}")));
     }
-    let opened = Opened::read(archive, os)?;
-    let (protected, disk) = (Protected::of(&opened.config), os.disk.as_ref());
+    let opened = OpenedClusterFile::read(archive, os)?;
+    let (protected, disk) = (ProtectedPaths::of(&opened.config), os.disk.as_ref());
     for service in opened.config.own_services() {
-        let read = Given::read(&service.surroundings, u64::MAX, &protected, disk);
+        let read = ServiceFiles::read(&service.surroundings, u64::MAX, &protected, disk);
         if let Err(FilesError::Private { path, what, .. }) = read {
             let name = path.file_name().unwrap_or_default().display();
             return Err(refusal(&format!("it contains {name}, which is {what}")));
@@ -83,21 +83,21 @@ pub fn part(service: &ServiceName, ending: &str) -> String {
 fn parts_of(
     service: &ServiceConfig,
     code: Bytes,
-    protected: &Protected,
+    protected: &ProtectedPaths,
     files: &mut Files,
     os: &Os,
-) -> Result<Parts, Failure> {
+) -> Result<PackedPaths, Failure> {
     let name = &service.name;
-    let given = Given::read(
+    let given = ServiceFiles::read(
         &service.surroundings,
         service.limits.files_bytes,
         protected,
         os.disk.as_ref(),
     );
     let given = given.map_err(|error| Failure::failed(format!("{name}: {}", chain(&error))))?;
-    let mut parts = Parts {
+    let mut parts = PackedPaths {
         wasm: part(name, "wasm"),
-        ..Parts::default()
+        ..PackedPaths::default()
     };
     files.insert(parts.wasm.clone(), code);
     // Name the files by content, so that a host running another version cannot mistake them for its
@@ -138,7 +138,7 @@ fn parts_of(
 
 /// Collects a directory's files and empty directories by relative path. Returns `None` if their
 /// size, as counted by a host, exceeds `left`.
-fn walk(folder: &Folder, path: &str, files: &mut Files, left: &mut u64) -> Option<()> {
+fn walk(folder: &MemoryDirectory, path: &str, files: &mut Files, left: &mut u64) -> Option<()> {
     *left = left.checked_sub(ENTRY_BYTES)?;
     if folder.entries.is_empty() {
         files.insert(format!("{path}/"), Bytes::new());

@@ -6,7 +6,7 @@
 //! digest is verified before any content is returned.
 
 use super::bundle::{self, BUNDLE};
-use super::{Application, CLUSTER_FILE, Unusable, archive};
+use super::{Application, CLUSTER_FILE, InvalidPackInput, archive};
 use bookshop_runtime as component;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -92,7 +92,7 @@ impl Manifest {
     ///
     /// # Errors
     /// The text is not a valid manifest.
-    pub fn parse(text: &[u8]) -> Result<Self, Unusable> {
+    pub fn parse(text: &[u8]) -> Result<Self, InvalidPackInput> {
         parsed("the manifest", text)
     }
 
@@ -127,12 +127,12 @@ impl Descriptor {
     }
 
     /// Finds and verifies the described blob.
-    fn find(&self, blobs: &BTreeMap<String, Bytes>) -> Result<Bytes, Unusable> {
+    fn find(&self, blobs: &BTreeMap<String, Bytes>) -> Result<Bytes, InvalidPackInput> {
         let Self { digest, size, .. } = self;
         let blob = blobs.get(digest);
-        let blob = blob.ok_or_else(|| Unusable::new(format!("{digest} is missing")))?;
+        let blob = blob.ok_or_else(|| InvalidPackInput::new(format!("{digest} is missing")))?;
         if blob.len() as u64 != *size || *digest != self::digest(blob) {
-            return Err(Unusable::new(format!("{digest} is corrupt")));
+            return Err(InvalidPackInput::new(format!("{digest} is corrupt")));
         }
         Ok(blob.clone())
     }
@@ -183,7 +183,7 @@ impl Image {
     /// # Errors
     /// The image is not an application, is incomplete, or has files outside the application's
     /// layout.
-    pub fn application(&self) -> Result<Application, Unusable> {
+    pub fn application(&self) -> Result<Application, InvalidPackInput> {
         let manifest = Manifest::parse(&self.manifest)?;
         let mut text = None;
         let mut files = BTreeMap::new();
@@ -191,22 +191,23 @@ impl Image {
             let content = layer.find(&self.blobs)?;
             if layer.media_type == CLUSTER {
                 let read = String::from_utf8(content.into());
-                text = Some(read.map_err(|_| Unusable::new("its cluster file is not text"))?);
+                text =
+                    Some(read.map_err(|_| InvalidPackInput::new("its cluster file is not text"))?);
                 continue;
             }
             let named = match layer.annotations.get(TITLE) {
                 _ if layer.media_type == BUNDLE => bundle::read(&content)?,
                 Some(name) => BTreeMap::from([(name.clone(), content)]),
-                None => return Err(Unusable::new("it has a file without a name")),
+                None => return Err(InvalidPackInput::new("it has a file without a name")),
             };
             for (name, content) in named {
                 if files.insert(name.clone(), content).is_some() {
-                    return Err(Unusable::new(format!("it contains {name} twice")));
+                    return Err(InvalidPackInput::new(format!("it contains {name} twice")));
                 }
             }
         }
         let text = text.ok_or_else(|| {
-            Unusable::new(
+            InvalidPackInput::new(
                 "it is not an application, because it has no cluster file; create one with `bookshop-host pack`",
             )
         })?;
@@ -250,7 +251,7 @@ impl Image {
     ///
     /// # Errors
     /// The archive is corrupt, is not an image layout, or has several images.
-    pub fn from_archive(archive: &Bytes) -> Result<Self, Unusable> {
+    pub fn from_archive(archive: &Bytes) -> Result<Self, InvalidPackInput> {
         let mut blobs = BTreeMap::new();
         let mut index = None;
         for (name, content) in archive::read(archive)? {
@@ -261,14 +262,14 @@ impl Image {
             }
         }
         let index = index.ok_or_else(|| {
-            Unusable::new(
+            InvalidPackInput::new(
                 "it is a plain archive, not an application; create one with `bookshop-host pack`",
             )
         })?;
         let index: Index = parsed("its index", &index)?;
         let [manifest] = index.manifests.as_slice() else {
             let count = index.manifests.len();
-            return Err(Unusable::new(format!(
+            return Err(InvalidPackInput::new(format!(
                 "it has {count} images instead of one"
             )));
         };
@@ -283,14 +284,14 @@ fn json(value: &impl Serialize) -> Bytes {
         .into()
 }
 
-fn parsed<'a, T: Deserialize<'a>>(what: &str, text: &'a [u8]) -> Result<T, Unusable> {
+fn parsed<'a, T: Deserialize<'a>>(what: &str, text: &'a [u8]) -> Result<T, InvalidPackInput> {
     if text.len() > MANIFEST_BYTES_MAX {
-        return Err(Unusable::new(format!(
+        return Err(InvalidPackInput::new(format!(
             "{what} is longer than {MANIFEST_BYTES_MAX} bytes"
         )));
     }
     serde_json::from_slice(text)
-        .map_err(|error| Unusable::new(format!("{what} is invalid: {error}")))
+        .map_err(|error| InvalidPackInput::new(format!("{what} is invalid: {error}")))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! `inspect` accept in place of a cluster file.
 //!
 //! [`Application`] is the content, [`image`] is the format, [`gather`] collects the files, and
-//! [`given`] reads either a cluster file or a packed application.
+//! [`cluster_input`] reads either a cluster file or a packed application.
 
 use crate::cli::failure::Failure;
 use crate::cli::oci::fetch;
@@ -10,16 +10,16 @@ use crate::cli::{build, output};
 use bookshop_config::Config;
 use bookshop_os::Os;
 use clap::Args;
-use given::Opened;
+use cluster_input::OpenedClusterFile;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
 mod application;
 mod archive;
 mod bundle;
+pub mod cluster_input;
 mod destination;
 mod gather;
-pub mod given;
 pub mod image;
 pub mod text;
 
@@ -29,7 +29,7 @@ pub use destination::Destination;
 pub use gather::{check_publishable, part};
 pub use image::Image;
 use text::placed;
-pub use text::{Parts, addressed, packed};
+pub use text::{PackedPaths, addressed, packed};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -52,9 +52,9 @@ pub struct Arguments {
 /// The reason why an input is unusable. Displayed after a prefix that names the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Unusable(String);
+pub struct InvalidPackInput(String);
 
-impl Unusable {
+impl InvalidPackInput {
     /// Creates the error from a reason.
     pub fn new(reason: impl Into<String>) -> Self {
         Self(reason.into())
@@ -63,7 +63,7 @@ impl Unusable {
 
 /// The command's JSON output.
 #[derive(Debug, Serialize)]
-struct Packed {
+struct PackOutput {
     file: PathBuf,
     /// The digest that identifies the application in registries.
     digest: String,
@@ -83,7 +83,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{}.tar", config.cluster.name)));
     let destination = Destination::new(&file);
     destination.write(&archive, os)?;
-    let packed = Packed {
+    let packed = PackOutput {
         digest: image.digest(),
         bytes: archive.len() as u64,
         services: config.own_services().count(),
@@ -107,7 +107,7 @@ pub async fn image_of(
     machines: &[String],
     os: &Os,
 ) -> Result<(Config, Image), Failure> {
-    let opened = Opened::read(path, os)?;
+    let opened = OpenedClusterFile::read(path, os)?;
     fetch::components(&opened.config, os).await?;
     build::components(&opened.config, os).await?;
     let (hosts, names) = (opened.config.hosts.len(), machines.len());
@@ -124,12 +124,12 @@ pub async fn image_of(
     application.config(path, path)?;
     let image = Image::of(&application);
     let bytes = image.archive_bytes_max();
-    if bytes > given::BYTES_MAX {
+    if bytes > cluster_input::BYTES_MAX {
         return Err(Failure::failed(format!(
             "{} packs to {}, but hosts read at most {}; leave large files out and copy them to the hosts separately",
             path.display(),
             output::size(bytes),
-            output::size(given::BYTES_MAX)
+            output::size(cluster_input::BYTES_MAX)
         )));
     }
     Ok((opened.config.clone(), image))

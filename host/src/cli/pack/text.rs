@@ -7,7 +7,7 @@ use toml_edit::{Array, DocumentMut, Item, Table, TableLike, TomlError, Value};
 
 /// Paths of a service's files within the application.
 #[derive(Debug, Default)]
-pub struct Parts {
+pub struct PackedPaths {
     /// The component.
     pub wasm: String,
     /// The directory that the service reads.
@@ -21,7 +21,7 @@ pub struct Parts {
 ///
 /// # Errors
 /// The text is not valid TOML.
-pub fn packed(text: &str, parts: &BTreeMap<String, Parts>) -> Result<String, TomlError> {
+pub fn packed(text: &str, parts: &BTreeMap<String, PackedPaths>) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
     if let Some(cluster) = table(document.get_mut("cluster")) {
         put(cluster, "data", ".");
@@ -265,7 +265,7 @@ inline = { wasm = "inline.wasm", hosts = ["alpha"] }
 replicas = 1
 "#;
         let part = |name: &str| {
-            let parts = Parts {
+            let parts = PackedPaths {
                 wasm: format!("cluster.d/{name}.wasm"),
                 files: (name == "greeter").then(|| "cluster.d/greeter-0a".to_owned()),
                 stdin: None,

@@ -13,12 +13,12 @@ const FILE: &str = "received.backup";
 const PART_BYTES: usize = 1 << 20;
 
 /// The spool file, deleted on drop.
-pub struct Received {
+pub struct SpoolFile {
     path: PathBuf,
     os: Os,
 }
 
-impl Received {
+impl SpoolFile {
     /// Spools `backup` into `data` if it is standard input or a pipe. Returns `None` for a regular
     /// file.
     ///
@@ -72,7 +72,7 @@ impl Received {
     }
 }
 
-impl Drop for Received {
+impl Drop for SpoolFile {
     fn drop(&mut self) {
         // A leftover file only wastes space, and the next restore replaces it.
         let _ = self.os.blocks.remove(&self.path);

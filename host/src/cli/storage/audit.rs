@@ -1,7 +1,7 @@
 //! `bookshop-host storage check`.
 
-use super::folder::{Found, Problem, Service};
-use super::{Place, folder, host};
+use super::data_directory::{DirectoryContents, Problem, Service};
+use super::{Place, data_directory, host};
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
 use crate::cli::table::Table;
@@ -90,7 +90,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     // Lock all directories before reading any, so that a running host is detected immediately.
     let mut folders = Vec::new();
     for name in names {
-        folders.push((name, folder(&config, name, os)?));
+        folders.push((name, data_directory(&config, name, os)?));
     }
     let mut hosts = Vec::new();
     for (name, folder) in folders {
@@ -125,7 +125,7 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
 }
 
 impl HostAudit {
-    fn add(&mut self, found: Found) {
+    fn add(&mut self, found: DirectoryContents) {
         self.log = found.log.map(|report| LogAudit {
             segments: report.segments.len(),
             bytes: report.segments.iter().map(|segment| segment.bytes).sum(),
@@ -193,7 +193,7 @@ fn pairs(view: &View, prefix: u8) -> Result<(u64, u64), String> {
     for pair in view.scan(&[prefix], Some(&[prefix + 1]), false) {
         let (key, value) = pair.map_err(|error| chain(&error))?;
         keys += 1;
-        bytes += bookshop_replica::work::pair_bytes(&key, &value);
+        bytes += bookshop_replica::transaction::pair_bytes(&key, &value);
     }
     Ok((keys, bytes))
 }

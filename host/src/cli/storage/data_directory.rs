@@ -4,14 +4,14 @@ use crate::cli::failure::Failure;
 use bookshop_config::HostName;
 use bookshop_groups::recovery::{LOG_FOLDER, STATE_FOLDER};
 use bookshop_os::Os;
-use bookshop_os::disk::FolderLock;
+use bookshop_os::disk::DirectoryLock;
 use bookshop_replica::group::{self, Group};
 use bookshop_replica::identity::Identity;
 use bookshop_replica::member;
 use bookshop_replica::sessions::Bounds;
 use bookshop_replica::wit::EntryKind;
 use bookshop_storage::state::{self, OpenError, Store, View};
-use bookshop_storage::wal::{self, Dumped, Stored};
+use bookshop_storage::wal::{self, DumpItem, StoredRecord};
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
 use serde::Serialize;
@@ -20,10 +20,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// A host's locked data directory. The host cannot start while this value exists.
-pub struct Folder {
+pub struct DataDirectory {
     path: PathBuf,
     os: Os,
-    _lock: FolderLock,
+    _lock: DirectoryLock,
 }
 
 /// A corruption or inconsistency.
@@ -38,7 +38,7 @@ pub struct Problem {
 }
 
 /// The contents of a data directory.
-pub struct Found {
+pub struct DirectoryContents {
     /// The log report. `None` if the log is unreadable.
     pub log: Option<wal::Report>,
     /// Size of the state store's file in bytes. `None` if it is unreadable.
@@ -75,7 +75,7 @@ impl Problem {
     }
 }
 
-impl Folder {
+impl DataDirectory {
     /// Locks the data directory of `host` at `path`. Returns `None` if it contains no data.
     pub fn lock(path: &Path, host: &HostName, os: &Os) -> Result<Option<Self>, Failure> {
         let keeps = |folder: &str| os.disk.list(&path.join(folder)).is_ok();
@@ -105,9 +105,9 @@ impl Folder {
     ///
     /// # Errors
     /// A disk operation failed, or a newer version wrote the data.
-    pub fn read(&self, also_old: bool) -> Result<Found, Failure> {
+    pub fn read(&self, also_old: bool) -> Result<DirectoryContents, Failure> {
         let state_folder = self.path.join(STATE_FOLDER);
-        let mut found = Found {
+        let mut found = DirectoryContents {
             log: None,
             state_bytes: None,
             services: Vec::new(),
@@ -145,7 +145,11 @@ impl Folder {
     }
 
     /// Checks the state store and opens it if possible.
-    fn state(&self, folder: &Path, found: &mut Found) -> Result<Option<Store>, Failure> {
+    fn state(
+        &self,
+        folder: &Path,
+        found: &mut DirectoryContents,
+    ) -> Result<Option<Store>, Failure> {
         let disk = self.os.blocks.as_ref();
         let checked = state::check(disk, folder).and_then(|report| {
             let store = Store::open_to_look(disk, folder)?;
@@ -189,7 +193,7 @@ impl Folder {
     fn log(
         &self,
         keep_from: &BTreeMap<u32, u64>,
-        found: &mut Found,
+        found: &mut DirectoryContents,
     ) -> Result<(Entries, BTreeSet<u32>), Failure> {
         let (disk, folder) = (&self.os.blocks, self.path.join(LOG_FOLDER));
         let failed = |error: wal::OpenError| Failure::operation(&error);
@@ -204,8 +208,8 @@ impl Folder {
         found.log = Some(report);
         let (mut entries, mut deleted) = (Entries::new(), BTreeSet::new());
         wal::dump(disk, &folder, &mut |dumped| {
-            if let Dumped::Record(record) = dumped {
-                if let Stored::State { group, bytes } = record {
+            if let DumpItem::Record(record) = dumped {
+                if let StoredRecord::State { group, bytes } = record {
                     let identity = Identity::from_bytes(Bytes::copy_from_slice(bytes));
                     match identity.is_ok_and(|it| it.is_deleted()) {
                         true => deleted.insert(group),
@@ -220,7 +224,7 @@ impl Folder {
     }
 
     /// Checks that the log and the state store are consistent.
-    fn compare(&self, known: &[state::Group], found: &mut Found) {
+    fn compare(&self, known: &[state::Group], found: &mut DirectoryContents) {
         let Some(report) = &found.log else {
             return;
         };
@@ -261,9 +265,9 @@ impl Folder {
 }
 
 /// Replays one log record into `entries`.
-fn take(record: Stored<'_>, keep_from: &BTreeMap<u32, u64>, entries: &mut Entries) {
+fn take(record: StoredRecord<'_>, keep_from: &BTreeMap<u32, u64>, entries: &mut Entries) {
     match record {
-        Stored::Entry {
+        StoredRecord::Entry {
             group,
             index,
             payload,
@@ -277,10 +281,12 @@ fn take(record: Stored<'_>, keep_from: &BTreeMap<u32, u64>, entries: &mut Entrie
                 kept.push((index, Bytes::copy_from_slice(payload)));
             }
         }
-        Stored::Restarted { group, .. } => {
+        StoredRecord::Restarted { group, .. } => {
             entries.remove(&group);
         }
-        Stored::State { .. } | Stored::Compacted { .. } | Stored::Positions { .. } => {}
+        StoredRecord::State { .. }
+        | StoredRecord::Compacted { .. }
+        | StoredRecord::Positions { .. } => {}
     }
 }
 

@@ -6,14 +6,14 @@ use time::OffsetDateTime;
 /// Bytes shown as text if possible, otherwise in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Readable {
+pub enum DisplayBytes {
     /// Text without control characters.
     Text(String),
     /// Anything else.
     Hex(String),
 }
 
-impl From<&[u8]> for Readable {
+impl From<&[u8]> for DisplayBytes {
     fn from(bytes: &[u8]) -> Self {
         match str::from_utf8(bytes) {
             Ok(text) if !text.chars().any(char::is_control) => Self::Text(text.to_owned()),
@@ -22,7 +22,7 @@ impl From<&[u8]> for Readable {
     }
 }
 
-impl Readable {
+impl DisplayBytes {
     /// Formats the value on one line: text in quotes, or hexadecimal after `0x`. Truncates it to
     /// `max` characters.
     pub fn line(&self, max: usize) -> String {
@@ -74,7 +74,7 @@ mod tests {
 
     #[track_caller]
     fn check(bytes: &[u8], max: usize, expected: &str) {
-        assert_eq!(Readable::from(bytes).line(max), expected);
+        assert_eq!(DisplayBytes::from(bytes).line(max), expected);
     }
 
     #[test]

@@ -1,18 +1,18 @@
 //! `bookshop-host storage dump`.
 
-use super::folder::{Problem, Service};
-use super::readable::{Readable, moment};
-use super::{Place, folder, host};
+use super::data_directory::{Problem, Service};
+use super::display::{DisplayBytes, moment};
+use super::{Place, data_directory, host};
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
 use bookshop_config::{GroupName, HostName};
 use bookshop_os::Os;
-use bookshop_replica::bytes::Unreadable;
+use bookshop_replica::bytes::InvalidRecord;
 use bookshop_replica::entry::{Entry, Kind};
 use bookshop_replica::keyspace::{
     self, DATA, MESSAGE, META, MessageId, Meta, SESSION, TIMER_ORDER,
 };
-use bookshop_replica::sessions::{self, Kept};
+use bookshop_replica::sessions::{self, SessionSummary};
 use bookshop_replica::wit::EntryKind;
 use bookshop_replica::{member, messages, timers};
 use bookshop_storage::state::View;
@@ -60,17 +60,17 @@ struct ServiceDump {
     position: u64,
     checkpoint: u64,
     meta: MetaDump,
-    keys: Listed<PairDump>,
-    timers: Listed<TimerDump>,
-    messages: Listed<MessageDump>,
-    sessions: Listed<SessionDump>,
+    keys: TruncatedList<PairDump>,
+    timers: TruncatedList<TimerDump>,
+    messages: TruncatedList<MessageDump>,
+    sessions: TruncatedList<SessionDump>,
     /// `None` unless requested.
-    entries: Option<Listed<EntryDump>>,
+    entries: Option<TruncatedList<EntryDump>>,
 }
 
 /// A possibly truncated list.
 #[derive(Debug, Serialize)]
-struct Listed<T> {
+struct TruncatedList<T> {
     /// Total number of items.
     total: u64,
     shown: Vec<T>,
@@ -89,17 +89,17 @@ struct MetaDump {
 
 #[derive(Debug, Serialize)]
 struct PairDump {
-    key: Readable,
-    value: Readable,
+    key: DisplayBytes,
+    value: DisplayBytes,
     bytes: usize,
 }
 
 #[derive(Debug, Serialize)]
 struct TimerDump {
-    key: Readable,
+    key: DisplayBytes,
     due: String,
     due_ms: u64,
-    payload: Readable,
+    payload: DisplayBytes,
 }
 
 #[derive(Debug, Serialize)]
@@ -140,9 +140,9 @@ struct EntryDump {
 struct WriteDump {
     /// The kind of key.
     kind: &'static str,
-    key: Readable,
+    key: DisplayBytes,
     /// `None` for a deletion.
-    value: Option<Readable>,
+    value: Option<DisplayBytes>,
 }
 
 /// Prints a host's data.
@@ -152,7 +152,7 @@ struct WriteDump {
 pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let name = host(&config, &arguments.host)?;
-    let Some(folder) = folder(&config, name, os)? else {
+    let Some(folder) = data_directory(&config, name, os)? else {
         let path = config.cluster.data.join(name.as_str());
         return Err(Failure::failed(format!(
             "host {name} has no data: {} contains neither a log nor a state store",
@@ -202,10 +202,10 @@ pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     }
 }
 
-type Dumped<T> = Result<T, Box<dyn Error>>;
+type DumpResult<T> = Result<T, Box<dyn Error>>;
 
 impl ServiceDump {
-    fn of(service: &Service, arguments: &Arguments) -> Dumped<Self> {
+    fn of(service: &Service, arguments: &Arguments) -> DumpResult<Self> {
         let (view, meta, position) = service.group.committed();
         let limit = arguments.limit;
         Ok(Self {
@@ -236,9 +236,9 @@ fn list<T>(
     view: &View,
     prefix: u8,
     limit: usize,
-    mut read: impl FnMut(Bytes, Bytes) -> Dumped<T>,
-) -> Dumped<Listed<T>> {
-    let mut listed = Listed {
+    mut read: impl FnMut(Bytes, Bytes) -> DumpResult<T>,
+) -> DumpResult<TruncatedList<T>> {
+    let mut listed = TruncatedList {
         total: 0,
         shown: Vec::new(),
     };
@@ -252,7 +252,7 @@ fn list<T>(
     Ok(listed)
 }
 
-fn timer(view: &View, key: &Bytes) -> Dumped<TimerDump> {
+fn timer(view: &View, key: &Bytes) -> DumpResult<TimerDump> {
     let (due_ms, key) = keyspace::split_numbered(key)?;
     let timer = timers::read(view, &(due_ms, key))?;
     let (key, payload) = timer.ok_or("the timer index refers to a missing timer")?;
@@ -264,9 +264,9 @@ fn timer(view: &View, key: &Bytes) -> Dumped<TimerDump> {
     })
 }
 
-fn message(view: &View, key: &Bytes) -> Dumped<MessageDump> {
+fn message(view: &View, key: &Bytes) -> DumpResult<MessageDump> {
     let id = MessageId::from_key(key)?;
-    let message = messages::read(view, id)?.ok_or(Unreadable)?;
+    let message = messages::read(view, id)?.ok_or(InvalidRecord)?;
     Ok(MessageDump {
         id: format!("{}.{}", id.index, id.ordinal),
         service: message.service,
@@ -276,15 +276,15 @@ fn message(view: &View, key: &Bytes) -> Dumped<MessageDump> {
     })
 }
 
-fn session(key: &Bytes, value: Bytes) -> Dumped<SessionDump> {
+fn session(key: &Bytes, value: Bytes) -> DumpResult<SessionDump> {
     let key_hash = hex::encode(&key[1..]);
     Ok(match sessions::kept(value)? {
-        Kept::Answer { time_ms, bytes } => SessionDump {
+        SessionSummary::Answer { time_ms, bytes } => SessionDump {
             key_hash,
             answered: Some(moment(time_ms)),
             answer_bytes: Some(bytes),
         },
-        Kept::Used => SessionDump {
+        SessionSummary::Used => SessionDump {
             key_hash,
             answered: None,
             answer_bytes: None,
@@ -292,9 +292,9 @@ fn session(key: &Bytes, value: Bytes) -> Dumped<SessionDump> {
     })
 }
 
-fn entries(entries: &[(u64, Bytes)], limit: usize) -> Dumped<Listed<EntryDump>> {
+fn entries(entries: &[(u64, Bytes)], limit: usize) -> DumpResult<TruncatedList<EntryDump>> {
     let last = entries.iter().skip(entries.len().saturating_sub(limit));
-    let shown: Dumped<Vec<EntryDump>> = last
+    let shown: DumpResult<Vec<EntryDump>> = last
         .map(|record| {
             let logged = member::decode_record(record.clone())?;
             let made = |kind, entry: Option<Entry>| EntryDump {
@@ -323,7 +323,7 @@ fn entries(entries: &[(u64, Bytes)], limit: usize) -> Dumped<Listed<EntryDump>> 
             })
         })
         .collect();
-    Ok(Listed {
+    Ok(TruncatedList {
         total: entries.len() as u64,
         shown: shown?,
     })

@@ -3,7 +3,10 @@
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use bookshop_admin::stores::{Changed, Entries, Entry, Found, List, Listed, Named, Wanted};
+use bookshop_admin::stores::{
+    DeleteRequest, Entry, GetRequest, GetResponse, ListRequest, ListResponse, SetRequest,
+    WriteResponse,
+};
 use bookshop_config::ServiceName;
 use bookshop_os::{Os, console, stream};
 use clap::{Args, Subcommand};
@@ -159,7 +162,7 @@ impl Store {
     }
 
     async fn set(&self, os: &Os, entries: Vec<Entry>) -> Result<u64, Failure> {
-        let changed: Changed = self.ask(os, "set", &Entries { entries }).await?;
+        let changed: WriteResponse = self.ask(os, "set", &SetRequest { entries }).await?;
         Ok(changed.keys)
     }
 
@@ -175,13 +178,13 @@ impl Store {
 
 impl ListArguments {
     async fn run(self, os: &Os) -> Result<(), Failure> {
-        let mut list = List {
+        let mut list = ListRequest {
             prefix: self.prefix,
             after: None,
             values: self.values,
         };
         loop {
-            let listed: Listed = self.store.ask(os, "list", &list).await?;
+            let listed: ListResponse = self.store.ask(os, "list", &list).await?;
             for entry in &listed.entries {
                 match self.json {
                     true => output::json_line(entry)?,
@@ -199,7 +202,9 @@ impl ListArguments {
 impl Get {
     async fn run(self, os: &Os) -> Result<(), Failure> {
         let Self { store, key, json } = self;
-        let found: Found = store.ask(os, "get", &Wanted { key: key.clone() }).await?;
+        let found: GetResponse = store
+            .ask(os, "get", &GetRequest { key: key.clone() })
+            .await?;
         let Some(entry) = found.entry else {
             let store = &store.store;
             return Err(Failure::failed(format!("{store} has no value for {key:?}")));
@@ -236,8 +241,8 @@ impl Set {
 
 impl Delete {
     async fn run(self, os: &Os) -> Result<(), Failure> {
-        let named = Named { keys: self.keys };
-        let changed: Changed = self.store.ask(os, "delete", &named).await?;
+        let named = DeleteRequest { keys: self.keys };
+        let changed: WriteResponse = self.store.ask(os, "delete", &named).await?;
         self.store.report(self.json, "deleted", changed.keys)
     }
 }

@@ -4,7 +4,7 @@ use super::{How, of, rollout};
 use crate::cli::apply::Proposal;
 use crate::cli::failure::Failure;
 use crate::cli::output;
-use bookshop_control::difference::Losses;
+use bookshop_control::difference::DataLossPolicy;
 use bookshop_control::registry::{Component, Value};
 use bookshop_os::Os;
 use bookshop_runtime::{Digest, short_digest};
@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 /// The command's JSON output.
 #[derive(Debug, Serialize)]
-struct Swapped<'a> {
+struct SwapOutput<'a> {
     service: &'a str,
     before: &'a str,
     after: &'a str,
@@ -42,7 +42,7 @@ pub async fn replace(
     let newest = component.named().last();
     let digest = newest.map_or_else(|| component.digest.clone(), |newest| newest.digest);
     let is_granted = value.config != base.config;
-    let mut swapped = Swapped {
+    let mut swapped = SwapOutput {
         service: &service,
         before: &before.digest,
         after: &digest,
@@ -65,14 +65,20 @@ pub async fn replace(
             "the state of {service} is replicated, and the leader executes all its commands; swap it without --canary"
         )));
     }
-    let changes = proposal.changes(base, Losses::Refused, None)?;
+    let changes = proposal.changes(base, DataLossPolicy::Refused, None)?;
     proposal.check_fits(base, &how.admin, os).await?;
     if is_dry_run {
         let line = format!("{service}: {old} → {new} is possible; nothing was changed");
         return said(how, &swapped, &line);
     }
     let config = proposal.config.clone();
-    let put = proposal.put_in_force(base.revision, &changes, Losses::Refused, &how.admin, os);
+    let put = proposal.put_in_force(
+        base.revision,
+        &changes,
+        DataLossPolicy::Refused,
+        &how.admin,
+        os,
+    );
     let revision = put.await?;
     swapped.revision = Some(revision);
     let line = match (swapped.percent, &before.canary) {
@@ -94,7 +100,7 @@ pub async fn replace(
     }
 }
 
-fn said(how: &How, swapped: &Swapped<'_>, line: &str) -> Result<(), Failure> {
+fn said(how: &How, swapped: &SwapOutput<'_>, line: &str) -> Result<(), Failure> {
     if how.json {
         return Ok(output::json(swapped)?);
     }

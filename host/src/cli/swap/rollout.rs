@@ -3,8 +3,8 @@
 use super::How;
 use crate::cli::cluster_state::WITHIN;
 use crate::cli::failure::Failure;
-use bookshop_admin::registry::ControlPart;
-use bookshop_admin::status::CanaryPart;
+use bookshop_admin::control::ControlStatus;
+use bookshop_admin::status::CanaryStatus;
 use bookshop_config::Config;
 use bookshop_control::registry::Canary;
 use bookshop_os::clock::sleep;
@@ -25,7 +25,7 @@ struct Status {
 #[derive(Debug, Deserialize)]
 struct Service {
     name: String,
-    canary: Option<CanaryPart>,
+    canary: Option<CanaryStatus>,
 }
 
 /// Waits until the canary, whose first step is `revision`, has reached its last share on all hosts.
@@ -51,7 +51,7 @@ pub async fn wait(
     let mut told = None;
     loop {
         // Ignore errors, because a restarting host is briefly unresponsive.
-        let state: Result<ControlPart, Failure> = how.admin.get(os, "/v1/control", WITHIN).await;
+        let state: Result<ControlStatus, Failure> = how.admin.get(os, "/v1/control", WITHIN).await;
         if let Ok(state) = state
             && let Some(current) = &state.current
             && current.revision >= revision
@@ -95,7 +95,7 @@ pub async fn wait(
 }
 
 /// Returns the error that explains why the canary is gone.
-fn withdrawn(state: &ControlPart, service: &str, revision: u64) -> Failure {
+fn withdrawn(state: &ControlStatus, service: &str, revision: u64) -> Failure {
     let newer = state.history.iter().filter(|it| it.revision > revision);
     let mut withdrawals = newer.filter_map(|it| it.withdrawal.as_ref());
     let reason = withdrawals.find(|it| it.service == service).map_or_else(
@@ -105,7 +105,7 @@ fn withdrawn(state: &ControlPart, service: &str, revision: u64) -> Failure {
     Failure::failed(reason)
 }
 
-async fn split(service: &str, how: &How, os: &Os) -> Option<CanaryPart> {
+async fn split(service: &str, how: &How, os: &Os) -> Option<CanaryStatus> {
     let status: Status = how.admin.get(os, "/v1/status", WITHIN).await.ok()?;
     let mut services = status.services.into_iter();
     services.find(|it| it.name == service)?.canary

@@ -3,10 +3,10 @@
 use crate::cli::admin::Admin;
 use crate::cli::cluster_state::WITHIN;
 use crate::cli::failure::Failure;
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::registry::ControlPart;
-use bookshop_control::registry::{Component, Outcome, RevisionEntry, Standing, Value};
+use bookshop_admin::control::ControlStatus;
+use bookshop_control::registry::{Component, HostProgress, Outcome, RevisionEntry, Value};
 use bookshop_os::Os;
 use bookshop_runtime::short_digest;
 use serde::Serialize;
@@ -39,7 +39,7 @@ pub struct Version {
 /// # Errors
 /// The host does not respond.
 pub async fn versions(
-    state: &ControlPart,
+    state: &ControlStatus,
     service: &str,
     admin: &Admin,
     os: &Os,
@@ -59,7 +59,7 @@ pub async fn versions(
 
 /// Derives the versions from the revisions, which are newest first and paired with the service's
 /// component.
-fn collected(revisions: &[(RevisionEntry, Component)], standings: &[Standing]) -> Vec<Version> {
+fn collected(revisions: &[(RevisionEntry, Component)], standings: &[HostProgress]) -> Vec<Version> {
     let mut versions: Vec<Version> = Vec::new();
     // Indexes of the versions in the next newer revision.
     let mut newer: Vec<usize> = Vec::new();
@@ -114,8 +114,8 @@ fn collected(revisions: &[(RevisionEntry, Component)], standings: &[Standing]) -
     versions
 }
 
-fn failures(standings: &[Standing], revision: u64) -> Vec<String> {
-    let failed = |standing: &Standing| match &standing.outcome {
+fn failures(standings: &[HostProgress], revision: u64) -> Vec<String> {
+    let failed = |standing: &HostProgress| match &standing.outcome {
         Outcome::Failed(reason) if standing.revision == revision => {
             Some(format!("{}: {reason}", standing.host))
         }
@@ -135,13 +135,13 @@ pub fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
                     percent: Some(percent),
                     ..
                 },
-            ) => Cell::new(Paint::Warn, format!("canary, {percent} % of the calls")),
+            ) => Cell::new(TextStyle::Warn, format!("canary, {percent} % of the calls")),
             (
                 [],
                 Version {
                     is_current: true, ..
                 },
-            ) => Cell::new(Paint::Good, "active"),
+            ) => Cell::new(TextStyle::Good, "active"),
             (
                 [],
                 Version {
@@ -150,7 +150,7 @@ pub fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
                 },
             ) => "former canary".into(),
             ([], _) => "before".into(),
-            (failures, _) => Cell::new(Paint::Bad, format!("failed: {}", failures.join("; "))),
+            (failures, _) => Cell::new(TextStyle::Bad, format!("failed: {}", failures.join("; "))),
         };
         let seconds = now_ms.saturating_sub(version.at_ms) / 1_000;
         table.row([
@@ -200,14 +200,18 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(revisions: &[(RevisionEntry, Component)], standings: &[Standing], expected: Expect) {
+    fn check(
+        revisions: &[(RevisionEntry, Component)],
+        standings: &[HostProgress],
+        expected: Expect,
+    ) {
         let versions = collected(revisions, standings);
         expected.assert_eq(&table(&versions, 10_000, Style::PLAIN));
     }
 
     #[test]
     fn versions_are_listed_with_what_became_of_each() {
-        let failed = Standing {
+        let failed = HostProgress {
             host: "beta".into(),
             revision: 3,
             outcome: Outcome::Failed("it exports no function check".into()),

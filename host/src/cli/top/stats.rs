@@ -1,6 +1,6 @@
 //! The cluster's latest status and its rates. Counters are cumulative, so a rate needs two samples.
 
-use bookshop_admin::groups::GroupPart;
+use bookshop_admin::groups::GroupSummary;
 use bookshop_admin::status::Problem;
 use bookshop_telemetry::CountersSnapshot;
 use serde::Deserialize;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// One sample of the whole cluster.
-pub struct Answer {
+pub struct ClusterSample {
     pub status: Status,
     pub queues: Vec<Queue>,
 }
@@ -21,7 +21,7 @@ pub struct Status {
     pub hosts: Vec<Host>,
     pub services: Vec<Service>,
     #[serde(default)]
-    pub groups: Vec<GroupPart>,
+    pub groups: Vec<GroupSummary>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -37,14 +37,14 @@ pub struct Service {
     pub calls: u64,
     pub errors: u64,
     #[serde(default)]
-    pub recent: Recent,
+    pub recent: LatencySample,
     #[serde(default)]
     pub counters: CountersSnapshot,
 }
 
 /// Latencies over the last minute.
 #[derive(Debug, Default, Deserialize)]
-pub struct Recent {
+pub struct LatencySample {
     pub p50_us: Option<u64>,
     pub p99_us: Option<u64>,
 }
@@ -74,8 +74,8 @@ pub struct Row {
 
 /// The latest sample and the rates derived from it.
 #[derive(Default)]
-pub struct Figures {
-    pub answer: Option<Answer>,
+pub struct ClusterStats {
+    pub answer: Option<ClusterSample>,
     pub rows: Vec<Row>,
     /// The error from the last poll, if it failed.
     pub problem: Option<String>,
@@ -83,9 +83,9 @@ pub struct Figures {
     before: Option<(Duration, BTreeMap<String, [u64; 3]>)>,
 }
 
-impl Figures {
+impl ClusterStats {
     /// Adds a sample taken at `now`.
-    pub fn add(&mut self, answer: Answer, now: Duration) {
+    pub fn add(&mut self, answer: ClusterSample, now: Duration) {
         let counted = |service: &Service| {
             let counts = [service.calls, service.errors, service.counters.cpu_ns];
             (service.name.clone(), counts)
@@ -141,12 +141,12 @@ mod tests {
             let status = json!({ "cluster": "shop", "hosts": [], "services": [
                 { "name": "orders", "state": "running", "calls": calls, "errors": errors, "counters": counters }
             ] });
-            Answer {
+            ClusterSample {
                 status: serde_json::from_value(status).expect("a status"),
                 queues: Vec::new(),
             }
         };
-        let mut figures = Figures::default();
+        let mut figures = ClusterStats::default();
         let mut check = |at_s: u64, answer, expected: [f64; 3]| {
             figures.add(answer, Duration::from_secs(at_s));
             let row = &figures.rows[0];

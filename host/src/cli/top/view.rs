@@ -1,7 +1,7 @@
 //! Renders the cluster for a terminal of a given size.
 
-use super::figures::{Figures, Queue, Row, Status};
-use crate::cli::output::{self, Paint, Style};
+use super::stats::{ClusterStats, Queue, Row, Status};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
 use std::cmp::Reverse;
 
@@ -79,7 +79,11 @@ impl View {
     }
 
     /// Renders the lines, clipped to the terminal's size.
-    pub fn lines(&mut self, figures: &Figures, (columns, rows): (usize, usize)) -> Vec<String> {
+    pub fn lines(
+        &mut self,
+        figures: &ClusterStats,
+        (columns, rows): (usize, usize),
+    ) -> Vec<String> {
         let mut head = Vec::new();
         let mut body = Vec::new();
         if let Some(answer) = &figures.answer {
@@ -87,7 +91,10 @@ impl View {
             let problems = answer.status.problems.iter().take(PROBLEMS_MAX);
             head.extend(problems.map(|it| {
                 let about = self.style.bad(&format!("{}:", it.about));
-                format!("{about} {}", self.style.paint(Paint::Plain, &it.message))
+                format!(
+                    "{about} {}",
+                    self.style.paint(TextStyle::Plain, &it.message)
+                )
             }));
             head.extend(answer.queues.iter().map(|it| self.queue(it)));
             head.push(String::new());
@@ -111,11 +118,11 @@ impl View {
         head.iter().map(|line| fitted(line, columns)).collect()
     }
 
-    fn summary(&self, status: &Status, figures: &Figures) -> String {
+    fn summary(&self, status: &Status, figures: &ClusterStats) -> String {
         let hosts = status.hosts.iter().map(|host| {
             let paint = match host.state.as_str() {
-                "running" => Paint::Good,
-                _ => Paint::Bad,
+                "running" => TextStyle::Good,
+                _ => TextStyle::Bad,
             };
             self.style
                 .paint(paint, &format!("{} {}", host.name, host.state))
@@ -133,8 +140,8 @@ impl View {
     fn queue(&self, queue: &Queue) -> String {
         let count = |(kind, count): (&String, &u64)| {
             let paint = match kind.as_str() {
-                "dead" if *count > 0 => Paint::Bad,
-                _ => Paint::Plain,
+                "dead" if *count > 0 => TextStyle::Bad,
+                _ => TextStyle::Plain,
             };
             self.style.paint(paint, &format!("{count} {kind}"))
         };
@@ -147,10 +154,10 @@ impl View {
             let text = format!("{key} {name}");
             match order == self.order {
                 true => self.style.bold(&text),
-                false => self.style.paint(Paint::Dim, &text),
+                false => self.style.paint(TextStyle::Dim, &text),
             }
         });
-        let other = self.style.paint(Paint::Dim, "↑↓ scroll  q quit");
+        let other = self.style.paint(TextStyle::Dim, "↑↓ scroll  q quit");
         format!("{}  {other}", keys.join("  "))
     }
 }
@@ -169,13 +176,13 @@ fn table(rows: &[Row]) -> Table {
     let time = |time: Option<u64>| time.map_or_else(|| "-".to_owned(), output::microseconds);
     for row in rows {
         let failed = match row.errors > 0.0 {
-            true => Paint::Bad,
-            false => Paint::Dim,
+            true => TextStyle::Bad,
+            false => TextStyle::Dim,
         };
         let state = match row.state.as_str() {
-            "running" => Paint::Dim,
-            "failed" => Paint::Bad,
-            _ => Paint::Warn,
+            "running" => TextStyle::Dim,
+            "failed" => TextStyle::Bad,
+            _ => TextStyle::Warn,
         };
         table.row([
             row.name.as_str().into(),
@@ -205,15 +212,15 @@ fn groups(status: &Status) -> Table {
         });
         let behind = behind.collect::<Vec<_>>().join(", ");
         let leader = match &group.leader {
-            Some(leader) => Cell::new(Paint::Good, leader.as_str()),
-            None => Cell::new(Paint::Bad, "none"),
+            Some(leader) => Cell::new(TextStyle::Good, leader.as_str()),
+            None => Cell::new(TextStyle::Bad, "none"),
         };
         table.row([
             group.service.as_str().into(),
             leader,
             group.term.to_string().into(),
             newest.to_string().into(),
-            Cell::new(Paint::Warn, behind),
+            Cell::new(TextStyle::Warn, behind),
         ]);
     }
     table
@@ -243,19 +250,19 @@ fn fitted(line: &str, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::top::figures::Answer;
+    use crate::cli::top::stats::ClusterSample;
     use expect_test::expect;
     use serde_json::json;
     use std::time::Duration;
 
-    fn figures() -> Figures {
+    fn figures() -> ClusterStats {
         let service = |name: &str, calls: u64, p99_us: u64| {
             json!({ "name": name, "state": "running", "calls": calls, "errors": calls / 10,
                 "recent": { "p50_us": 80, "p99_us": p99_us }, "counters": { "cpu_ns": calls * 1_000_000, "memory_bytes": 3 << 20,
                 "instances": 0, "commands": 0, "consensus_steps": 0, "consensus_messages": 0, "messages_delivered": 0 } })
         };
         let answer = |calls: u64| {
-            Answer {
+            ClusterSample {
             status: serde_json::from_value(json!({
                 "cluster": "shop",
                 "problems": [{ "about": "payment", "message": "it fails", "remedy": "" }],
@@ -270,7 +277,7 @@ mod tests {
             queues: serde_json::from_value(json!([{ "service": "order-queue", "entries": { "ready": 4, "dead": 1 } }])).expect("queues"),
         }
         };
-        let mut figures = Figures::default();
+        let mut figures = ClusterStats::default();
         figures.add(answer(0), Duration::from_secs(1));
         figures.add(answer(100), Duration::from_secs(2));
         figures

@@ -4,9 +4,9 @@
 //! The gap between a request and its follow-up work can be much longer than either, so each part
 //! has its own timeline.
 
-use crate::cli::output::{self, Paint, Style};
+use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::traces::way::{Call, Way};
+use bookshop_admin::traces::call_tree::{Call, CallTree};
 use bookshop_telemetry::timestamp;
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 const WIDTH: u64 = 40;
 
 /// Renders the waterfall.
-pub fn lines(way: &Way, style: Style) -> Vec<String> {
+pub fn lines(way: &CallTree, style: Style) -> Vec<String> {
     let mut lines = vec![summary(way)];
     let mut end_us = 0;
     for part in parts(&way.calls) {
@@ -22,7 +22,7 @@ pub fn lines(way: &Way, style: Style) -> Vec<String> {
         lines.push(String::new());
         if end_us > 0 {
             let pause = output::microseconds(start.saturating_sub(end_us));
-            lines.push(style.paint(Paint::Dim, &format!("{pause} later")));
+            lines.push(style.paint(TextStyle::Dim, &format!("{pause} later")));
         }
         lines.extend(table(part, start, end).lines(style));
         end_us = end;
@@ -37,7 +37,7 @@ pub fn lines(way: &Way, style: Style) -> Vec<String> {
     lines
 }
 
-fn summary(way: &Way) -> String {
+fn summary(way: &CallTree) -> String {
     let hosts: BTreeSet<&str> = way.calls.iter().map(|call| &*call.host).collect();
     let hosts: Vec<&str> = hosts.into_iter().collect();
     format!(
@@ -86,9 +86,9 @@ fn table(part: &[Call], start: u64, end: u64) -> Table {
             waited => output::microseconds(waited),
         };
         let paint = match (&call.error, call.is_later) {
-            (Some(_), _) => Paint::Bad,
-            (None, true) => Paint::Dim,
-            (None, false) => Paint::Plain,
+            (Some(_), _) => TextStyle::Bad,
+            (None, true) => TextStyle::Dim,
+            (None, false) => TextStyle::Plain,
         };
         table.row([
             Cell::new(paint, name),
@@ -162,7 +162,7 @@ mod tests {
         calls[1].waited_us = 1_000;
         (calls[2].is_later, calls[2].attempts) = (true, 2);
         calls[4].error = Some("trapped".into());
-        let way = Way {
+        let way = CallTree {
             id: "7f".into(),
             began_ms: 0,
             took_us: 900_500,

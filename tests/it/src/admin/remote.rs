@@ -6,7 +6,7 @@ use crate::support::cluster::free_ports;
 use crate::support::outside::with_address;
 use crate::support::paths::{data, unique};
 use crate::support::test_host::{TestHost, cluster_file};
-use bookshop_admin::client::{Place, read_token, request, request_with};
+use bookshop_admin::client::{AdminEndpoint, read_token, request, request_with};
 use bookshop_certificates::{Identity, Registrar, admin_config, prepare};
 use bookshop_config::{ClusterName, Config, HostName};
 use serde_json::json;
@@ -47,7 +47,7 @@ async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
     let place = |who: &Identity| {
         let config =
             admin_config(&folder, who, &cluster, &os).expect("failed to load the certificate");
-        Place::secured(
+        AdminEndpoint::secured(
             address,
             config,
             Identity::host(&cluster, &own).server_name(),
@@ -61,11 +61,11 @@ async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
             .expect("failed to issue the certificate");
         place(&who)
     });
-    let look = async |place: &Place| {
+    let look = async |place: &AdminEndpoint| {
         let answer = request(&os, place.clone(), "/v1/status", None, PATIENCE).await;
         answer.expect("host should respond").0.as_u16()
     };
-    let change = async |place: &Place| {
+    let change = async |place: &AdminEndpoint| {
         let (path, body) = ("/v1/services/neighbour/start", json!({}));
         let answer = request(&os, place.clone(), path, Some(&body), PATIENCE).await;
         answer.expect("host should respond").0.as_u16()

@@ -4,7 +4,7 @@
 use crate::sandbox::hostile_host::neighbour;
 use crate::support::test_host::TestHost;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_config::Config;
 use bookshop_host::client::{CallOptions, Client, ClientError, Val};
@@ -26,7 +26,7 @@ struct Failing {
 }
 
 impl Dispatch for Failing {
-    fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
+    fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture {
         self.asked
             .lock()
             .expect("lock poisoned")

@@ -2,14 +2,14 @@
 //! loopback.
 
 use bookshop_os::Os;
-use bookshop_os::network::{Connecting, Network, Resolving, TcpListener};
+use bookshop_os::network::{ConnectFuture, Network, ResolveFuture, TcpListener};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 pub mod server;
 
-type Names = dyn Fn(&str) -> Resolving + Send + Sync;
+type Names = dyn Fn(&str) -> ResolveFuture + Send + Sync;
 type Users = dyn Fn(SocketAddr) -> io::Result<Option<u32>> + Send + Sync;
 
 struct Own {
@@ -39,7 +39,7 @@ impl Network for Own {
         self.real.close_inherited();
     }
 
-    fn connect(&self, address: SocketAddr) -> Connecting {
+    fn connect(&self, address: SocketAddr) -> ConnectFuture {
         let address = self.real_address(address);
         assert!(
             address.ip().is_loopback(),
@@ -48,7 +48,7 @@ impl Network for Own {
         self.real.connect(address)
     }
 
-    fn resolve(&self, name: &str) -> Resolving {
+    fn resolve(&self, name: &str) -> ResolveFuture {
         (self.names)(name)
     }
 
@@ -64,7 +64,7 @@ impl Network for Own {
 }
 
 /// Returns an `Os` that resolves DNS names with `names`.
-pub fn with_names(names: impl Fn(&str) -> Resolving + Send + Sync + 'static) -> Os {
+pub fn with_names(names: impl Fn(&str) -> ResolveFuture + Send + Sync + 'static) -> Os {
     let os = Os::real();
     let network = Own {
         real: Arc::clone(&os.network),
@@ -112,7 +112,7 @@ pub fn with_address(address: IpAddr, user: u32) -> Os {
 }
 
 /// Returns an immediately ready resolver result.
-pub fn found(addresses: &[IpAddr]) -> Resolving {
+pub fn found(addresses: &[IpAddr]) -> ResolveFuture {
     let found = match addresses.is_empty() {
         true => Err(io::ErrorKind::NotFound.into()),
         false => Ok(addresses.to_vec()),

@@ -4,7 +4,9 @@
 use super::control_files::File;
 use super::control_model::{Caller, ControlModel};
 use super::{request, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use serde_json::{Value, json};
 
 const SERVICE: &str = "control";
@@ -253,8 +255,13 @@ impl Workload for Control {
         })
     }
 
-    fn heard(&mut self, client: usize, request: &Request, heard: &Heard) -> Result<(), String> {
-        let Heard::Result(result) = heard else {
+    fn heard(
+        &mut self,
+        client: usize,
+        request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String> {
+        let ClientOutcome::Result(result) = heard else {
             return Ok(());
         };
         let belief = &mut self.clients[client];
@@ -279,7 +286,7 @@ impl Workload for Control {
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         let Some((client, request)) = committed.request else {
             return Err("the registry has an entry that no client caused".into());
         };
@@ -297,8 +304,8 @@ impl Workload for Control {
         )
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
-        let Looked {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
+        let ObservedRead {
             client,
             time_ms,
             result,
@@ -325,7 +332,7 @@ impl Workload for Control {
         same(what, result, &with_words(expected, result))
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         let revision = self.model.revision();
         let revisions = (0..=revision + 1).map(|revision| ("at", json!([revision])));
         let limits = [0, 7, 50, 51, u64::from(u32::MAX)];

@@ -2,7 +2,9 @@
 //! optionally while they are being upgraded.
 
 use super::{choose, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -139,16 +141,21 @@ impl Workload for Counter {
         })
     }
 
-    fn heard(&mut self, _client: usize, request: &Request, heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        _client: usize,
+        request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String> {
         match heard {
-            Heard::Result(result) if request.function == "count-and-trap" => {
+            ClientOutcome::Result(result) if request.function == "count-and-trap" => {
                 Err(format!("a call that should trap returned {result}"))
             }
-            Heard::Result(_) | Heard::Error(_) | Heard::Nothing => Ok(()),
+            ClientOutcome::Result(_) | ClientOutcome::Error(_) | ClientOutcome::Nothing => Ok(()),
         }
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         if let Some((function, arguments)) = committed.message {
             let arguments: Value =
                 serde_json::from_str(arguments).map_err(|error| error.to_string())?;
@@ -202,7 +209,7 @@ impl Workload for Counter {
         }
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         let counts = self.services.entry(looked.service.to_owned()).or_default();
         let key = text(&looked.request.arguments[0]);
         let expected = match looked.request.function.as_str() {
@@ -215,7 +222,7 @@ impl Workload for Counter {
         same(|| looked.request.function.clone(), looked.result, &expected)
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         for (service, counts) in &self.services {
             if let Some((key, left)) = counts.sent.iter().find(|(_, left)| **left > 0) {
                 return Err(format!(

@@ -6,7 +6,9 @@
 
 use super::database_model::DatabaseModel;
 use super::{choose, request, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use linearizability::register::{Begun, Registers};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -264,20 +266,25 @@ impl Workload for Database {
         ))
     }
 
-    fn heard(&mut self, client: usize, request: &Request, heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        client: usize,
+        request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String> {
         if let Some(begun) = self.begun.remove(&client) {
             match heard {
-                Heard::Result(result) => self.registers.end(&begun, result),
-                Heard::Error(_) if request.key.is_none() => self.registers.forget(&begun),
+                ClientOutcome::Result(result) => self.registers.end(&begun, result),
+                ClientOutcome::Error(_) if request.key.is_none() => self.registers.forget(&begun),
                 // The call may take effect at any time, or took effect so long ago that its stored
                 // result has expired.
-                Heard::Error(_) | Heard::Nothing => {}
+                ClientOutcome::Error(_) | ClientOutcome::Nothing => {}
             }
         }
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         let Some((_, request)) = committed.request else {
             return Err("the database has an entry that no client caused".into());
         };
@@ -294,7 +301,7 @@ impl Workload for Database {
         )
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         let Request {
             function,
             arguments,
@@ -312,7 +319,7 @@ impl Workload for Database {
         same(what, looked.result, &expected)
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         let checked = self.registers.check();
         checked.map_err(|(key, verdict)| format!("the history of {key} is {verdict}"))?;
         let mut ask = |function: &str, arguments: Value| {

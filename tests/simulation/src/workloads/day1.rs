@@ -2,7 +2,9 @@
 //! its nodes. The demo's output must be the same every time, whatever happens to the hosts.
 
 use super::same;
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use day1_demo::play::SEED_7;
 use day1_demo::steps::{Step, Steps};
 use serde_json::{Value, json};
@@ -82,29 +84,34 @@ impl Workload for Day1 {
         })
     }
 
-    fn heard(&mut self, client: usize, _request: &Request, heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        client: usize,
+        _request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String> {
         if client != PLAYER || self.call.is_none() {
             return Ok(());
         }
         self.call = match heard {
-            Heard::Result(returned) => {
+            ClientOutcome::Result(returned) => {
                 self.returned = Some(returned.clone());
                 Some(self.steps_to_call()?)
             }
-            Heard::Error(_) | Heard::Nothing => None,
+            ClientOutcome::Error(_) | ClientOutcome::Nothing => None,
         };
         Ok(())
     }
 
-    fn committed(&mut self, _committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, _committed: &CommittedEntry<'_>) -> Result<(), String> {
         Ok(())
     }
 
-    fn looked(&mut self, _looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, _looked: &ObservedRead<'_>) -> Result<(), String> {
         Ok(())
     }
 
-    fn settled(&mut self, _look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, _look: &mut dyn Inspector) -> Result<(), String> {
         Ok(())
     }
 }

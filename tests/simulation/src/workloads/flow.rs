@@ -17,7 +17,9 @@ pub use mutant::Mutant;
 use super::database_model::DatabaseModel;
 use super::queue_model::QueueModel;
 use super::{choose, request, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use ledger::Ledger;
 use order_execution::{
     Call, Cancellation, Cancelled, Entry, Execution, KEY_PREFIX, Lease, Order, Step, Work,
@@ -372,12 +374,12 @@ impl Workload for Flow {
         is_over.then(|| request_of_nothing(random, &mut self.next_key))
     }
 
-    fn heard(&mut self, client: usize, _: &Request, heard: &Heard) -> Result<(), String> {
+    fn heard(&mut self, client: usize, _: &Request, heard: &ClientOutcome) -> Result<(), String> {
         let now_ms = self.clock(client);
         let state = &mut self.clients[client];
         let ok = match heard {
-            Heard::Result(result) => result["ok"].clone(),
-            Heard::Error(_) | Heard::Nothing => Value::Null,
+            ClientOutcome::Result(result) => result["ok"].clone(),
+            ClientOutcome::Error(_) | ClientOutcome::Nothing => Value::Null,
         };
         match &mut state.activity {
             Activity::Works(worker) => worker.heard(now_ms, heard),
@@ -409,7 +411,7 @@ impl Workload for Flow {
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         self.now_ms = self.now_ms.max(committed.time_ms);
         let text;
         let (function, arguments) = match (committed.request, committed.message) {
@@ -448,13 +450,13 @@ impl Workload for Flow {
         }
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         self.now_ms = self.now_ms.max(looked.time_ms);
         // Each service's own workload checks individual results.
         Ok(())
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         self.ledger.check_charges(look)?;
         // With many faults, there may have been too few calls to finish. The per-entry checks still
         // apply.

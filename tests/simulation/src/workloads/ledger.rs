@@ -2,7 +2,9 @@
 //! sends messages. The model is unaware of partitions.
 
 use super::{choose, request, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +62,7 @@ impl Ledger {
         &mut self,
         function: &str,
         arguments: &Value,
-        committed: &Committed<'_>,
+        committed: &CommittedEntry<'_>,
     ) -> Result<(), String> {
         let account = self.account(named(arguments), committed.time_ms)?;
         if committed.message.is_some() {
@@ -122,11 +124,16 @@ impl Workload for Ledger {
         })
     }
 
-    fn heard(&mut self, _client: usize, _request: &Request, _heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        _client: usize,
+        _request: &Request,
+        _heard: &ClientOutcome,
+    ) -> Result<(), String> {
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         if let Some((function, arguments)) = committed.message {
             let arguments = serde_json::from_str(arguments).map_err(|error| error.to_string())?;
             return self.command(function, &arguments, committed);
@@ -154,13 +161,13 @@ impl Workload for Ledger {
         }
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         let name = named(&looked.request.arguments);
         let balance = self.accounts.get(name).map_or(0, |it| it.balance);
         same(|| name.to_owned(), looked.result, &json!(balance))
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         for (name, account) in &self.accounts {
             if account.incoming + account.unanswered > 0 {
                 return Err(format!("a message from or to {name} was lost"));

@@ -2,7 +2,7 @@
 
 use super::orders_model::OrdersModel;
 use super::{choose, request, same};
-use bookshop_simulator::{Committed, Look, Looked, Random, Request};
+use bookshop_simulator::{CommittedEntry, Inspector, ObservedRead, Random, Request};
 use serde_json::{Value, json};
 
 /// The service's name.
@@ -95,7 +95,7 @@ impl Deciders {
     }
 
     /// Checks a committed entry of orders.
-    pub fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    pub fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         if let Some(tag) = committed.reply {
             return self.model.answered(tag, committed.time_ms);
         }
@@ -120,7 +120,7 @@ impl Deciders {
     }
 
     /// Checks a call to orders that changed nothing.
-    pub fn looked(&self, looked: &Looked<'_>) -> Result<(), String> {
+    pub fn looked(&self, looked: &ObservedRead<'_>) -> Result<(), String> {
         let Request {
             function,
             arguments,
@@ -142,7 +142,7 @@ impl Deciders {
     }
 
     /// Checks the final state. `has_room` is whether the queue has spare capacity.
-    pub fn settled(&self, look: &mut dyn Look, has_room: bool) -> Result<(), String> {
+    pub fn settled(&self, look: &mut dyn Inspector, has_room: bool) -> Result<(), String> {
         let model = &self.model;
         for id in model.ids() {
             let expected = model.query("get", &json!([id]))?;

@@ -3,7 +3,9 @@
 
 use super::queue_model::QueueModel;
 use super::{choose, request, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use serde_json::{Value, json};
 
 /// The service and its interface.
@@ -66,8 +68,10 @@ impl Workers {
     }
 
     /// Tracks a worker's leases from the result of its call.
-    pub fn heard(&mut self, client: usize, request: &Request, heard: &Heard) {
-        let Heard::Result(result) = heard else { return };
+    pub fn heard(&mut self, client: usize, request: &Request, heard: &ClientOutcome) {
+        let ClientOutcome::Result(result) = heard else {
+            return;
+        };
         let token = match request.function.as_str() {
             "dequeue" => result["ok"]["token"].as_u64(),
             "ack" | "nack" => {
@@ -80,7 +84,7 @@ impl Workers {
     }
 
     /// Checks a committed entry of the queue.
-    pub fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    pub fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         if let Some(key) = committed.timer {
             return self.model.timer(key, committed.time_ms);
         }
@@ -102,7 +106,7 @@ impl Workers {
     }
 
     /// Checks a call to the queue that changed nothing.
-    pub fn looked(&self, looked: &Looked<'_>) -> Result<(), String> {
+    pub fn looked(&self, looked: &ObservedRead<'_>) -> Result<(), String> {
         let Request {
             function,
             arguments,
@@ -124,7 +128,7 @@ impl Workers {
     }
 
     /// Checks the final state.
-    pub fn settled(&self, look: &mut dyn Look) -> Result<(), String> {
+    pub fn settled(&self, look: &mut dyn Inspector) -> Result<(), String> {
         let model = &self.model;
         if model.came() != model.left() + model.depth() {
             return Err(format!(
@@ -219,20 +223,25 @@ impl Workload for Queue {
         })
     }
 
-    fn heard(&mut self, client: usize, request: &Request, heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        client: usize,
+        request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String> {
         self.workers.heard(client, request, heard);
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         self.workers.committed(committed)
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         self.workers.looked(looked)
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         self.workers.settled(look)
     }
 }

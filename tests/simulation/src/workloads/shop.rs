@@ -3,7 +3,9 @@
 
 use super::orders::{self, Deciders};
 use super::queue;
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use serde_json::Value;
 
 /// The queue's capacity, as in `shop.toml`.
@@ -52,14 +54,19 @@ impl Workload for Shop {
         })
     }
 
-    fn heard(&mut self, client: usize, request: &Request, heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        client: usize,
+        request: &Request,
+        heard: &ClientOutcome,
+    ) -> Result<(), String> {
         if request.service == queue::SERVICE {
             self.workers.heard(client, request, heard);
         }
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         if committed.service == orders::SERVICE {
             return self.deciders.committed(committed);
         }
@@ -73,7 +80,7 @@ impl Workload for Shop {
         Ok(())
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         if looked.request.service == orders::SERVICE {
             self.deciders.looked(looked)
         } else {
@@ -81,7 +88,7 @@ impl Workload for Shop {
         }
     }
 
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         let has_room = self.workers.model.depth() < DEPTH_MAX;
         self.deciders.settled(look, has_room)?;
         self.workers.settled(look)?;

@@ -3,7 +3,9 @@
 //! expires, whether or not the timer has removed it.
 
 use super::{choose, same};
-use bookshop_simulator::{Committed, Heard, Look, Looked, Random, Request, Workload};
+use bookshop_simulator::{
+    ClientOutcome, CommittedEntry, Inspector, ObservedRead, Random, Request, Workload,
+};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -175,11 +177,16 @@ impl Workload for Store {
         })
     }
 
-    fn heard(&mut self, _client: usize, _request: &Request, _heard: &Heard) -> Result<(), String> {
+    fn heard(
+        &mut self,
+        _client: usize,
+        _request: &Request,
+        _heard: &ClientOutcome,
+    ) -> Result<(), String> {
         Ok(())
     }
 
-    fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         let time_ms = committed.time_ms;
         if committed.timer.is_some() {
             self.model
@@ -203,7 +210,7 @@ impl Workload for Store {
         )
     }
 
-    fn looked(&mut self, looked: &Looked<'_>) -> Result<(), String> {
+    fn looked(&mut self, looked: &ObservedRead<'_>) -> Result<(), String> {
         let Request {
             function,
             arguments,
@@ -223,7 +230,7 @@ impl Workload for Store {
     }
 
     /// Checks the final state. Every remaining value must still have a pending timer.
-    fn settled(&mut self, look: &mut dyn Look) -> Result<(), String> {
+    fn settled(&mut self, look: &mut dyn Inspector) -> Result<(), String> {
         let late_ms = look.time_ms(SERVICE).saturating_sub(TTL_MS);
         let is_late = |(_, (_, expires_ms)): &(&String, &(Value, u64))| *expires_ms < late_ms;
         if let Some((key, _)) = self.model.0.iter().find(is_late) {

@@ -2,9 +2,11 @@
 //!
 //! Requests go concurrently to the hosts' admin addresses, which injected faults never affect.
 
-use super::{Done, Faults, Healing, Injection, Link, Missing, Place, Plan, plan};
+use super::{
+    FaultChanges, Faults, HealRequest, Injection, Link, MissingHost, Plan, TargetHost, plan,
+};
 use crate::client::{self, ClientError};
-use crate::control::{self, Change};
+use crate::lifecycle::{self, Change};
 use crate::{Admin, AdminError};
 use bookshop_os::task;
 use bookshop_services::supervisor::SupervisorError;
@@ -18,7 +20,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The reason why a request to a peer failed.
 #[derive(Debug, thiserror::Error)]
-enum AskError {
+enum PeerRequestError {
     /// Nothing listens on the host's admin address, so the host has no faults either.
     #[error("it is not running")]
     Absent,
@@ -28,7 +30,7 @@ enum AskError {
 }
 
 /// A host index and an optional request body. A request with a body is a POST.
-type Question = (usize, Option<Value>);
+type PeerRequest = (usize, Option<Value>);
 
 /// Returns the faults on the links of all hosts that respond.
 ///
@@ -40,7 +42,7 @@ pub async fn faults(admin: &Admin) -> Result<Faults, AdminError> {
     for (host, answer) in ask(admin, "/v1/chaos?scope=host", questions).await {
         match answer {
             Ok(Faults { links, .. }) => all.links.extend(links),
-            Err(failure) => all.missing.push(Missing {
+            Err(failure) => all.missing.push(MissingHost {
                 host: name(admin, host).to_owned(),
                 reason: failure.to_string(),
             }),
@@ -84,7 +86,7 @@ pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, Admin
         .collect();
     for (host, answer) in ask(admin, "/v1/chaos?scope=host", questions).await {
         match answer {
-            Ok(Done { lines: more }) => lines.extend(more),
+            Ok(FaultChanges { lines: more }) => lines.extend(more),
             Err(failure) => failed.push(format!("failed on {}: {failure}", name(admin, host))),
         }
     }
@@ -96,7 +98,7 @@ pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, Admin
 ///
 /// # Errors
 /// See [`inject`].
-pub async fn heal(admin: &Admin, healing: &Healing) -> Result<Value, AdminError> {
+pub async fn heal(admin: &Admin, healing: &HealRequest) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     let (mut lines, mut failed) = (Vec::new(), Vec::new());
     let questions = match &healing.links {
@@ -108,7 +110,7 @@ pub async fn heal(admin: &Admin, healing: &Healing) -> Result<Value, AdminError>
         }
         Some(links) => {
             let (own, others) = divided(admin, plan(&admin.config, links)?);
-            let part = |links| Healing { links: Some(links) };
+            let part = |links| HealRequest { links: Some(links) };
             lines.extend(super::heal(admin, &part(own))?.lines);
             others
                 .into_iter()
@@ -118,9 +120,9 @@ pub async fn heal(admin: &Admin, healing: &Healing) -> Result<Value, AdminError>
     };
     for (host, answer) in ask(admin, "/v1/chaos/heal?scope=host", questions).await {
         match answer {
-            Ok(Done { lines: more }) => lines.extend(more),
-            Err(AskError::Absent) => {}
-            Err(failure @ AskError::Failed(_)) => {
+            Ok(FaultChanges { lines: more }) => lines.extend(more),
+            Err(PeerRequestError::Absent) => {}
+            Err(failure @ PeerRequestError::Failed(_)) => {
                 failed.push(format!("failed on {}: {failure}", name(admin, host)));
             }
         }
@@ -141,7 +143,7 @@ pub async fn service(
     admin: &Admin,
     service: &str,
     change: Change,
-    place: &Place,
+    place: &TargetHost,
 ) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     let index = admin
@@ -154,9 +156,9 @@ pub async fn service(
     }
     let host = &admin.config.hosts[index];
     if host.name == admin.host {
-        return control::own(admin, service, change).await;
+        return lifecycle::own(admin, service, change).await;
     }
-    control::on_peer(admin, host, service, change)
+    lifecycle::on_peer(admin, host, service, change)
         .await
         .map_err(|reason| AdminError::Refused(format!("failed on {}: {reason}", host.name)))?;
     let message = format!("service {service} {} on {}", change.done(), host.name);
@@ -175,8 +177,8 @@ fn outcome(mut lines: Vec<String>, failed: Vec<String>) -> Result<Value, AdminEr
 async fn ask<T: DeserializeOwned>(
     admin: &Admin,
     path: &'static str,
-    questions: Vec<Question>,
-) -> Vec<(usize, Result<T, AskError>)> {
+    questions: Vec<PeerRequest>,
+) -> Vec<(usize, Result<T, PeerRequestError>)> {
     let asked = questions.into_iter().map(|(host, body)| {
         let (os, place) = (admin.os.clone(), admin.place(&admin.config.hosts[host]));
         let answer = task::spawn(async move {
@@ -189,19 +191,18 @@ async fn ask<T: DeserializeOwned>(
     let mut answers = Vec::new();
     for (host, answer) in asked {
         let answer = match answer.await {
-            Ok(Ok((status, value))) if status.is_success() => {
-                serde_json::from_value(value).map_err(|error| AskError::Failed(error.to_string()))
-            }
-            Ok(Ok((status, value))) => Err(AskError::Failed(
+            Ok(Ok((status, value))) if status.is_success() => serde_json::from_value(value)
+                .map_err(|error| PeerRequestError::Failed(error.to_string())),
+            Ok(Ok((status, value))) => Err(PeerRequestError::Failed(
                 value["error"]["message"]
                     .as_str()
                     .map_or_else(|| format!("it responded with {status}"), ToOwned::to_owned),
             )),
-            Ok(Err(ClientError::Connect { .. })) => Err(AskError::Absent),
+            Ok(Err(ClientError::Connect { .. })) => Err(PeerRequestError::Absent),
             Ok(Err(error @ (ClientError::Timeout { .. } | ClientError::Protocol { .. }))) => {
-                Err(AskError::Failed(error.to_string()))
+                Err(PeerRequestError::Failed(error.to_string()))
             }
-            Err(error) => Err(AskError::Failed(error.to_string())),
+            Err(error) => Err(PeerRequestError::Failed(error.to_string())),
         };
         answers.push((host, answer));
     }

@@ -1,7 +1,7 @@
 //! `POST /v1/chaos/hosts/NAME/kill`: simulates a host crash. The process supervisor restarts the
 //! host.
 
-use super::everywhere::name;
+use super::fan_out::name;
 use crate::{Admin, AdminError, client};
 use bookshop_os::clock::{Clock, sleep};
 use bookshop_os::{process, task};

@@ -4,11 +4,11 @@ use super::*;
 use crate::parent::Parent;
 use crate::{client, server};
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation};
 use bookshop_os::Os;
 use bookshop_os::task::{self, Task};
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::engine::{self, Room};
+use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_services::Services;
 use bookshop_services::supervisor::{self, Supervisor};
 use bookshop_telemetry::Log;
@@ -86,7 +86,7 @@ impl Cluster {
 
     /// Returns the faulty links that `host` reports, without expiry times.
     async fn faults(&self, host: usize) -> Vec<String> {
-        let faults = everywhere::faults(&self.admins[host]).await.expect("on");
+        let faults = fan_out::faults(&self.admins[host]).await.expect("on");
         let link = |link: FaultyLink| {
             let share = link.drop_percent.map(|share| share.to_string());
             format!("{}>{} {share:?} {:?}", link.from, link.to, link.delay_ms)
@@ -114,7 +114,7 @@ fn config(admins: &[SocketAddr], chaos: &str) -> Config {
 struct NoCalls;
 
 impl Dispatch for NoCalls {
-    fn dispatch(self: Arc<Self>, _: Invocation) -> Answer {
+    fn dispatch(self: Arc<Self>, _: Invocation) -> CallFuture {
         Box::pin(std::future::ready(Err(CallError::Cancelled)))
     }
 }
@@ -134,7 +134,7 @@ async fn admin(
     // The token is read only once, so the directory can be removed immediately.
     let folder = format!("bookshop-door-{:016x}", os.entropy.next());
     let folder = std::env::temp_dir().join(folder);
-    let door = crate::Door::of(&folder, &config.cluster, os).expect("a token");
+    let door = crate::Authenticator::of(&folder, &config.cluster, os).expect("a token");
     std::fs::remove_dir_all(folder).expect("the directory exists");
     let admin = Admin {
         config: Arc::clone(config),
@@ -171,7 +171,7 @@ async fn supervisor(
     log: &Log,
     os: &Os,
 ) -> (Supervisor, Task<()>) {
-    let room = Room {
+    let room = PoolCapacity {
         calls: 1,
         memory_bytes: 1 << 20,
     };

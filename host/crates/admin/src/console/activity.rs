@@ -1,7 +1,7 @@
 //! The console's `happenings` section: recent changes, one per line, newest first.
 
-use super::groups::{Election, Told};
-use super::hosts::Seen;
+use super::groups::{Election, LeadershipHistory};
+use super::hosts::ObservedHost;
 use serde_json::{Value, json};
 
 /// Maximum number of lines sent.
@@ -10,7 +10,7 @@ const LINES_MAX: usize = 8;
 const TOGETHER_MS: f64 = 2_000.0;
 
 /// Returns the `happenings` section.
-pub fn show(hosts: &[Seen], told: &Told, changes: &Value) -> Value {
+pub fn show(hosts: &[ObservedHost], told: &LeadershipHistory, changes: &Value) -> Value {
     let mut lines: Vec<(f64, Value)> = hosts.iter().filter_map(host).collect();
     lines.extend(leaders(&told.elections));
     let revisions = changes["revisions"].as_array().into_iter().flatten();
@@ -37,7 +37,7 @@ fn line(at_ms: f64, kind: &str, text: &str, link: &str) -> (f64, Value) {
     (at_ms, line)
 }
 
-fn host(seen: &Seen) -> Option<(f64, Value)> {
+fn host(seen: &ObservedHost) -> Option<(f64, Value)> {
     let name = &seen.name;
     let (kind, text) = match seen.state {
         "running" => ("quiet", format!("{name} started")),
@@ -87,14 +87,14 @@ mod tests {
             took_us: 1,
             points: Vec::new(),
         };
-        let told = Told {
+        let told = LeadershipHistory {
             elections: vec![
                 election("audit", "beta", 1_000.0),
                 election("database", "gamma", 1_001.0),
                 election("orders", "beta", 1_500.0),
                 election("payment", "beta", 9_000.0),
             ],
-            ..Told::default()
+            ..LeadershipHistory::default()
         };
         let changes =
             json!({ "revisions": [{ "revision": 2, "at_ms": 5_000, "summary": "more" }] });

@@ -1,9 +1,9 @@
 //! The console's `changes` section: cluster file revisions, rollout progress per host, and canaries
 //! compared with their stable versions.
 
-use super::share::Share;
-use crate::status::CanaryPart;
-use crate::{Admin, registry};
+use super::host_report::HostReport;
+use crate::status::CanaryStatus;
+use crate::{Admin, control};
 use bookshop_control::registry::{Canary, Component, Outcome};
 use bookshop_telemetry::histogram::Snapshot;
 use serde_json::{Value, json};
@@ -16,19 +16,19 @@ const REVISIONS_MAX: usize = 30;
 
 /// The most recent poll result.
 #[derive(Default)]
-pub struct Seen {
+pub struct ChangesPoll {
     at: Option<Duration>,
-    said: Option<Result<registry::ControlPart, String>>,
+    said: Option<Result<control::ControlStatus, String>>,
 }
 
-impl Seen {
+impl ChangesPoll {
     /// Returns the section, polling the cluster if a poll is due.
-    pub async fn look(&mut self, admin: &Admin, shares: &[&Share]) -> Value {
+    pub async fn look(&mut self, admin: &Admin, shares: &[&HostReport]) -> Value {
         let now = admin.os.clock.monotonic();
         let is_due = self.at.is_none_or(|at| now.saturating_sub(at) >= EVERY);
         if is_due && admin.config.cluster.control {
             self.at = Some(now);
-            let said = registry::show(admin).await;
+            let said = control::show(admin).await;
             self.said = Some(said.map_err(|error| error.to_string()));
         }
         match &self.said {
@@ -41,7 +41,7 @@ impl Seen {
     }
 }
 
-fn show(control: &registry::ControlPart, shares: &[&Share]) -> Value {
+fn show(control: &control::ControlStatus, shares: &[&HostReport]) -> Value {
     let active = control.current.as_ref().map(|value| value.revision);
     let revisions = control.history.iter().take(REVISIONS_MAX).map(|entry| {
         json!({
@@ -75,11 +75,11 @@ fn show(control: &registry::ControlPart, shares: &[&Share]) -> Value {
     })
 }
 
-fn trial(component: &Component, canary: &Canary, since_ms: u64, shares: &[&Share]) -> Value {
+fn trial(component: &Component, canary: &Canary, since_ms: u64, shares: &[&HostReport]) -> Value {
     let service = &component.service;
     let parts = shares.iter().flat_map(|share| &share.part.services);
     let parts: Vec<_> = parts.filter(|part| part.name == *service).collect();
-    let counted = CanaryPart::merged(parts.iter().filter_map(|part| part.canary.as_ref()));
+    let counted = CanaryStatus::merged(parts.iter().filter_map(|part| part.canary.as_ref()));
     let stable = parts.iter().filter_map(|part| part.version.as_ref());
     let stable = stable.map(|version| version.ordinal).max();
     let (mut next, mut now, mut ordinal) = (Snapshot::default(), Snapshot::default(), None);
@@ -96,7 +96,7 @@ fn trial(component: &Component, canary: &Canary, since_ms: u64, shares: &[&Share
         };
         json!({ "ordinal": ordinal, "digest": digest, "calls": counts.0, "failed": counts.1, "p50_us": of(50.0), "p99_us": of(99.0) })
     };
-    let counts = |of: fn(&CanaryPart) -> (u64, u64)| counted.as_ref().map(of).unwrap_or_default();
+    let counts = |of: fn(&CanaryStatus) -> (u64, u64)| counted.as_ref().map(of).unwrap_or_default();
     let (its, others) = (
         counts(|it| (it.calls, it.errors)),
         counts(|it| (it.stable_calls, it.stable_errors)),

@@ -1,7 +1,7 @@
 //! `GET /v1/console/events`: the server-sent event stream for an open console.
 
-use super::Seat;
-use super::state::Sent;
+use super::ConsoleSession;
+use super::state::StreamCursor;
 use bytes::{Bytes, BytesMut};
 use http_body::{Body, Frame};
 use std::convert::Infallible;
@@ -12,31 +12,31 @@ use tokio::sync::watch;
 
 /// Resolves to the next events and the follower to continue with, or to `None` at the end of the
 /// stream.
-type Next = dyn Future<Output = Option<(Bytes, Follower)>> + Send;
+type NextEvents = dyn Future<Output = Option<(Bytes, Subscriber)>> + Send;
 
 /// The response body. A slow reader skips intermediate states and receives only the latest.
-pub struct Events(Pin<Box<Next>>);
+pub struct Events(Pin<Box<NextEvents>>);
 
-struct Follower {
-    seat: Seat,
-    sent: Sent,
+struct Subscriber {
+    seat: ConsoleSession,
+    sent: StreamCursor,
     stopped: watch::Receiver<bool>,
 }
 
 impl Events {
     /// Streams changes until the console disconnects or the host stops.
     #[must_use]
-    pub fn new(seat: Seat, stopped: watch::Receiver<bool>) -> Self {
-        let follower = Follower {
+    pub fn new(seat: ConsoleSession, stopped: watch::Receiver<bool>) -> Self {
+        let follower = Subscriber {
             seat,
-            sent: Sent::default(),
+            sent: StreamCursor::default(),
             stopped,
         };
         Self(Box::pin(follower.next()))
     }
 }
 
-impl Follower {
+impl Subscriber {
     async fn next(mut self) -> Option<(Bytes, Self)> {
         loop {
             tokio::select! {

@@ -1,14 +1,14 @@
 //! Assembles the console's data while at least one console is open. Each host is polled once a
 //! second, regardless of the number of consoles.
 
-use super::share::{self, Share};
-use super::window::{Counted, Window};
-use super::{changes, groups, hosts, news, queue, services};
+use super::host_report::{self, HostReport};
+use super::window::{CounterKey, Window};
+use super::{activity, changes, groups, hosts, queue, services};
 use crate::Admin;
 use crate::status::problems;
 use bookshop_os::clock::{Elapsed, sleep, timeout_at};
 use bookshop_os::task::{self, Task};
-use bookshop_telemetry::FiguresSnapshot;
+use bookshop_telemetry::CallStatsSnapshot;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,16 +34,16 @@ pub struct Feed {
     /// Time of the last poll.
     at: Duration,
     /// Requests in flight. There is at most one per host, however slow the host is.
-    asked: BTreeMap<String, Task<Option<Share>>>,
+    asked: BTreeMap<String, Task<Option<HostReport>>>,
     /// Each host's latest report and its arrival time.
-    pub heard: BTreeMap<String, (Duration, Share)>,
+    pub heard: BTreeMap<String, (Duration, HostReport)>,
     /// Recent call statistics.
     pub window: Window,
     /// Previous host states and their start times.
-    pub hosts: hosts::Before,
+    pub hosts: hosts::PreviousPoll,
     /// Per-second latency history of each service.
     pub latencies: services::Latencies,
-    changes: changes::Seen,
+    changes: changes::ChangesPoll,
     queue: queue::Depths,
 }
 
@@ -94,7 +94,7 @@ impl Feed {
         // Runs first because it refreshes the dead letter count that the problem list uses.
         let queue = self.queue.look(admin).await;
         let now_ms = u64::try_from(admin.os.clock.wall().as_millis()).unwrap_or(u64::MAX);
-        let shares: Vec<&Share> = self.heard.values().map(|(_, share)| share).collect();
+        let shares: Vec<&HostReport> = self.heard.values().map(|(_, share)| share).collect();
         let seen = hosts::see(admin, &shares, &mut self.hosts, now_ms);
         let problems = problems::of(admin, shares.iter().map(|it| &it.part).collect()).await;
         let elections = groups::elections(&shares);
@@ -113,7 +113,7 @@ impl Feed {
             ),
         ];
         let changes = self.changes.look(admin, &shares).await;
-        let happenings = news::show(&seen, &elections, &changes);
+        let happenings = activity::show(&seen, &elections, &changes);
         parts.extend([("changes", changes), ("happenings", happenings)]);
         parts.push(("queue", queue));
         (parts, lines)
@@ -130,10 +130,10 @@ impl Feed {
             let after = after(&name);
             self.asked.entry(name).or_insert_with_key(|name| {
                 let name = name.clone();
-                task::spawn(async move { share::ask(&os, place, &name, after).await })
+                task::spawn(async move { host_report::ask(&os, place, &name, after).await })
             });
         }
-        let mut shares = vec![share::own(admin, after(admin.host.as_str())).await];
+        let mut shares = vec![host_report::own(admin, after(admin.host.as_str())).await];
         for (name, mut asked) in std::mem::take(&mut self.asked) {
             match timeout_at(clock, until, &mut asked).await {
                 // A task that panicked counts as no response.
@@ -163,7 +163,7 @@ impl Feed {
         let mut writes: BTreeMap<&str, u64> = BTreeMap::new();
         for (host, (_, share)) in &self.heard {
             for service in &share.part.services {
-                let counted = Counted::Service {
+                let counted = CounterKey::Service {
                     host: host.clone(),
                     service: service.name.clone(),
                 };
@@ -172,7 +172,7 @@ impl Feed {
                 figures.insert(counted, service.figures.clone());
             }
             for calls in &share.calls {
-                let counted = Counted::Calls {
+                let counted = CounterKey::Calls {
                     host: host.clone(),
                     from: calls.from.clone(),
                     to: calls.to.clone(),
@@ -186,11 +186,11 @@ impl Feed {
         }
         for (service, calls) in writes {
             let service = service.to_owned();
-            let entries = FiguresSnapshot {
+            let entries = CallStatsSnapshot {
                 calls,
-                ..FiguresSnapshot::default()
+                ..CallStatsSnapshot::default()
             };
-            figures.insert(Counted::Writes { service }, entries);
+            figures.insert(CounterKey::Writes { service }, entries);
         }
         // Seed the window so that a newly opened console shows the last minute immediately.
         if self.window.is_new() && recent_s > 0 {

@@ -1,8 +1,8 @@
 //! The console's `groups` section: replica positions, leadership history and recent elections.
 
-use super::record::Step;
-use super::share::Share;
-use super::window::{Counted, Window};
+use super::host_report::HostReport;
+use super::role_history::RoleChange;
+use super::window::{CounterKey, Window};
 use crate::{Admin, groups};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ const REIGNS_MAX: usize = 12;
 
 /// The leader of a service in one term.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Reign {
+pub struct LeaderTerm {
     /// The term.
     pub term: u64,
     /// The leader's host.
@@ -38,12 +38,12 @@ pub struct Election {
     /// Time until the new leader began serving.
     pub took_us: u64,
     /// Events on all hosts, in chronological order.
-    pub points: Vec<Point>,
+    pub points: Vec<ElectionEvent>,
 }
 
 /// An event in an election.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Point {
+pub struct ElectionEvent {
     /// The host.
     pub lane: String,
     /// Time since the start of the election.
@@ -56,18 +56,18 @@ pub struct Point {
 
 /// Leadership history derived from the steps of all hosts.
 #[derive(Debug, Default)]
-pub struct Told {
+pub struct LeadershipHistory {
     /// Leaders by service, oldest first.
-    pub reigns: BTreeMap<String, Vec<Reign>>,
+    pub reigns: BTreeMap<String, Vec<LeaderTerm>>,
     /// The last election of each service.
     pub elections: Vec<Election>,
 }
 
 /// Reconstructs the leadership history from the steps that the hosts recorded.
-pub fn elections(shares: &[&Share]) -> Told {
+pub fn elections(shares: &[&HostReport]) -> LeadershipHistory {
     let steps = shares.iter().flat_map(|share| &share.steps);
     let services: BTreeSet<&str> = steps.clone().map(|step| step.service.as_str()).collect();
-    let mut told = Told::default();
+    let mut told = LeadershipHistory::default();
     for service in services {
         let of_service = steps.clone().filter(|step| step.service == service);
         let (reigns, election) = tell(service, &of_service.collect::<Vec<_>>());
@@ -78,7 +78,7 @@ pub fn elections(shares: &[&Share]) -> Told {
 }
 
 /// Returns a service's terms and its last election. Each host's steps must be in order.
-fn tell(service: &str, steps: &[&Step]) -> (Vec<Reign>, Option<Election>) {
+fn tell(service: &str, steps: &[&RoleChange]) -> (Vec<LeaderTerm>, Option<Election>) {
     let mut began: BTreeMap<u64, (bool, u64, &str)> = BTreeMap::new();
     for step in steps {
         let Some(leader) = &step.leader else { continue };
@@ -112,7 +112,7 @@ fn tell(service: &str, steps: &[&Step]) -> (Vec<Reign>, Option<Election>) {
     let reigns = reigns.split_off(reigns.len().saturating_sub(REIGNS_MAX));
     let shown = reigns
         .into_iter()
-        .map(|(term, leader, from_us, to_us)| Reign {
+        .map(|(term, leader, from_us, to_us)| LeaderTerm {
             term,
             leader: leader.to_owned(),
             from_ms: milliseconds(from_us),
@@ -122,8 +122,8 @@ fn tell(service: &str, steps: &[&Step]) -> (Vec<Reign>, Option<Election>) {
 }
 
 /// Returns the time at which each host lost the leader of a term, keyed by term and host.
-fn missed<'a>(steps: &[&'a Step]) -> BTreeMap<(u64, &'a str), u64> {
-    let mut before: BTreeMap<&str, &Step> = BTreeMap::new();
+fn missed<'a>(steps: &[&'a RoleChange]) -> BTreeMap<(u64, &'a str), u64> {
+    let mut before: BTreeMap<&str, &RoleChange> = BTreeMap::new();
     let mut missed = BTreeMap::new();
     for step in steps {
         if step.leader.is_some() {
@@ -144,16 +144,16 @@ fn missed<'a>(steps: &[&'a Step]) -> BTreeMap<(u64, &'a str), u64> {
 
 fn election(
     service: &str,
-    steps: &[&Step],
+    steps: &[&RoleChange],
     term: u64,
     leader: &str,
     lost_us: u64,
     from_us: u64,
 ) -> Election {
-    let is_of_it = |step: &&&Step| step.at_us >= lost_us && step.term <= term;
-    let mut steps: Vec<&Step> = steps.iter().filter(is_of_it).copied().collect();
+    let is_of_it = |step: &&&RoleChange| step.at_us >= lost_us && step.term <= term;
+    let mut steps: Vec<&RoleChange> = steps.iter().filter(is_of_it).copied().collect();
     steps.sort_by_key(|step| step.at_us);
-    let point = |step: &Step| Point {
+    let point = |step: &RoleChange| ElectionEvent {
         lane: step.host.clone(),
         at_us: step.at_us - lost_us,
         text: match (step.role.as_str(), step.serves, &step.leader) {
@@ -181,7 +181,12 @@ fn milliseconds(microseconds: u64) -> f64 {
 }
 
 /// Returns the `groups` section.
-pub fn show(admin: &Admin, shares: &[&Share], window: &Window, told: &Told) -> Value {
+pub fn show(
+    admin: &Admin,
+    shares: &[&HostReport],
+    window: &Window,
+    told: &LeadershipHistory,
+) -> Value {
     let said = shares.iter().flat_map(|share| share.part.groups());
     let groups = groups::all(&admin.config.services, said);
     let shown = groups.iter().map(|group| {
@@ -196,7 +201,7 @@ pub fn show(admin: &Admin, shares: &[&Share], window: &Window, told: &Told) -> V
             };
             json!({ "host": replica.host, "role": role, "applied": applied, "log": logged.unwrap_or(0).max(applied), "fetching": replica.fetching })
         });
-        let writes = |counted: &Counted| matches!(counted, Counted::Writes { service: written } if written == service);
+        let writes = |counted: &CounterKey| matches!(counted, CounterKey::Writes { service: written } if written == service);
         json!({
             "service": service, "term": group.term, "leader": group.leader, "writes_per_s": window.lately(writes).calls_per_s,
             "replicas": replicas.collect::<Vec<_>>(), "reigns": told.reigns.get(service),
@@ -218,7 +223,7 @@ mod tests {
             let [host, at, role, term, leader] = text.split(' ').collect::<Vec<_>>()[..] else {
                 panic!("{text}");
             };
-            Step {
+            RoleChange {
                 service: "orders".into(),
                 host: host.into(),
                 at_us: at.parse().expect("a time"),
@@ -228,9 +233,9 @@ mod tests {
                 leader: Some(leader.into()).filter(|it| it != "-"),
             }
         };
-        let steps: Vec<Step> = steps.iter().map(step).collect();
+        let steps: Vec<RoleChange> = steps.iter().map(step).collect();
         let (reigns, election) = tell("orders", &steps.iter().collect::<Vec<_>>());
-        let reign = |it: &Reign| {
+        let reign = |it: &LeaderTerm| {
             let to = it.to_ms.map_or_else(|| "now".into(), |to| to.to_string());
             format!(
                 "term {}: {} from {} to {to}",
@@ -243,7 +248,7 @@ mod tests {
                 "{} won term {} in {} us",
                 it.leader, it.term, it.took_us
             ));
-            let point = |it: Point| format!("{:>6} {}: {}", it.at_us, it.lane, it.text);
+            let point = |it: ElectionEvent| format!("{:>6} {}: {}", it.at_us, it.lane, it.text);
             lines.extend(it.points.into_iter().map(point));
         }
         expected.assert_eq(&lines.join("\n"));

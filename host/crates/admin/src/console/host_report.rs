@@ -1,14 +1,14 @@
 //! `GET /v1/console?scope=host`: one host's complete console report in a single response.
 
-use super::record::Step;
+use super::role_history::RoleChange;
 use crate::chaos::{self, FaultyLink};
-use crate::client::Place;
-use crate::status::{self, HostPart};
+use crate::client::AdminEndpoint;
+use crate::status::{self, HostStatusReport};
 use crate::{Admin, AdminError, client, logs};
 use bookshop_os::clock::timeout;
 use bookshop_os::usage::{self, Usage};
 use bookshop_services::canary::Canary;
-use bookshop_telemetry::FiguresSnapshot;
+use bookshop_telemetry::CallStatsSnapshot;
 use bookshop_telemetry::histogram::Snapshot;
 use bookshop_telemetry::log_ring::LogRecord;
 use serde::{Deserialize, Serialize};
@@ -26,9 +26,9 @@ const LINES_MAX: u64 = 200;
 
 /// One host's console report.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Share {
+pub struct HostReport {
     /// The data that `status` shows.
-    pub part: HostPart,
+    pub part: HostStatusReport,
     /// The host's start time, in Unix milliseconds.
     pub began_ms: u64,
     /// The host's resource usage.
@@ -36,11 +36,11 @@ pub struct Share {
     /// Last log index of each replica on the host.
     pub logged: BTreeMap<String, u64>,
     /// Role changes of the host's replicas.
-    pub steps: Vec<Step>,
+    pub steps: Vec<RoleChange>,
     /// Calls that originated on the host.
     pub calls: Vec<Calls>,
     /// Canary versions.
-    pub trials: Vec<Trial>,
+    pub trials: Vec<CanaryLatencies>,
     /// Faults on the host's outgoing links. `None` if chaos is not enabled.
     pub faults: Option<Vec<FaultyLink>>,
     /// The host's newest log lines.
@@ -57,12 +57,12 @@ pub struct Calls {
     /// The called service.
     pub to: String,
     /// Call statistics.
-    pub figures: FiguresSnapshot,
+    pub figures: CallStatsSnapshot,
 }
 
 /// Latencies of a canary and of the stable version.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Trial {
+pub struct CanaryLatencies {
     /// The service.
     pub service: String,
     /// The canary's version number.
@@ -83,12 +83,12 @@ pub async fn answer(admin: &Admin, query: &BTreeMap<String, String>) -> Result<V
 }
 
 /// Returns this host's report, with the log lines after sequence number `after`.
-pub async fn own(admin: &Admin, after: u64) -> Share {
+pub async fn own(admin: &Admin, after: u64) -> HostReport {
     let (lines, next) = lines(admin, after);
     let now = admin.os.clock.monotonic();
     let uptime = now.saturating_sub(admin.started);
     let began = admin.os.clock.wall().saturating_sub(uptime);
-    Share {
+    HostReport {
         part: status::own(admin),
         began_ms: u64::try_from(began.as_millis()).unwrap_or(u64::MAX),
         usage: usage::own().ok(),
@@ -138,11 +138,11 @@ pub fn calls(admin: &Admin) -> Vec<Calls> {
     admin.services.iter().flat_map(of).collect()
 }
 
-fn trials(admin: &Admin) -> Vec<Trial> {
+fn trials(admin: &Admin) -> Vec<CanaryLatencies> {
     let trial = |slot: &bookshop_services::Slot| {
         let canary = slot.canary().filter(|canary| !canary.is_former)?;
         let Canary { version, sides, .. } = &*canary;
-        Some(Trial {
+        Some(CanaryLatencies {
             service: slot.service.name.to_string(),
             ordinal: version.ordinal,
             next: sides.canary.snapshot().latency,
@@ -153,10 +153,15 @@ fn trials(admin: &Admin) -> Vec<Trial> {
 }
 
 /// Fetches a peer's report. Returns `None` if no valid report arrives in time.
-pub async fn ask(os: &bookshop_os::Os, place: Place, name: &str, after: u64) -> Option<Share> {
+pub async fn ask(
+    os: &bookshop_os::Os,
+    place: AdminEndpoint,
+    name: &str,
+    after: u64,
+) -> Option<HostReport> {
     let path = format!("/v1/console?scope=host&after={after}");
     let answered = client::request(os, place, &path, None, WITHIN).await;
     let (status, value) = answered.ok()?;
-    let share: Share = serde_json::from_value(value).ok()?;
+    let share: HostReport = serde_json::from_value(value).ok()?;
     (status.is_success() && share.part.host.name == name).then_some(share)
 }

@@ -1,7 +1,7 @@
 //! The console's `cluster` section: hosts, links and their faults, and the problem list.
 
-use super::share::Share;
-use super::window::{Counted, Window, rounded};
+use super::host_report::HostReport;
+use super::window::{CounterKey, Window, rounded};
 use crate::Admin;
 use crate::chaos::FaultyLink;
 use crate::status::{self, Problem};
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// The observed state of a host.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Seen {
+pub struct ObservedHost {
     /// Host name.
     pub name: String,
     /// Process ID.
@@ -29,10 +29,15 @@ pub struct Seen {
 
 /// Each host at the previous poll: its state, the start of that state, and a timestamped sample of
 /// its CPU time.
-pub type Before = BTreeMap<String, (&'static str, u64, Option<(u64, u64)>)>;
+pub type PreviousPoll = BTreeMap<String, (&'static str, u64, Option<(u64, u64)>)>;
 
 /// Returns the state of all hosts, in cluster file order.
-pub fn see(admin: &Admin, shares: &[&Share], before: &mut Before, now_ms: u64) -> Vec<Seen> {
+pub fn see(
+    admin: &Admin,
+    shares: &[&HostReport],
+    before: &mut PreviousPoll,
+    now_ms: u64,
+) -> Vec<ObservedHost> {
     let see = |host: &bookshop_config::Host| {
         let name = host.name.as_str();
         let share = shares.iter().find(|share| share.part.host.name == name);
@@ -57,7 +62,7 @@ pub fn see(admin: &Admin, shares: &[&Share], before: &mut Before, now_ms: u64) -
             (_, _) => 0.0,
         };
         before.insert(name.to_owned(), (state, since_ms, taken));
-        Seen {
+        ObservedHost {
             name: name.to_owned(),
             pid: status.pid,
             state,
@@ -92,14 +97,14 @@ fn state(said: &str, answers: bool) -> (&'static str, Option<&'static str>) {
 /// Returns the `cluster` section.
 pub fn show(
     admin: &Admin,
-    shares: &[&Share],
-    seen: &[Seen],
+    shares: &[&HostReport],
+    seen: &[ObservedHost],
     window: &Window,
     problems: &[Problem],
     now_ms: u64,
 ) -> Value {
     let hosts = seen.iter().map(|seen| {
-        let is_here = |counted: &Counted| matches!(counted, Counted::Service { host, .. } if *host == seen.name);
+        let is_here = |counted: &CounterKey| matches!(counted, CounterKey::Service { host, .. } if *host == seen.name);
         json!({
             "name": seen.name, "pid": seen.pid, "state": seen.state, "since_ms": seen.since_ms, "reason": seen.reason,
             "cpu_percent": seen.cpu_percent, "memory_bytes": seen.memory_bytes, "calls_per_s": window.lately(is_here).calls_per_s,
@@ -116,15 +121,15 @@ pub fn show(
     })
 }
 
-fn links(shares: &[&Share], now_ms: u64) -> Vec<Value> {
-    let link = |share: &Share, link: &status::LinkPart| {
+fn links(shares: &[&HostReport], now_ms: u64) -> Vec<Value> {
+    let link = |share: &HostReport, link: &status::LinkStatus| {
         let faults = share.faults.iter().flatten();
         let fault = faults.into_iter().find(|fault| fault.to == link.to);
         json!({
             "from": link.from, "to": link.to, "state": link.state, "round_trip_us": link.round_trip_us, "fault": fault.map(|it| self::fault(it, now_ms)),
         })
     };
-    let of = |share: &&Share| {
+    let of = |share: &&HostReport| {
         let links = share.part.links.iter();
         links.map(|it| link(share, it)).collect::<Vec<_>>()
     };

@@ -1,26 +1,26 @@
 //! The web console: a page that shows the running cluster, served at `/` on every admin interface.
 //!
 //! [`page`] holds the static files, [`feed`] assembles the data while a console is open, [`events`]
-//! streams it, and [`share`] is each host's report. Console actions use the same admin requests as
+//! streams it, and [`host_report`] is each host's report. Console actions use the same admin requests as
 //! the CLI.
 
 use crate::{Admin, AdminError};
 use bookshop_os::task::{self, Task};
-use record::Record;
+use role_history::RoleHistory;
 use std::sync::Arc;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
+mod activity;
 mod changes;
 pub mod events;
 mod feed;
 mod groups;
+pub mod host_report;
 mod hosts;
-mod news;
 pub mod page;
 pub mod queue;
-mod record;
+mod role_history;
 mod services;
-pub mod share;
 mod state;
 mod window;
 
@@ -36,8 +36,8 @@ pub struct Console {
     shown: watch::Sender<Arc<State>>,
     /// Requests an early poll after a console connects or an operator makes a change.
     wanted: Notify,
-    record: Record,
-    dead: queue::DeadCounts,
+    record: RoleHistory,
+    dead: queue::DeadLetterCounts,
 }
 
 impl Default for Console {
@@ -46,14 +46,14 @@ impl Default for Console {
             seats: Arc::new(Semaphore::new(CONSOLES_MAX)),
             shown: watch::channel(Arc::default()).0,
             wanted: Notify::new(),
-            record: Record::default(),
-            dead: queue::DeadCounts::default(),
+            record: RoleHistory::default(),
+            dead: queue::DeadLetterCounts::default(),
         }
     }
 }
 
 /// An open console.
-pub struct Seat {
+pub struct ConsoleSession {
     shown: watch::Receiver<Arc<State>>,
     _permit: OwnedSemaphorePermit,
 }
@@ -63,7 +63,7 @@ impl Console {
     ///
     /// # Errors
     /// [`AdminError::Busy`]: all slots are in use.
-    pub fn enter(&self) -> Result<Seat, AdminError> {
+    pub fn enter(&self) -> Result<ConsoleSession, AdminError> {
         let permit = Arc::clone(&self.seats).try_acquire_owned();
         let permit = permit.map_err(|_none| {
             AdminError::Busy(format!(
@@ -74,7 +74,7 @@ impl Console {
         // below.
         let shown = self.shown.subscribe();
         self.wanted.notify_one();
-        Ok(Seat {
+        Ok(ConsoleSession {
             shown,
             _permit: permit,
         })
@@ -91,7 +91,7 @@ impl Console {
 /// Starts the tasks that record leadership changes and feed the consoles. They stop when dropped.
 #[must_use]
 pub fn start(admin: &Arc<Admin>) -> Vec<Task<()>> {
-    let mut tasks = record::start(admin);
+    let mut tasks = role_history::start(admin);
     tasks.push(task::spawn(feed::run(Arc::clone(admin))));
     tasks
 }

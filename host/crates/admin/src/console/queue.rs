@@ -6,7 +6,7 @@
 //! API client would call them, so the service's `callers` setting applies.
 
 use crate::{Admin, AdminError};
-use bookshop_call::dispatch::{Invocation, Reach};
+use bookshop_call::dispatch::{CallLocality, Invocation};
 use bookshop_call::envelope::{Envelope, Recording};
 use bookshop_services::group::GroupHandle;
 use bookshop_services::types::FunctionType;
@@ -49,9 +49,9 @@ pub struct Depths {
 /// Cached dead letter count of each queue, with the time it was read. Reading calls the service, so
 /// frequent `status` polls share one result.
 #[derive(Default)]
-pub struct DeadCounts(Mutex<BTreeMap<Arc<str>, (Duration, u64)>>);
+pub struct DeadLetterCounts(Mutex<BTreeMap<Arc<str>, (Duration, u64)>>);
 
-impl DeadCounts {
+impl DeadLetterCounts {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, (Duration, u64)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -59,7 +59,7 @@ impl DeadCounts {
 
 /// Body of `POST /v1/console/queue/redrive` and `discard`.
 #[derive(Debug, Deserialize)]
-pub struct Decision {
+pub struct DeadLetterRequest {
     /// The entry's ID.
     pub id: String,
 }
@@ -109,7 +109,11 @@ impl Depths {
 /// # Errors
 /// - [`AdminError::NotFound`]: there is no queue.
 /// - [`AdminError::Refused`]: the call to the queue failed.
-pub async fn decide(admin: &Admin, verb: &str, decision: &Decision) -> Result<Value, AdminError> {
+pub async fn decide(
+    admin: &Admin,
+    verb: &str,
+    decision: &DeadLetterRequest,
+) -> Result<Value, AdminError> {
     let queue = find(admin);
     let queue =
         queue.ok_or_else(|| AdminError::NotFound("no service implements a queue".into()))?;
@@ -125,7 +129,7 @@ pub async fn decide(admin: &Admin, verb: &str, decision: &Decision) -> Result<Va
 
 /// Selects which queues to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Queues {
+pub enum QueueFilter {
     /// All queues of the application.
     All,
     /// Only queues led by this host, so that polling all hosts reports each queue once.
@@ -133,7 +137,7 @@ pub enum Queues {
 }
 
 /// Returns each queue's entry counts by state.
-pub async fn depths(admin: &Admin, which: Queues) -> Vec<(String, [(&'static str, u64); 4])> {
+pub async fn depths(admin: &Admin, which: QueueFilter) -> Vec<(String, [(&'static str, u64); 4])> {
     let clock = admin.os.clock.as_ref();
     let until = clock.monotonic().saturating_add(WITHIN);
     let mut depths = Vec::new();
@@ -143,7 +147,7 @@ pub async fn depths(admin: &Admin, which: Queues) -> Vec<(String, [(&'static str
             None => queue.slot.running().is_some(),
         };
         let left = until.saturating_sub(clock.monotonic());
-        if (which == Queues::Led && !is_here) || left.is_zero() {
+        if (which == QueueFilter::Led && !is_here) || left.is_zero() {
             continue;
         }
         // Omit an unresponsive queue from this sample. Its failure is reported elsewhere.
@@ -249,7 +253,7 @@ impl Queue<'_> {
             types: Some(Arc::clone(&types.signature)),
             arguments: Payload::Values(values),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         });
         let answer = answer.await.map_err(|error| error.to_string())?;
         said(&types, &answer)

@@ -5,7 +5,7 @@
 use crate::Admin;
 use bookshop_os::Os;
 use bookshop_os::task::{self, Task};
-use bookshop_replica::standing::Standing;
+use bookshop_replica::role::RoleStatus;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,7 +17,7 @@ const STEPS_MAX: usize = 32;
 
 /// A replica's role change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Step {
+pub struct RoleChange {
     /// The replicated service.
     pub service: String,
     /// The host of the replica.
@@ -36,10 +36,10 @@ pub struct Step {
 
 /// The steps of this host's replicas by service, oldest first.
 #[derive(Default)]
-pub struct Record(Mutex<BTreeMap<String, VecDeque<Step>>>);
+pub struct RoleHistory(Mutex<BTreeMap<String, VecDeque<RoleChange>>>);
 
-impl Record {
-    fn add(&self, step: Step) {
+impl RoleHistory {
+    fn add(&self, step: RoleChange) {
         let mut services = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let steps = services.entry(step.service.clone()).or_default();
         if steps.len() == STEPS_MAX {
@@ -50,7 +50,7 @@ impl Record {
 
     /// Returns all retained steps, in order within each service.
     #[must_use]
-    pub fn steps(&self) -> Vec<Step> {
+    pub fn steps(&self) -> Vec<RoleChange> {
         let services = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         services.values().flatten().cloned().collect()
     }
@@ -67,7 +67,7 @@ pub fn start(admin: &Arc<Admin>) -> Vec<Task<()>> {
     replicas.map(follow).collect()
 }
 
-async fn follow(admin: Arc<Admin>, service: String, mut standing: watch::Receiver<Standing>) {
+async fn follow(admin: Arc<Admin>, service: String, mut standing: watch::Receiver<RoleStatus>) {
     loop {
         let now = standing.borrow_and_update().clone();
         let host = admin.host.as_str();
@@ -81,8 +81,8 @@ async fn follow(admin: Arc<Admin>, service: String, mut standing: watch::Receive
     }
 }
 
-fn step(service: &str, host: &str, standing: &Standing, os: &Os) -> Step {
-    Step {
+fn step(service: &str, host: &str, standing: &RoleStatus, os: &Os) -> RoleChange {
+    RoleChange {
         service: service.to_owned(),
         host: host.to_owned(),
         at_us: u64::try_from(os.clock.wall().as_micros()).unwrap_or(u64::MAX),
@@ -99,12 +99,12 @@ mod tests {
 
     #[test]
     fn the_last_steps_of_each_service_are_kept() {
-        let record = Record::default();
-        record.add(step("audit", "alpha", &Standing::default(), &Os::real()));
+        let record = RoleHistory::default();
+        record.add(step("audit", "alpha", &RoleStatus::default(), &Os::real()));
         for term in 0..300 {
-            let standing = Standing {
+            let standing = RoleStatus {
                 term,
-                ..Standing::default()
+                ..RoleStatus::default()
             };
             record.add(step("orders", "alpha", &standing, &Os::real()));
         }

@@ -1,9 +1,9 @@
 //! The console's `services` section: per-service metrics and the call graph.
 
-use super::share::Share;
-use super::window::{Counted, Window};
+use super::host_report::HostReport;
+use super::window::{CounterKey, Window};
 use crate::Admin;
-use crate::status::{CanaryPart, ServicePart};
+use crate::status::{CanaryStatus, ServiceStatus};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -14,12 +14,17 @@ const HISTORY_MAX: usize = 60;
 pub type Latencies = BTreeMap<String, VecDeque<u64>>;
 
 /// Returns the `services` section.
-pub fn show(admin: &Admin, shares: &[&Share], window: &Window, latencies: &mut Latencies) -> Value {
+pub fn show(
+    admin: &Admin,
+    shares: &[&HostReport],
+    window: &Window,
+    latencies: &mut Latencies,
+) -> Value {
     let services = admin.config.services.iter().map(|config| {
         let name = config.name.as_str();
         let parts = shares.iter().flat_map(|share| &share.part.services);
-        let parts: Vec<&ServicePart> = parts.filter(|part| part.name == name).collect();
-        let lately = window.lately(|counted| matches!(counted, Counted::Service { service, .. } if service == name));
+        let parts: Vec<&ServiceStatus> = parts.filter(|part| part.name == name).collect();
+        let lately = window.lately(|counted| matches!(counted, CounterKey::Service { service, .. } if service == name));
         let history = latencies.entry(name.to_owned()).or_default();
         if history.len() == HISTORY_MAX {
             history.pop_front();
@@ -27,7 +32,7 @@ pub fn show(admin: &Admin, shares: &[&Share], window: &Window, latencies: &mut L
         history.push_back(lately.p99_us);
         let ordinal = shares.iter().flat_map(|share| &share.trials);
         let ordinal = ordinal.filter(|trial| trial.service == name).map(|trial| trial.ordinal).max();
-        let canary = CanaryPart::merged(parts.iter().filter_map(|part| part.canary.as_ref()));
+        let canary = CanaryStatus::merged(parts.iter().filter_map(|part| part.canary.as_ref()));
         json!({
             "name": name,
             "hosts": config.hosts.iter().map(|host| host.as_str()).collect::<Vec<_>>(),
@@ -43,8 +48,8 @@ pub fn show(admin: &Admin, shares: &[&Share], window: &Window, latencies: &mut L
 
 /// Returns the hosts on which the service is running. A stopped service is excluded even if its
 /// host is up.
-fn running<'a>(shares: &[&'a Share], name: &str) -> Vec<&'a str> {
-    let runs = |share: &&&Share| {
+fn running<'a>(shares: &[&'a HostReport], name: &str) -> Vec<&'a str> {
+    let runs = |share: &&&HostReport| {
         let mut services = share.part.services.iter();
         services.any(|part| part.name == name && part.state == "running")
     };
@@ -53,13 +58,13 @@ fn running<'a>(shares: &[&'a Share], name: &str) -> Vec<&'a str> {
 }
 
 /// Returns every caller and callee pair seen since the hosts started, in a stable order.
-fn calls(shares: &[&Share], window: &Window) -> Vec<Value> {
+fn calls(shares: &[&HostReport], window: &Window) -> Vec<Value> {
     let all = shares.iter().flat_map(|share| &share.calls);
     let pairs: BTreeSet<(&str, &str)> = all.map(|it| (it.from.as_str(), it.to.as_str())).collect();
     // Hosts constantly call the `control` service and each other. That is not application traffic.
     let pairs = pairs.into_iter().filter(|(from, _)| !from.contains(':'));
     let call = |(from, to): (&str, &str)| {
-        let lately = window.lately(|counted| matches!(counted, Counted::Calls { from: caller, to: callee, .. } if caller == from && callee == to));
+        let lately = window.lately(|counted| matches!(counted, CounterKey::Calls { from: caller, to: callee, .. } if caller == from && callee == to));
         json!({ "from": from, "to": to, "calls_per_s": lately.calls_per_s, "errors_percent": lately.errors_percent, "p99_us": lately.p99_us })
     };
     pairs.map(call).collect()

@@ -28,7 +28,7 @@ struct Part {
 
 /// A console's position in the event stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Sent {
+pub struct StreamCursor {
     state: u64,
     line: u64,
 }
@@ -69,7 +69,7 @@ impl State {
 
     /// Returns the events that a console has not received, and its new position.
     #[must_use]
-    pub fn since(&self, sent: Sent) -> (Vec<Bytes>, Sent) {
+    pub fn since(&self, sent: StreamCursor) -> (Vec<Bytes>, StreamCursor) {
         let parts = self.parts.iter().filter(|part| part.since > sent.state);
         let mut events: Vec<Bytes> = parts.map(|part| part.event.clone()).collect();
         let new = self.lines.iter().filter(|(number, _)| *number > sent.line);
@@ -77,7 +77,7 @@ impl State {
         if !new.is_empty() {
             events.push(format!("event: log\ndata: [{}]\n\n", new.join(",")).into());
         }
-        let sent = Sent {
+        let sent = StreamCursor {
             state: self.number,
             line: self.lines.back().map_or(sent.line, |(number, _)| *number),
         };
@@ -94,7 +94,7 @@ fn event(name: &str, value: &Value) -> Bytes {
 mod tests {
     use super::*;
 
-    fn sent(state: &State, before: Sent) -> (Vec<String>, Sent) {
+    fn sent(state: &State, before: StreamCursor) -> (Vec<String>, StreamCursor) {
         let (events, sent) = state.since(before);
         let text = |event: Bytes| String::from_utf8(event.to_vec()).expect("text");
         (events.into_iter().map(text).collect(), sent)
@@ -107,7 +107,7 @@ mod tests {
             vec![("hosts", json!([1])), ("groups", json!([]))],
             vec![line("a")],
         );
-        let (events, at) = sent(&first, Sent::default());
+        let (events, at) = sent(&first, StreamCursor::default());
         assert_eq!(
             events,
             [
@@ -131,7 +131,7 @@ mod tests {
         // A console that skipped states receives each missing section once.
         let third = second.next(vec![("hosts", json!([2])), ("groups", json!([]))], vec![]);
         assert_eq!(sent(&third, at).0, [""; 0]);
-        assert_eq!(sent(&third, Sent::default()).0.len(), 3);
+        assert_eq!(sent(&third, StreamCursor::default()).0.len(), 3);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Sliding-window rates and percentiles, computed from the hosts' cumulative counters.
 
-use bookshop_telemetry::FiguresSnapshot;
+use bookshop_telemetry::CallStatsSnapshot;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 
 /// Identifies a set of counters.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Counted {
+pub enum CounterKey {
     /// Calls to a service on a host.
     Service { host: String, service: String },
     /// Calls for one caller and callee pair that originated on a host.
@@ -23,15 +23,15 @@ pub enum Counted {
     Writes { service: String },
 }
 
-type Figures = BTreeMap<Counted, FiguresSnapshot>;
+type CounterSample = BTreeMap<CounterKey, CallStatsSnapshot>;
 
 /// Recent counter samples, oldest first.
 #[derive(Default)]
-pub struct Window(VecDeque<(Duration, Figures)>);
+pub struct Window(VecDeque<(Duration, CounterSample)>);
 
 /// Call statistics over the window.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Lately {
+pub struct WindowStats {
     /// Calls per second, including failed calls.
     pub calls_per_s: f64,
     /// Percentage of calls that failed.
@@ -50,20 +50,20 @@ impl Window {
     }
 
     /// Adds a sample and drops those that have left the window.
-    pub fn add(&mut self, now: Duration, figures: Figures) {
+    pub fn add(&mut self, now: Duration, figures: CounterSample) {
         self.0.push_back((now, figures));
-        let is_enough = |(at, _): &(Duration, Figures)| now.saturating_sub(*at) >= WITHIN;
+        let is_enough = |(at, _): &(Duration, CounterSample)| now.saturating_sub(*at) >= WITHIN;
         while self.0.get(1).is_some_and(is_enough) {
             self.0.pop_front();
         }
     }
 
     /// Returns statistics across all hosts for the counters that match `is_meant`.
-    pub fn lately(&self, is_meant: impl Fn(&Counted) -> bool) -> Lately {
+    pub fn lately(&self, is_meant: impl Fn(&CounterKey) -> bool) -> WindowStats {
         let Some((now, newest)) = self.0.back() else {
-            return Lately::default();
+            return WindowStats::default();
         };
-        let (mut sum, mut within) = (FiguresSnapshot::default(), Duration::ZERO);
+        let (mut sum, mut within) = (CallStatsSnapshot::default(), Duration::ZERO);
         for (counted, figures) in newest.iter().filter(|(counted, _)| is_meant(counted)) {
             // Use the counter's first sample as the baseline. A newly seen host's totals include
             // old calls.
@@ -86,9 +86,9 @@ impl Window {
             u64::try_from(latency.as_micros()).unwrap_or(u64::MAX)
         };
         if sum.calls == 0 || within.is_zero() {
-            return Lately::default();
+            return WindowStats::default();
         }
-        Lately {
+        WindowStats {
             calls_per_s: rounded(sum.calls as f64 / within.as_secs_f64()),
             errors_percent: rounded(100.0 * sum.errors as f64 / sum.calls as f64),
             p50_us: of(50.0),
@@ -106,10 +106,10 @@ pub fn rounded(value: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bookshop_telemetry::figures;
+    use bookshop_telemetry::call_stats;
 
-    fn on(host: &str) -> Counted {
-        Counted::Service {
+    fn on(host: &str) -> CounterKey {
+        CounterKey::Service {
             host: host.into(),
             service: "orders".into(),
         }
@@ -121,7 +121,7 @@ mod tests {
         let mut window = Window::default();
         for (second, hosts) in (0..).zip(seconds) {
             let figures = |(host, calls, errors): &(&str, u64, u64)| {
-                let counted = figures::Figures::default();
+                let counted = call_stats::CallStats::default();
                 (0..calls - errors).for_each(|_| counted.completed(Duration::from_millis(2)));
                 (0..*errors).for_each(|_| counted.refused_or_failed());
                 (on(host), counted.snapshot())

@@ -18,7 +18,7 @@ const LOOKS_MAX: u32 = 100;
 
 /// A membership operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verb {
+pub enum MembershipOperation {
     /// Add a replica on a host.
     Add,
     /// Remove a host's replica.
@@ -39,20 +39,20 @@ pub struct Target {
 pub async fn anywhere(
     admin: &Admin,
     service: &str,
-    verb: Verb,
+    verb: MembershipOperation,
     target: Target,
 ) -> Result<Value, AdminError> {
     let mut group = members(admin, service).await?;
     let mut leader = leader_of(&group)?;
     let (name, host) = match verb {
-        Verb::Add => ("add", &target.host),
-        Verb::Remove => ("remove", &target.host),
+        MembershipOperation::Add => ("add", &target.host),
+        MembershipOperation::Remove => ("remove", &target.host),
     };
     let others = group.replicas.iter().filter(|it| it.host != leader);
     let has_others = others
         .into_iter()
         .any(|it| it.member.as_deref() == Some("voter"));
-    if verb == Verb::Remove && leader == host.as_str() && has_others {
+    if verb == MembershipOperation::Remove && leader == host.as_str() && has_others {
         // Transfer leadership first, because removing the leader would force an election.
         transfer(admin, service, Transfer::default()).await?;
         let mut looks = 0;
@@ -80,20 +80,20 @@ pub async fn anywhere(
 pub async fn here(
     admin: &Admin,
     service: &str,
-    verb: Verb,
+    verb: MembershipOperation,
     target: Target,
 ) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     let host = target.host;
     let group = group_here(admin, service)?;
     let (change, done) = match verb {
-        Verb::Add => (
+        MembershipOperation::Add => (
             Change::Add(host.clone()),
             format!(
                 "adding a new replica of {service} on {host}; it becomes a voter once it has caught up"
             ),
         ),
-        Verb::Remove => (
+        MembershipOperation::Remove => (
             Change::KeepOut(host.clone()),
             format!(
                 "removed the replica of {service} on {host}; the host stays out of the group until `bookshop-host group add {service} {host}`, and its data remains on disk"

@@ -1,10 +1,10 @@
 //! Counts the replicas that hold a service's state and reports the progress of the rest. A service
 //! with one of three copies is one disk failure away from data loss.
 
-use super::{GroupPart, Replica};
+use super::{GroupSummary, Replica};
 use bookshop_groups::replica_task::BEHIND_MAX;
 
-impl GroupPart {
+impl GroupSummary {
     /// Counts the up-to-date copies.
     pub(super) fn count_copies(&mut self, wanted: usize) {
         let newest = self.newest();
@@ -81,7 +81,7 @@ impl Replica {
 }
 
 /// Formats transfer progress, such as `: 43 % of 1000.0 MiB`.
-fn amount(fetching: &bookshop_services::group::fetching::Fetching) -> String {
+fn amount(fetching: &bookshop_services::group::fetch_progress::FetchProgress) -> String {
     match (fetching.percent(), fetching.total_bytes) {
         (Some(percent), Some(total)) => format!(": {percent} % of {}", mebibytes(total)),
         (_, _) => format!(": {} so far", mebibytes(fetching.bytes)),
@@ -101,7 +101,7 @@ mod tests {
     #[track_caller]
     fn check(replicas: &Value, copies: usize, missing: &[&str]) {
         let group = json!({ "service": "orders", "partition": 0, "leader": "alpha", "term": 3, "replicas": replicas });
-        let mut group: GroupPart = serde_json::from_value(group).expect("a group");
+        let mut group: GroupSummary = serde_json::from_value(group).expect("a group");
         // A report from a host that does not count copies.
         assert!(group.is_complete() && group.missing().is_empty());
         group.count_copies(3);

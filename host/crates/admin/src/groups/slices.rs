@@ -1,6 +1,6 @@
 //! Progress of distributing a service's slices among its partitions.
 
-use super::GroupPart;
+use super::GroupSummary;
 use bookshop_config::{GroupName, ServiceConfig};
 use bookshop_services::group::GroupStatus;
 use bookshop_types::slice::{SLICES, Slice};
@@ -35,7 +35,7 @@ impl Slices {
 
 /// Returns the services whose slices are still moving, each with a progress message.
 #[must_use]
-pub fn unsettled(groups: &[GroupPart]) -> BTreeMap<&str, String> {
+pub fn unsettled(groups: &[GroupSummary]) -> BTreeMap<&str, String> {
     let mut missing: BTreeMap<&str, usize> = BTreeMap::new();
     for group in groups {
         if let Some(slices) = group.slices.filter(|it| it.owned < it.wanted) {

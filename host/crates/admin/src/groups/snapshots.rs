@@ -21,14 +21,14 @@ const BACKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Size of a backup chunk, in bytes of JSON.
 const CHUNK_BYTES: usize = 2 << 20;
 
-/// Returns a pair's encoded size in [`ChunkPart`]: two digits per byte, plus `["",""],`.
+/// Returns a pair's encoded size in [`BackupChunk`]: two digits per byte, plus `["",""],`.
 fn in_hexadecimal(key: &[u8], value: &[u8]) -> usize {
     2 * (key.len() + value.len()) + 8
 }
 
 /// One replica's result for a snapshot request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Taken {
+pub struct SnapshotResult {
     /// The replica's host.
     pub host: String,
     /// The replica's log positions after the checkpoint.
@@ -43,7 +43,7 @@ pub struct Snapshots {
     /// The service.
     pub service: String,
     /// One result per host.
-    pub replicas: Vec<Taken>,
+    pub replicas: Vec<SnapshotResult>,
 }
 
 /// Makes every replica of a service write a checkpoint.
@@ -52,7 +52,7 @@ pub struct Snapshots {
 /// [`AdminError::NotFound`]: the service is unknown. Failures of individual replicas are reported in the result.
 pub async fn everywhere(admin: &Admin, service: &str) -> Result<Snapshots, AdminError> {
     let group = members(admin, service).await?;
-    let mut replicas: Vec<Taken> = Vec::new();
+    let mut replicas: Vec<SnapshotResult> = Vec::new();
     for replica in group.replicas {
         if replicas.iter().any(|taken| taken.host == replica.host) {
             continue;
@@ -78,7 +78,7 @@ pub async fn everywhere(admin: &Admin, service: &str) -> Result<Snapshots, Admin
             Ok(positions) => (Some(positions), None),
             Err(error) => (None, Some(error.to_string())),
         };
-        replicas.push(Taken {
+        replicas.push(SnapshotResult {
             host: replica.host,
             positions,
             error,
@@ -102,7 +102,7 @@ pub async fn here(admin: &Admin, service: &str) -> Result<Positions, AdminError>
 
 /// A state pinned for a backup.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Kept {
+pub struct PinnedState {
     /// The host on which it is pinned.
     pub host: String,
     /// Log index of the state.
@@ -117,7 +117,7 @@ pub struct Kept {
 
 /// A request for one chunk of a pinned state.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct ChunkAsked {
+pub struct BackupChunkRequest {
     /// The host on which the state is pinned.
     pub host: String,
     /// Log index of the state.
@@ -128,7 +128,7 @@ pub struct ChunkAsked {
 
 /// One chunk of a state.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct ChunkPart {
+pub struct BackupChunk {
     /// Hex-encoded keys and values.
     pub pairs: Vec<(String, String)>,
     /// Whether this is the last chunk.
@@ -182,7 +182,7 @@ pub async fn keep_here(admin: &Admin, service: &str) -> Result<Value, AdminError
         .await
         .map(|it| it.members)
         .unwrap_or_default();
-    let kept = Kept {
+    let kept = PinnedState {
         host: admin.host.to_string(),
         index: snapshot.index,
         term: group.standing().borrow().term,
@@ -196,7 +196,11 @@ pub async fn keep_here(admin: &Admin, service: &str) -> Result<Value, AdminError
 ///
 /// # Errors
 /// [`AdminError::Refused`]: the state is not pinned, or is no longer pinned.
-pub async fn chunk(admin: &Admin, service: &str, asked: ChunkAsked) -> Result<Value, AdminError> {
+pub async fn chunk(
+    admin: &Admin,
+    service: &str,
+    asked: BackupChunkRequest,
+) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     if asked.host != admin.host.as_str() {
         let path = format!("/v1/groups/{service}/chunk");
@@ -216,7 +220,7 @@ pub async fn chunk(admin: &Admin, service: &str, asked: ChunkAsked) -> Result<Va
     let part = view.chunk(after.map(Bytes::from).as_ref(), CHUNK_BYTES, in_hexadecimal);
     let part = part.map_err(|error| AdminError::Refused(error.to_string()))?;
     let pairs = part.pairs.iter();
-    Ok(json!(ChunkPart {
+    Ok(json!(BackupChunk {
         pairs: pairs
             .map(|(key, value)| (hex::encode(key), hex::encode(value)))
             .collect(),

@@ -26,7 +26,7 @@ fn replica(host: &str, role: &str, applied: Option<u64>) -> Replica {
 
 #[track_caller]
 fn check(asked: Option<&str>, replicas: &[Replica], expected: Result<&str, &str>) {
-    let group = GroupPart {
+    let group = GroupSummary {
         service: "orders".into(),
         partition: 0,
         leader: Some("alpha".into()),

@@ -1,7 +1,7 @@
 //! Metrics for this host's replicas: leadership, progress and state size.
 
 use crate::Admin;
-use crate::groups::ReplicaPart;
+use crate::groups::ReplicaStatus;
 use bookshop_os::clock::timeout_at;
 use bookshop_telemetry::exposition::Page;
 use std::time::Duration;
@@ -11,8 +11,8 @@ use std::time::Duration;
 const WITHIN: Duration = Duration::from_millis(500);
 
 /// Writes each replica's own metrics.
-pub fn replicas(page: &mut Page, groups: &[ReplicaPart]) {
-    type Table<'a> = &'a [(&'a str, &'a str, fn(&ReplicaPart) -> u64)];
+pub fn replicas(page: &mut Page, groups: &[ReplicaStatus]) {
+    type Table<'a> = &'a [(&'a str, &'a str, fn(&ReplicaStatus) -> u64)];
     let table: Table = &[
         (
             "bookshop_group_leads",

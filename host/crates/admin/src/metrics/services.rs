@@ -1,17 +1,17 @@
 //! Metrics for the results and resource usage of service calls.
 
 use crate::Admin;
-use crate::console::share::Calls;
-use crate::status::ServicePart;
+use crate::console::host_report::Calls;
+use crate::status::ServiceStatus;
 use bookshop_telemetry::exposition::Page;
-use bookshop_telemetry::{CountersSnapshot, FiguresSnapshot};
+use bookshop_telemetry::{CallStatsSnapshot, CountersSnapshot};
 use std::time::Duration;
 
 /// Metric families, each with its name, help text and accessor.
 type Table<'a, T> = &'a [(&'a str, &'a str, fn(&T) -> u64)];
 
 /// Writes the rate, errors and duration of calls executed on this host, by service.
-pub fn results(page: &mut Page, services: &[ServicePart]) {
+pub fn results(page: &mut Page, services: &[ServiceStatus]) {
     let here = || services.iter().filter(|it| it.state != "elsewhere");
     let mut up = page.gauge(
         "bookshop_service_up",
@@ -84,7 +84,7 @@ fn calls<const N: usize>(
     [calls, calls_help]: [&str; 2],
     [errors, errors_help]: [&str; 2],
     [duration, duration_help]: [&str; 2],
-    all: &[([(&str, &str); N], &FiguresSnapshot)],
+    all: &[([(&str, &str); N], &CallStatsSnapshot)],
 ) {
     let mut family = page.counter(calls, calls_help);
     for (labels, figures) in all {
@@ -102,12 +102,12 @@ fn calls<const N: usize>(
 }
 
 /// Writes the services' current resource usage and the cumulative cost of their calls.
-pub fn costs(page: &mut Page, services: &[ServicePart]) {
+pub fn costs(page: &mut Page, services: &[ServiceStatus]) {
     let here: Vec<_> = services
         .iter()
         .filter(|it| it.state != "elsewhere")
         .collect();
-    let gauges: Table<ServicePart> = &[
+    let gauges: Table<ServiceStatus> = &[
         ("bookshop_service_calls_running", "Calls in flight.", |it| {
             it.running.into()
         }),
@@ -120,7 +120,7 @@ pub fn costs(page: &mut Page, services: &[ServicePart]) {
     let gauges = gauges.iter().chain(&[(
         "bookshop_service_memory_bytes",
         "Memory used by a service's instances, including idle ones.",
-        (|it| it.counters.memory_bytes) as fn(&ServicePart) -> u64,
+        (|it| it.counters.memory_bytes) as fn(&ServiceStatus) -> u64,
     )]);
     for (name, help, of) in gauges {
         let mut family = page.gauge(name, help);
@@ -212,6 +212,6 @@ pub fn pool(page: &mut Page, admin: &Admin) {
     .is(&[], idle.iter().sum::<usize>());
 }
 
-fn named(service: &ServicePart) -> [(&str, &str); 1] {
+fn named(service: &ServiceStatus) -> [(&str, &str); 1] {
     [("service", &service.name)]
 }

@@ -4,11 +4,11 @@
 //! The address comes from the environment because it belongs to the deployment, not the
 //! application.
 
-use super::{Answer, STRANGERS_HEADER_TIMEOUT, text};
+use super::{STRANGERS_HEADER_TIMEOUT, ServerResponse, text};
+use crate::connection_limit::{AdminSlot, AdminSlots};
 use crate::health::Probe;
-use crate::seats::{Seat, Seats};
 use crate::{Admin, metrics};
-use bookshop_ingress::accepting::Accepting;
+use bookshop_ingress::accept_loop::AcceptLoop;
 use bookshop_os::clock::timeout;
 use bookshop_os::network::TcpStream;
 use bookshop_os::process;
@@ -37,7 +37,7 @@ pub fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     let parsed = parsed.map_err(|_| io::Error::other("expected IP:PORT, for example 0.0.0.0:9100"));
     match parsed.and_then(|address| admin.os.network.listen(address)) {
         Ok(listener) => {
-            let accepting = Accepting::new(listener, admin.os.clone(), admin.log.clone());
+            let accepting = AcceptLoop::new(listener, admin.os.clone(), admin.log.clone());
             Some(task::spawn(accept(Arc::clone(admin), accepting)))
         }
         Err(error) => {
@@ -48,8 +48,8 @@ pub fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     }
 }
 
-async fn accept(admin: Arc<Admin>, mut accepting: Accepting) {
-    let seats: Arc<Seats> = Arc::default();
+async fn accept(admin: Arc<Admin>, mut accepting: AcceptLoop) {
+    let seats: Arc<AdminSlots> = Arc::default();
     let mut open: Vec<Task<()>> = Vec::new();
     loop {
         let stream = accepting.next().await;
@@ -61,7 +61,7 @@ async fn accept(admin: Arc<Admin>, mut accepting: Accepting) {
     }
 }
 
-async fn connection(admin: Arc<Admin>, stream: TcpStream, _seat: Seat) {
+async fn connection(admin: Arc<Admin>, stream: TcpStream, _seat: AdminSlot) {
     let clock = Arc::clone(&admin.os.clock);
     let service = service_fn(move |request| {
         let admin = Arc::clone(&admin);
@@ -76,7 +76,7 @@ async fn connection(admin: Arc<Admin>, stream: TcpStream, _seat: Seat) {
     let _ = timeout(clock.as_ref(), CONNECTION_TIMEOUT, connection).await;
 }
 
-async fn answer(admin: &Admin, request: Request<Incoming>) -> Answer {
+async fn answer(admin: &Admin, request: Request<Incoming>) -> ServerResponse {
     let (method, uri) = (request.method().clone(), request.uri().clone());
     if let Some(probe) = Probe::of(&method, uri.path()) {
         let (status, said) = probe.answer(admin, false);

@@ -1,15 +1,15 @@
 //! Merges the per-host reports of each service.
 
-use super::{CanaryPart, DaemonPart, HostPart, ServicePart};
-use bookshop_telemetry::{CountersSnapshot, FiguresSnapshot};
+use super::{CanaryStatus, DaemonStatus, HostStatusReport, ServiceStatus};
+use bookshop_telemetry::{CallStatsSnapshot, CountersSnapshot};
 use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Returns one entry per service, in cluster file order.
-pub fn services(parts: &[HostPart]) -> Vec<serde_json::Value> {
+pub fn services(parts: &[HostStatusReport]) -> Vec<serde_json::Value> {
     // Every host lists all services in configuration order.
     let mut order = Vec::new();
-    let mut by_name: BTreeMap<&str, Vec<(&str, &ServicePart)>> = BTreeMap::new();
+    let mut by_name: BTreeMap<&str, Vec<(&str, &ServiceStatus)>> = BTreeMap::new();
     for part in parts {
         for service in &part.services {
             let entry = by_name.entry(&service.name).or_default();
@@ -25,8 +25,8 @@ pub fn services(parts: &[HostPart]) -> Vec<serde_json::Value> {
         .collect()
 }
 
-fn merged(name: &str, parts: &[(&str, &ServicePart)]) -> serde_json::Value {
-    let (mut figures, mut recent) = (FiguresSnapshot::default(), FiguresSnapshot::default());
+fn merged(name: &str, parts: &[(&str, &ServiceStatus)]) -> serde_json::Value {
+    let (mut figures, mut recent) = (CallStatsSnapshot::default(), CallStatsSnapshot::default());
     let mut counters = CountersSnapshot::default();
     for (_, part) in parts {
         counters.merge(&part.counters);
@@ -58,7 +58,7 @@ fn merged(name: &str, parts: &[(&str, &ServicePart)]) -> serde_json::Value {
     let daemons: Vec<serde_json::Value> = parts
         .iter()
         .filter_map(|(host, part)| {
-            let DaemonPart {
+            let DaemonStatus {
                 state,
                 since_s,
                 restarts,
@@ -67,7 +67,7 @@ fn merged(name: &str, parts: &[(&str, &ServicePart)]) -> serde_json::Value {
             Some(json!({ "host": host, "state": state, "since_s": since_s, "restarts": restarts, "last_error": last_error }))
         })
         .collect();
-    let microseconds = |figures: &FiguresSnapshot, percent| {
+    let microseconds = |figures: &CallStatsSnapshot, percent| {
         let latency = figures.latency.percentile(percent)?;
         Some(u64::try_from(latency.as_micros()).unwrap_or(u64::MAX))
     };
@@ -77,7 +77,7 @@ fn merged(name: &str, parts: &[(&str, &ServicePart)]) -> serde_json::Value {
         "state": best.map(|part| &part.state),
         "reason": parts.iter().find_map(|(_, part)| part.reason.as_ref()),
         "version": best.and_then(|part| part.version.as_ref()),
-        "canary": CanaryPart::merged(parts.iter().filter_map(|(_, part)| part.canary.as_ref())),
+        "canary": CanaryStatus::merged(parts.iter().filter_map(|(_, part)| part.canary.as_ref())),
         "hosts": running,
         "daemons": daemons,
         "calls": figures.calls,

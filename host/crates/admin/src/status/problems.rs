@@ -1,10 +1,10 @@
 //! The single list of cluster problems, shown by `status`, `top`, the console and the
 //! `bookshop_problems` metric.
 
-use super::{HostPart, host_status};
+use super::{HostStatusReport, host_status};
 use crate::Admin;
 use crate::console::queue;
-use crate::groups::GroupPart;
+use crate::groups::GroupSummary;
 use crate::parent::HostStatus;
 use serde::{Deserialize, Serialize};
 
@@ -81,20 +81,20 @@ fn critical(
 
 /// A snapshot of the known cluster state.
 #[derive(Default)]
-struct Facts<'a> {
+struct ClusterSnapshot<'a> {
     /// Every host of the cluster file.
     hosts: Vec<HostStatus>,
     /// Reports from the hosts that responded.
-    parts: Vec<&'a HostPart>,
-    groups: Vec<GroupPart>,
+    parts: Vec<&'a HostStatusReport>,
+    groups: Vec<GroupSummary>,
     /// Each service with the hosts that it is placed on.
     placements: Vec<(&'a str, Vec<&'a str>)>,
     /// Each queue with its dead letter count.
     dead: Vec<(String, u64)>,
 }
 
-impl Facts<'_> {
-    fn part(&self, host: &str) -> Option<&HostPart> {
+impl ClusterSnapshot<'_> {
+    fn part(&self, host: &str) -> Option<&HostStatusReport> {
         self.parts.iter().copied().find(|it| it.host.name == host)
     }
 
@@ -117,7 +117,7 @@ impl Facts<'_> {
 }
 
 /// Returns the cluster's problems, given the reports from the hosts that responded.
-pub async fn of(admin: &Admin, parts: Vec<&HostPart>) -> Vec<Problem> {
+pub async fn of(admin: &Admin, parts: Vec<&HostStatusReport>) -> Vec<Problem> {
     let dead = queue::dead(admin).await;
     let config = &admin.config;
     let hosts = config.hosts.iter().map(|host| {
@@ -130,7 +130,7 @@ pub async fn of(admin: &Admin, parts: Vec<&HostPart>) -> Vec<Problem> {
         (service.name.as_str(), hosts.collect())
     });
     let replicas = parts.iter().flat_map(|part| &part.groups);
-    let facts = Facts {
+    let facts = ClusterSnapshot {
         hosts: hosts.collect(),
         groups: crate::groups::all(&config.services, replicas),
         placements: placements.collect(),

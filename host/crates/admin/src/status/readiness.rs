@@ -7,7 +7,7 @@
 
 use crate::Admin;
 use bookshop_config::GroupName;
-use bookshop_replica::standing::Role;
+use bookshop_replica::role::Role;
 use bookshop_services::group::GroupHandle;
 use bookshop_services::{Slot, State};
 use bookshop_transport::peers::Health;

@@ -17,7 +17,7 @@ const DEPTH_MAX: u32 = 256;
 
 /// A call tree on a single timeline.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Way {
+pub struct CallTree {
     /// The requested ID.
     pub id: String,
     /// Start of the first call, in Unix milliseconds.
@@ -58,7 +58,7 @@ pub struct Call {
     /// Number of times the call was sent to another host.
     pub attempts: u32,
     /// Timing on the remote host, for a remote call.
-    pub served: Option<Served>,
+    pub served: Option<ServerTiming>,
     /// Whether the call started after its parent had responded: a message, or work after a
     /// response.
     pub is_later: bool,
@@ -68,7 +68,7 @@ pub struct Call {
 
 /// Timing of a call on the executing host, excluding transit time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Served {
+pub struct ServerTiming {
     /// Arrival time, relative to the first call.
     pub start_us: u64,
     /// Duration on that host.
@@ -80,7 +80,7 @@ struct Spans {
     below: BTreeMap<SpanId, Vec<usize>>,
 }
 
-impl Way {
+impl CallTree {
     /// Builds the tree. `spans` must not be empty.
     #[must_use]
     pub fn new(id: &str, spans: Vec<Span>, silent: Vec<String>) -> Self {
@@ -169,9 +169,9 @@ impl Spans {
             call.host = Arc::clone(&served.host);
             call.version = Some(served.version).filter(|it| *it > 0);
             call.waited_us = served.waited_us.into();
-            // Relative to the caller's start until `Way::new` adjusts it.
+            // Relative to the caller's start until `CallTree::new` adjusts it.
             let (arrived, _) = times(served, ahead_us);
-            call.served = Some(Served {
+            call.served = Some(ServerTiming {
                 start_us: u64::try_from(arrived - start).unwrap_or_default(),
                 took_us: served.took_us.into(),
             });

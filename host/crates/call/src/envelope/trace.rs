@@ -31,7 +31,7 @@ const SAMPLED: u8 = 1;
 /// trace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a valid W3C Trace Context traceparent")]
-pub struct NotATrace;
+pub struct InvalidTraceParent;
 
 /// `VERSION-TRACE-SPAN-FLAGS`: 2, 32, 16 and 2 digits. Later versions may append fields after
 /// another dash.
@@ -66,13 +66,13 @@ pub fn state(headers: &HeaderMap) -> Option<Arc<str>> {
 }
 
 impl FromStr for TraceParent {
-    type Err = NotATrace;
+    type Err = InvalidTraceParent;
 
-    fn from_str(text: &str) -> Result<Self, NotATrace> {
-        let head = text.get(..LENGTH).ok_or(NotATrace)?;
+    fn from_str(text: &str) -> Result<Self, InvalidTraceParent> {
+        let head = text.get(..LENGTH).ok_or(InvalidTraceParent)?;
         let parts: Vec<&str> = head.split('-').collect();
         let [version, trace, span, flags] = parts.as_slice() else {
-            return Err(NotATrace);
+            return Err(InvalidTraceParent);
         };
         let has_digits = |part: &str, count: usize| {
             let is_digit = |digit: u8| matches!(digit, b'0'..=b'9' | b'a'..=b'f');
@@ -91,14 +91,14 @@ impl FromStr for TraceParent {
             || !has_digits(span, 16)
             || !has_digits(flags, 2)
         {
-            return Err(NotATrace);
+            return Err(InvalidTraceParent);
         }
-        let trace_id = u128::from_str_radix(trace, 16).map_err(|_| NotATrace)?;
-        let span_id = u64::from_str_radix(span, 16).map_err(|_| NotATrace)?;
+        let trace_id = u128::from_str_radix(trace, 16).map_err(|_| InvalidTraceParent)?;
+        let span_id = u64::from_str_radix(span, 16).map_err(|_| InvalidTraceParent)?;
         if trace_id == 0 || span_id == 0 {
-            return Err(NotATrace);
+            return Err(InvalidTraceParent);
         }
-        let flags = u8::from_str_radix(flags, 16).map_err(|_| NotATrace)?;
+        let flags = u8::from_str_radix(flags, 16).map_err(|_| InvalidTraceParent)?;
         Ok(Self {
             trace_id,
             span_id,

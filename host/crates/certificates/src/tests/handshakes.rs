@@ -161,11 +161,11 @@ async fn a_client_cannot_stand_in_for_a_host() {
         .registrar()
         .issue(&scene.client("alpha"), 90)
         .expect("issued");
-    let folder = folder::Folder::new(&scene.folder, Arc::clone(&scene.os.disk));
+    let folder = directory::CertificateDirectory::new(&scene.folder, Arc::clone(&scene.os.disk));
     let (_, usable) = files::look(&folder, &scene.client("alpha"), None, NEW_YEAR)
         .expect("usable")
         .expect("new");
-    let admits = verify::Admits::Everyone;
+    let admits = verify::ClientPolicy::Everyone;
     let server = tls::server(&usable, &scene.cluster, admits, &[b"h2"], &scene.os.clock);
     let beta = scene.credentials("beta");
     let name = beta.server_name(&host("alpha"));

@@ -319,7 +319,7 @@ fn authorities_are_bounded() {
 #[test]
 fn serial_numbers_do_not_repeat_and_have_one_length() {
     let scene = Scene::new("serials");
-    let folder = folder::Folder::new(&scene.folder, Arc::clone(&scene.os.disk));
+    let folder = directory::CertificateDirectory::new(&scene.folder, Arc::clone(&scene.os.disk));
     let mut seen = std::collections::BTreeSet::new();
     for _ in 0..20 {
         scene

@@ -122,7 +122,7 @@ fn processes_that_start_at_once_make_one_set() {
             .expect("started")
         })
         .collect();
-    let made: Vec<Prepared> = threads
+    let made: Vec<PreparedCertificates> = threads
         .into_iter()
         .map(|thread| thread.join().expect("no panic"))
         .collect();

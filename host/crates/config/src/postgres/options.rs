@@ -176,7 +176,7 @@ impl Options {
 
     /// Sets an option that [`is_known`].
     pub(super) fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
-        let given = Given { name, value };
+        let given = RawOption { name, value };
         let text = (!value.is_empty()).then(|| value.to_owned());
         match name {
             "user" => self.user = text,
@@ -254,12 +254,12 @@ impl Options {
 }
 
 /// An option's name and value, as written in the address.
-struct Given<'a> {
+struct RawOption<'a> {
     name: &'a str,
     value: &'a str,
 }
 
-impl Given<'_> {
+impl RawOption<'_> {
     fn one_of<T: Copy>(&self, choices: &[(&str, T)]) -> Result<T, String> {
         let mut all = choices.iter();
         let found = all.find(|(word, _)| word.eq_ignore_ascii_case(self.value));

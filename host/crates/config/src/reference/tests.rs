@@ -4,7 +4,7 @@ use expect_test::{Expect, expect};
 
 use super::super::{duration, size};
 use super::*;
-use crate::Absent;
+use crate::WhenOmitted;
 
 #[test]
 fn keys_are_unique_and_their_tables_come_first() {
@@ -32,7 +32,7 @@ fn defaults_are_within_their_ranges() {
         let Some((least, greatest)) = doc.range else {
             continue;
         };
-        let Absent::Default(default) = doc.absent else {
+        let WhenOmitted::Default(default) = doc.absent else {
             panic!("{} has a range but no default", doc.key)
         };
         let number = |text: &str| match doc.kind {

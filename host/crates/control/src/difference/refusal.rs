@@ -10,7 +10,7 @@ use toml::de::{DeTable, DeValue};
 
 /// Whether a change may lose stored data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Losses {
+pub enum DataLossPolicy {
     /// No data may be lost.
     Refused,
     /// The operator has accepted data loss.
@@ -26,7 +26,7 @@ pub fn refusals(
     before: &Config,
     after: &Config,
     text: &str,
-    losses: Losses,
+    losses: DataLossPolicy,
     kept_in: Option<&Path>,
     stored: &[StoredService],
 ) -> Vec<Problem> {
@@ -70,7 +70,7 @@ pub fn refusals(
         }
         // Removing the implicit `control` service is already rejected above.
         let is_control = was.control && name == CONTROL;
-        if losses == Losses::Refused && !service.is_being_removed && !is_control {
+        if losses == DataLossPolicy::Refused && !service.is_being_removed && !is_control {
             let what = match after.service(name) {
                 None => "is no longer in the file",
                 Some(other) if other.noun() != noun => "has changed between service and store",

@@ -166,7 +166,7 @@ fn stores_are_shown_as_the_file_has_them() {
     check_refused(
         &after,
         &service,
-        Losses::Refused,
+        DataLossPolicy::Refused,
         expect![[r#"
         store.a: is not in the file any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss
         store.b: is something else now, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"#]],
@@ -236,7 +236,7 @@ fn a_summary_has_as_many_lines_as_fit() {
 }
 
 #[track_caller]
-fn check_refused(before: &str, after: &str, losses: Losses, expected: Expect) {
+fn check_refused(before: &str, after: &str, losses: DataLossPolicy, expected: Expect) {
     let stored = StoredService::assumed(&read(before));
     let problems = refusals(&read(before), &read(after), after, losses, None, &stored);
     let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
@@ -246,11 +246,11 @@ fn check_refused(before: &str, after: &str, losses: Losses, expected: Expect) {
 #[test]
 fn what_a_running_cluster_cannot_do_is_refused_where_it_stands() {
     let one = file("control = true\n", &["alpha"], STORE);
-    check_refused(&one, &one, Losses::Refused, expect![""]);
+    check_refused(&one, &one, DataLossPolicy::Refused, expect![""]);
     check_refused(
         &one,
         &one.replace("\"shop\"", "\"bookshop\""),
-        Losses::Refused,
+        DataLossPolicy::Refused,
         expect![[
             r#"config/shop.toml:2:1: cluster.name: a cluster that runs keeps its name, which is in its hosts' certificates; write name = "shop""#
         ]],
@@ -258,7 +258,7 @@ fn what_a_running_cluster_cannot_do_is_refused_where_it_stands() {
     check_refused(
         &one,
         &one.replace("control = true\n", "control = true\ndata = \"elsewhere\"\n"),
-        Losses::Refused,
+        DataLossPolicy::Refused,
         expect![
             "config/shop.toml:4:1: cluster.data: hosts keep their data where it is, in config/bookshop-data; to move it, stop all hosts, move the folder, and start them with this file"
         ],
@@ -266,7 +266,7 @@ fn what_a_running_cluster_cannot_do_is_refused_where_it_stands() {
     check_refused(
         &one,
         &one.replace("control = true\n", ""),
-        Losses::Accepted,
+        DataLossPolicy::Accepted,
         expect![
             "config/shop.toml:1:2: cluster.control: a cluster that keeps its own state goes on to; write control = true"
         ],
@@ -286,7 +286,7 @@ fn a_data_folder_that_was_moved_is_where_the_new_file_says() {
             &before,
             &after,
             &moved,
-            Losses::Refused,
+            DataLossPolicy::Refused,
             Some(&kept_in),
             &[],
         );
@@ -303,22 +303,27 @@ fn what_is_kept_is_lost_only_if_somebody_says_so() {
     check_refused(
         &one,
         &without,
-        Losses::Refused,
+        DataLossPolicy::Refused,
         expect![
             "config/shop.toml:9:2: service.store: is not in the file any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
         ],
     );
-    check_refused(&one, &without, Losses::Accepted, expect![""]);
+    check_refused(&one, &without, DataLossPolicy::Accepted, expect![""]);
     check_refused(
         &one,
         &one.replace("replicated = { replicas = 1 }\n", ""),
-        Losses::Refused,
+        DataLossPolicy::Refused,
         expect![
             "config/shop.toml:11:10: service.store: is not replicated any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
         ],
     );
     // A stateless service may be removed.
-    check_refused(&one, &one.replace(FRAUD, ""), Losses::Refused, expect![""]);
+    check_refused(
+        &one,
+        &one.replace(FRAUD, ""),
+        DataLossPolicy::Refused,
+        expect![""],
+    );
 }
 
 #[test]
@@ -328,7 +333,7 @@ fn one_of_the_hosts_with_a_state_stays() {
     check_refused(
         &one,
         &moved,
-        Losses::Accepted,
+        DataLossPolicy::Accepted,
         expect![
             "config/shop.toml:17:1: service.store.hosts: none of the hosts that have its state (alpha) stays; change the hosts in two steps, with one of them in both"
         ],
@@ -343,7 +348,7 @@ fn partitions_only_become_more_and_keep_their_argument() {
     check_refused(
         &one,
         &eight,
-        Losses::Accepted,
+        DataLossPolicy::Accepted,
         expect![
             "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store was written without by, so nothing says which partition a key belongs to; remove partitions, by and across, or divide a service of another name and copy the data by its functions"
         ],
@@ -351,17 +356,17 @@ fn partitions_only_become_more_and_keep_their_argument() {
     check_refused(
         &eight,
         &one,
-        Losses::Accepted,
+        DataLossPolicy::Accepted,
         expect![
             "config/shop.toml:12:1: service.store.replicated.partitions: the state of service store is divided; write partitions = 8, and by as it was"
         ],
     );
     let sixteen = with(", partitions = 16, by = \"id\"");
-    check_refused(&eight, &sixteen, Losses::Refused, expect![""]);
+    check_refused(&eight, &sixteen, DataLossPolicy::Refused, expect![""]);
     check_refused(
         &sixteen,
         &eight,
-        Losses::Accepted,
+        DataLossPolicy::Accepted,
         expect![
             "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store is in 16 partitions, which cannot become fewer; write partitions = 16, or more"
         ],
@@ -370,13 +375,13 @@ fn partitions_only_become_more_and_keep_their_argument() {
     check_refused(
         &eight,
         &other,
-        Losses::Accepted,
+        DataLossPolicy::Accepted,
         expect![[
             r#"config/shop.toml:12:30: service.store.replicated.partitions: calls would look for what is kept in other partitions than where it is; write by = "id""#
         ]],
     );
     let across = with(", partitions = 8, by = \"id\", across = []");
-    check_refused(&eight, &across, Losses::Refused, expect![""]);
+    check_refused(&eight, &across, DataLossPolicy::Refused, expect![""]);
 }
 
 #[test]

@@ -6,12 +6,12 @@ use serde::Deserialize;
 /// A `result` in JSON.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Answer<T, E> {
+pub(super) enum JsonResult<T, E> {
     Ok(T),
     Err(E),
 }
 
-impl<T, E> Answer<T, E> {
+impl<T, E> JsonResult<T, E> {
     pub fn into_result<F: From<E>>(self) -> Result<T, F> {
         match self {
             Self::Ok(value) => Ok(value),
@@ -41,7 +41,7 @@ pub(super) struct Excess {
 /// `turn-refusal` of the registry.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum TurnRefusal {
+pub(super) enum LeaseRefusal {
     Busy(String),
     Superseded(u64),
     Failed(String),
@@ -94,7 +94,7 @@ impl From<Refusal> for ApplyError {
 
 /// A failure to get the turn.
 #[derive(Debug, thiserror::Error)]
-pub enum TurnError {
+pub enum LeaseError {
     /// The named host holds the turn. Retry later.
     #[error("{0} has the turn")]
     Busy(String),
@@ -112,13 +112,13 @@ pub enum TurnError {
     Registry(#[from] RegistryError),
 }
 
-impl From<TurnRefusal> for TurnError {
-    fn from(refusal: TurnRefusal) -> Self {
+impl From<LeaseRefusal> for LeaseError {
+    fn from(refusal: LeaseRefusal) -> Self {
         match refusal {
-            TurnRefusal::Busy(host) => Self::Busy(host),
-            TurnRefusal::Superseded(revision) => Self::Superseded(revision),
-            TurnRefusal::Failed(host) => Self::Failed(host),
-            TurnRefusal::NotAllowed(caller) => Self::NotAllowed(caller),
+            LeaseRefusal::Busy(host) => Self::Busy(host),
+            LeaseRefusal::Superseded(revision) => Self::Superseded(revision),
+            LeaseRefusal::Failed(host) => Self::Failed(host),
+            LeaseRefusal::NotAllowed(caller) => Self::NotAllowed(caller),
         }
     }
 }
@@ -130,7 +130,8 @@ mod tests {
 
     #[track_caller]
     fn applied(answer: Value, expected: &str) {
-        let answer: Answer<u64, Refusal> = serde_json::from_value(answer).expect("a valid result");
+        let answer: JsonResult<u64, Refusal> =
+            serde_json::from_value(answer).expect("a valid result");
         let said = match answer.into_result::<ApplyError>() {
             Ok(revision) => revision.to_string(),
             Err(error) => error.to_string(),
@@ -162,9 +163,9 @@ mod tests {
 
     #[track_caller]
     fn taken(answer: Value, expected: &str) {
-        let answer: Answer<(), TurnRefusal> =
+        let answer: JsonResult<(), LeaseRefusal> =
             serde_json::from_value(answer).expect("a valid result");
-        let said = match answer.into_result::<TurnError>() {
+        let said = match answer.into_result::<LeaseError>() {
             Ok(()) => "taken".to_owned(),
             Err(error) => error.to_string(),
         };

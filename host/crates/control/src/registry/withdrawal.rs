@@ -79,7 +79,7 @@ impl Withdrawal {
 
 /// A revision entry as sent by the registry or by a host of any version.
 #[derive(Deserialize)]
-pub(super) struct ToldEntry {
+pub(super) struct WireRevisionEntry {
     revision: u64,
     #[serde(alias = "applied-by")]
     applied_by: String,
@@ -92,8 +92,8 @@ pub(super) struct ToldEntry {
     withdrawal: Option<Withdrawal>,
 }
 
-impl From<ToldEntry> for RevisionEntry {
-    fn from(told: ToldEntry) -> Self {
+impl From<WireRevisionEntry> for RevisionEntry {
+    fn from(told: WireRevisionEntry) -> Self {
         let recognised = || Withdrawal::recognised(&told.applied_by, &told.summary);
         Self {
             withdrawal: told.withdrawal.or_else(recognised),

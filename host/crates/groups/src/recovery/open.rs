@@ -5,7 +5,7 @@ use bookshop_os::BlockDisk;
 use bookshop_replica::identity::{self, Birth, Identity, Position};
 use bookshop_replica::member::{Record, decode_record};
 use bookshop_storage::state::{self, GroupId, Store};
-use bookshop_storage::wal::{self, Cut, Log};
+use bookshop_storage::wal::{self, Log, TornTail};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -13,23 +13,33 @@ use std::sync::Arc;
 
 /// The locations of a host's log and state store.
 pub struct Files<'a> {
+    /// The disk that holds both.
     pub blocks: &'a Arc<dyn BlockDisk>,
+    /// The directory of the log.
     pub log: PathBuf,
+    /// The directory of the state store.
     pub state: PathBuf,
+    /// Segment size and other settings of the log.
     pub log_options: wal::Options,
 }
 
 /// The opened log and state store, with their groups.
-pub struct Opened {
+pub struct OpenedStorage {
+    /// The state store.
     pub store: Store,
+    /// The write-ahead log.
     pub log: Log,
-    pub groups: Vec<Found>,
-    pub cut: Option<Cut>,
+    /// Every group that the state store names.
+    pub groups: Vec<StoredGroup>,
+    /// The incomplete end of the log that recovery discarded, if any.
+    pub cut: Option<TornTail>,
 }
 
 /// A group as found on disk.
-pub struct Found {
+pub struct StoredGroup {
+    /// The group's number on this host.
     pub id: GroupId,
+    /// The group's name in the cluster.
     pub name: String,
     /// The replica's identity record, or `None` if this host has no replica of the group.
     pub identity: Option<Identity>,
@@ -43,12 +53,12 @@ pub struct Found {
 
 /// The log's content, by group.
 #[derive(Default)]
-struct Logged {
+struct LogContents {
     entries: BTreeMap<u32, Vec<Record>>,
     identities: BTreeMap<u32, Bytes>,
 }
 
-impl Logged {
+impl LogContents {
     fn take(&mut self, record: wal::Record<'_>) {
         match record {
             wal::Record::Entry {
@@ -68,7 +78,7 @@ impl Logged {
     }
 }
 
-impl Opened {
+impl OpenedStorage {
     /// Registers the groups that are new to this host.
     pub fn add(&mut self, names: &[String], files: &Files<'_>) -> Result<(), RecoveryError> {
         for name in names {
@@ -80,7 +90,7 @@ impl Opened {
                 folder: files.state.clone(),
                 source,
             })?;
-            self.groups.push(Found {
+            self.groups.push(StoredGroup {
                 id,
                 name: name.clone(),
                 identity: None,
@@ -112,7 +122,7 @@ impl Files<'_> {
     }
 
     /// Opens the log and the state store, with all existing groups and one for each of `services`.
-    pub fn open(&self, services: &[&str]) -> Result<Opened, RecoveryError> {
+    pub fn open(&self, services: &[&str]) -> Result<OpenedStorage, RecoveryError> {
         let store_error = |source| RecoveryError::Store {
             folder: self.state.clone(),
             source,
@@ -135,7 +145,7 @@ impl Files<'_> {
             elsewhere: identity::elsewhere,
             ..self.log_options.clone()
         };
-        let mut logged = Logged::default();
+        let mut logged = LogContents::default();
         let (mut log, recovery) = Log::open(
             Arc::clone(self.blocks),
             &self.log,
@@ -160,7 +170,7 @@ impl Files<'_> {
                 "it has entries of service number {group}, which is not in the state store"
             )));
         }
-        Ok(Opened {
+        Ok(OpenedStorage {
             groups,
             store,
             log,
@@ -190,10 +200,10 @@ impl Files<'_> {
     fn compare(
         &self,
         group: state::Group,
-        logged: &mut Logged,
+        logged: &mut LogContents,
         store: &Store,
         log: &mut Log,
-    ) -> Result<Found, RecoveryError> {
+    ) -> Result<StoredGroup, RecoveryError> {
         let state::Group {
             id, name, applied, ..
         } = group;
@@ -208,7 +218,7 @@ impl Files<'_> {
                     "it has no identity record for the replica of service {name}"
                 )));
             }
-            return Ok(Found {
+            return Ok(StoredGroup {
                 id,
                 name,
                 identity: None,
@@ -259,7 +269,7 @@ impl Files<'_> {
                 identity.start.index
             )));
         }
-        Ok(Found {
+        Ok(StoredGroup {
             id,
             name,
             identity: Some(identity),
@@ -277,7 +287,7 @@ impl Files<'_> {
         identity: Identity,
         store: &Store,
         log: &mut Log,
-    ) -> Result<Found, RecoveryError> {
+    ) -> Result<StoredGroup, RecoveryError> {
         // A deleted replica's record remains, and must not cause a commit at every start.
         if applied > 0 {
             store.forget(id).map_err(|source| RecoveryError::Store {
@@ -287,7 +297,7 @@ impl Files<'_> {
         }
         log.restart(id.0, 0)
             .map_err(|error| self.not_appended(&error))?;
-        Ok(Found {
+        Ok(StoredGroup {
             id,
             name,
             identity: Some(identity),

@@ -2,7 +2,7 @@
 //! although its data is not. Calls would be routed to partitions that lack their keys.
 
 use super::RecoveryError;
-use super::opening::Found;
+use super::open::StoredGroup;
 use bookshop_config::Config;
 use bookshop_replica::keyspace::META;
 use bookshop_replica::member;
@@ -10,7 +10,11 @@ use bookshop_replica::wit::EntryKind;
 use bookshop_storage::state::{Store, View};
 
 /// Compares the stored groups with the configuration, ignoring groups that never wrote.
-pub(super) fn check(config: &Config, kept: &[Found], store: &Store) -> Result<(), RecoveryError> {
+pub(super) fn check(
+    config: &Config,
+    kept: &[StoredGroup],
+    store: &Store,
+) -> Result<(), RecoveryError> {
     let mut used = Vec::new();
     for found in kept {
         if has_something(found, store)? {
@@ -23,7 +27,7 @@ pub(super) fn check(config: &Config, kept: &[Found], store: &Store) -> Result<()
     }
 }
 
-fn has_something(found: &Found, store: &Store) -> Result<bool, RecoveryError> {
+fn has_something(found: &StoredGroup, store: &Store) -> Result<bool, RecoveryError> {
     let has_written = found.records.iter().any(|record| {
         let entry = member::decode_record(record.clone());
         entry.is_ok_and(|entry| entry.kind == EntryKind::Normal && !entry.data.is_empty())

@@ -1,15 +1,15 @@
 //! Starts the groups of a host, each on its thread.
 
-use super::{Found, Recovered, RecoveryError};
+use super::{RecoveredReplica, RecoveredReplicas, RecoveryError};
 use crate::checkpoint::{self, Checkpoints};
-use crate::delivery::Courier;
+use crate::delivery::OutboxSender;
 use crate::discovery;
 use crate::journal::{Journal, Progress};
-use crate::replica_task::{self, Parts};
-use crate::threads::Others;
+use crate::replica_task::{self, TaskDependencies};
+use crate::threads::ExtraThreads;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_os::executor::Tasks;
-use bookshop_os::task::{self, Lane};
+use bookshop_os::task::{self, Spawner};
 use bookshop_replica::consensus::StartEngine;
 use bookshop_replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
 use bookshop_services::Services;
@@ -32,7 +32,7 @@ pub struct Network {
 }
 
 /// The groups' dependencies on the rest of the host.
-pub struct Surroundings {
+pub struct GroupDependencies {
     /// One call dispatcher per state thread.
     pub dispatches: Vec<Arc<dyn Dispatch>>,
     /// Connects to other hosts, on the first state thread. `None` if the cluster has no other host.
@@ -42,14 +42,14 @@ pub struct Surroundings {
 }
 
 /// Keeps the groups running. Dropping it stops their threads.
-pub struct Running {
+pub struct RunningGroups {
     /// Dropping this stops the groups' thread.
     _stop: oneshot::Sender<()>,
     threads: Vec<JoinHandle<()>>,
-    others: Others,
+    others: ExtraThreads,
 }
 
-impl Running {
+impl RunningGroups {
     /// Stops the groups, and waits until everything is on disk and the threads have exited.
     pub fn join(self) {
         let Self {
@@ -67,8 +67,8 @@ impl Running {
 }
 
 /// A replica with its channels from the log and the network.
-struct Wired {
-    found: Found,
+struct WiredReplica {
+    found: RecoveredReplica,
     progress: watch::Receiver<Progress>,
     incoming: mpsc::UnboundedReceiver<Incoming>,
 }
@@ -79,13 +79,13 @@ struct Shared {
     store: Store,
     journal: Journal,
     /// One per thread, like `dispatches`.
-    lanes: Vec<Lane>,
+    lanes: Vec<Spawner>,
     dispatches: Vec<Arc<dyn Dispatch>>,
     start_engine: StartEngine,
     network: Option<Network>,
 }
 
-impl Recovered {
+impl RecoveredReplicas {
     /// Starts the log thread and all groups.
     ///
     /// # Errors
@@ -93,14 +93,14 @@ impl Recovered {
     pub fn start(
         mut self,
         services: &Arc<Services>,
-        surroundings: Surroundings,
-    ) -> Result<Running, RecoveryError> {
+        surroundings: GroupDependencies,
+    ) -> Result<RunningGroups, RecoveryError> {
         let (stop, stopped) = oneshot::channel::<()>();
         let Some((store, log)) = self.kept.take() else {
-            return Ok(Running {
+            return Ok(RunningGroups {
                 _stop: stop,
                 threads: Vec::new(),
-                others: Others::default(),
+                others: ExtraThreads::default(),
             });
         };
         let (mut senders, mut routes, mut replicas) =
@@ -110,7 +110,7 @@ impl Recovered {
             let (route, incoming) = mpsc::unbounded_channel();
             senders.insert(found.id, sender);
             routes.insert(found.name.clone(), route);
-            replicas.push(Wired {
+            replicas.push(WiredReplica {
                 found,
                 progress,
                 incoming,
@@ -121,8 +121,9 @@ impl Recovered {
             .map_err(RecoveryError::Thread)?;
         let services = Arc::clone(services);
         let runtime = task::runtime().map_err(RecoveryError::Thread)?;
-        let (others, more) = Others::start(self.threads - 1).map_err(RecoveryError::Thread)?;
-        let lanes = [Lane::of(&runtime)].into_iter().chain(more).collect();
+        let (others, more) =
+            ExtraThreads::start(self.threads - 1).map_err(RecoveryError::Thread)?;
+        let lanes = [Spawner::of(&runtime)].into_iter().chain(more).collect();
         let state_thread = task::thread("state", move || {
             runtime.block_on(async move {
                 let shared = Shared {
@@ -138,7 +139,7 @@ impl Recovered {
             });
         })
         .map_err(RecoveryError::Thread)?;
-        Ok(Running {
+        Ok(RunningGroups {
             _stop: stop,
             threads: vec![state_thread, log_thread],
             others,
@@ -146,7 +147,12 @@ impl Recovered {
     }
 
     /// Runs discovery, the replicas and checkpoints, until `stopped`.
-    async fn run(self, replicas: Vec<Wired>, shared: Shared, stopped: oneshot::Receiver<()>) {
+    async fn run(
+        self,
+        replicas: Vec<WiredReplica>,
+        shared: Shared,
+        stopped: oneshot::Receiver<()>,
+    ) {
         let discovering = shared.network.as_ref().map(|network| {
             task::spawn(discovery::run(
                 self.registry.clone(),
@@ -193,12 +199,17 @@ impl Recovered {
         ));
     }
 
-    fn parts(&self, replica: Wired, handle: &GroupHandle, shared: &Shared) -> Parts {
+    fn parts(
+        &self,
+        replica: WiredReplica,
+        handle: &GroupHandle,
+        shared: &Shared,
+    ) -> TaskDependencies {
         let (found, options) = (replica.found, &self.options);
         let dispatch = &shared.dispatches[found.thread];
         let (network, hops_max) = (shared.network.as_ref(), options.config.cluster.hops_max);
         let slot = shared.services.find(&found.service);
-        let courier = Courier {
+        let courier = OutboxSender {
             services: Arc::clone(&shared.services),
             dispatch: Arc::clone(dispatch),
             sender: found.service.as_str().into(),
@@ -208,7 +219,7 @@ impl Recovered {
             os: options.os.clone(),
             tasks: Tasks::default(),
         };
-        Parts {
+        TaskDependencies {
             origin: found.origin,
             id: found.id,
             name: found.name.as_str().into(),

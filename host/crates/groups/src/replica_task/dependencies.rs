@@ -1,7 +1,7 @@
 //! Dependencies of a replica's task.
 
 use crate::bootstrap;
-use crate::delivery::Courier;
+use crate::delivery::OutboxSender;
 use crate::journal::{Journal, Progress};
 use crate::snapshots::Pins;
 use bookshop_call::dispatch::{Dispatch, ServiceId};
@@ -9,19 +9,19 @@ use bookshop_config::HostName;
 use bookshop_os::Os;
 use bookshop_replica::consensus::StartEngine;
 use bookshop_replica::network::{Incoming, ReplicaNetwork, ReplicaRequests};
-use bookshop_replica::published::Published;
-use bookshop_replica::standing::Standing;
+use bookshop_replica::published::PublishedState;
+use bookshop_replica::role::RoleStatus;
 use bookshop_services::Services;
-use bookshop_services::group::fatal::Fatal;
-use bookshop_services::group::fetching::Fetching;
+use bookshop_services::group::fatal::FatalSignal;
+use bookshop_services::group::fetch_progress::FetchProgress;
 use bookshop_services::group::read_barrier::Readers;
-use bookshop_services::group::{CheckpointAsked, Compared, Request};
+use bookshop_services::group::{CheckpointRequest, Request, StateHealth};
 use bookshop_storage::state::{GroupId, Store};
 use bookshop_telemetry::Log;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 /// The channels and resources that a group's task uses.
-pub struct Parts {
+pub struct TaskDependencies {
     /// The replica's recovered state or bootstrap inputs.
     pub origin: bootstrap::Origin,
     /// The group's ID in the log and the state store.
@@ -47,7 +47,7 @@ pub struct Parts {
     /// The state store.
     pub store: Store,
     /// Requests a checkpoint.
-    pub checkpoints: mpsc::Sender<CheckpointAsked>,
+    pub checkpoints: mpsc::Sender<CheckpointRequest>,
     /// Creates Raft instances.
     pub start_engine: StartEngine,
     /// Sends messages to other replicas. `None` if there are no other hosts.
@@ -59,19 +59,19 @@ pub struct Parts {
     /// Reports this replica to other hosts.
     pub discovery: crate::discovery::Registry,
     /// Publishes the committed state.
-    pub published: Published,
+    pub published: PublishedState,
     /// Publishes the replica's role in the group.
-    pub standing: watch::Sender<Standing>,
+    pub standing: watch::Sender<RoleStatus>,
     /// Publishes the state's hash and health.
-    pub compared: watch::Sender<Compared>,
+    pub compared: watch::Sender<StateHealth>,
     /// Publishes the progress of a snapshot fetch.
-    pub fetching: watch::Sender<Option<Fetching>>,
+    pub fetching: watch::Sender<Option<FetchProgress>>,
     /// Delivers outbox messages.
-    pub courier: Courier,
+    pub courier: OutboxSender,
     /// Dispatches the calls of its guests.
     pub dispatch: Arc<dyn Dispatch>,
     /// Reports errors that must stop the host.
-    pub fatal: Fatal,
+    pub fatal: FatalSignal,
     /// The host's diagnostic log.
     pub log: Log,
     /// Hop limit for calls that the group originates.

@@ -20,7 +20,7 @@ const UNCLEAR_TIME: Duration = Duration::from_secs(5);
 
 /// The known state hashes of all replicas.
 #[derive(Default)]
-pub(super) struct Comparing {
+pub(super) struct DivergenceDetector {
     /// Keyed by entry index, then by replica ID.
     hashes: BTreeMap<u64, BTreeMap<u64, String>>,
     /// The last entry for which a divergence was logged.

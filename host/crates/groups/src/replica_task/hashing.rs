@@ -14,7 +14,7 @@ const SHARE: u32 = 10;
 
 /// Hashing progress.
 #[derive(Default)]
-pub(super) struct Hashing {
+pub(super) struct StateHasher {
     /// The newest entry seen, and when it was first seen.
     seen: (u64, Duration),
     /// The hash in progress and its entry index.

@@ -1,6 +1,6 @@
 //! An incoming snapshot from another replica: being fetched, or staged for installation.
 
-use crate::snapshots::{self, Fetch, Staged};
+use crate::snapshots::{self, Fetch, StagedSnapshot};
 use bookshop_os::task::{self, Task};
 use bookshop_replica::identity::Position;
 use bookshop_storage::state::Staging;
@@ -16,8 +16,8 @@ const FETCH_PAUSE_MAX: Duration = Duration::from_secs(30);
 
 pub(super) struct IncomingSnapshot {
     fetching: Option<Task<()>>,
-    sender: mpsc::UnboundedSender<Staged>,
-    inbox: mpsc::UnboundedReceiver<Staged>,
+    sender: mpsc::UnboundedSender<StagedSnapshot>,
+    inbox: mpsc::UnboundedReceiver<StagedSnapshot>,
     /// A fetched snapshot that is waiting for a checkpoint to end or for disk space.
     staged: Option<(Position, Staging)>,
     install_not_before: Duration,
@@ -51,7 +51,7 @@ impl IncomingSnapshot {
     }
 
     /// Waits for a fetch to finish. Cancel-safe.
-    pub async fn fetched(&mut self) -> Staged {
+    pub async fn fetched(&mut self) -> StagedSnapshot {
         let staged = self.inbox.recv().await.expect("self holds a sender");
         self.fetching = None;
         staged

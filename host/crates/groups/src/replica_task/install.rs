@@ -1,12 +1,12 @@
 //! Fetches a snapshot from another replica and installs it.
 
-use super::{Ended, ReplicaTask};
-use crate::journal::Order;
-use crate::snapshots::{Fetch, Staged};
+use super::{ReplicaTask, TaskExit};
+use crate::journal::JournalCommand;
+use crate::snapshots::{Fetch, StagedSnapshot};
 use bookshop_config::HostName;
 use bookshop_os::task;
 use bookshop_replica::identity::Position;
-use bookshop_replica::member::{Input, Wanted};
+use bookshop_replica::member::{Input, InstallDecision};
 use bookshop_storage::state::{Base, Staging, StoreError, View};
 use bookshop_types::error_chain::chain;
 use tokio::sync::oneshot;
@@ -37,7 +37,7 @@ impl ReplicaTask {
         self.snapshot.fetch(fetch);
     }
 
-    pub(super) fn fetched(&mut self, staged: Staged) -> Result<(), Ended> {
+    pub(super) fn fetched(&mut self, staged: StagedSnapshot) -> Result<(), TaskExit> {
         match staged.staging {
             Ok(staging) => {
                 if self.snapshot.staged().is_some_and(Staging::is_in_place) {
@@ -61,12 +61,12 @@ impl ReplicaTask {
     /// Stops the host after a partial install: the snapshot is in the store, the disk was too full
     /// to record that, and a new leader now offers a different one. The replica is behind the
     /// store. Its identity record allows for this, so the next start reconciles them.
-    fn half_installed(&self) -> Ended {
+    fn half_installed(&self) -> TaskExit {
         self.parts.fatal.report(&format!(
             "a snapshot of {} was installed on a full disk and is no longer wanted; the next start continues from it",
             self.parts.name
         ));
-        Ended::Alone
+        TaskExit::Alone
     }
 
     /// Clears the fetch status, because the replica is up to date or can catch up from the log.
@@ -84,14 +84,14 @@ impl ReplicaTask {
     }
 
     /// Installs a fetched snapshot. The replica does nothing else during the install.
-    pub(super) async fn install(&mut self, at: Position, staging: Staging) -> Result<(), Ended> {
+    pub(super) async fn install(&mut self, at: Position, staging: Staging) -> Result<(), TaskExit> {
         match self.member.wants(at) {
-            Wanted::Now => {}
-            Wanted::Later => {
+            InstallDecision::Now => {}
+            InstallDecision::Later => {
                 self.snapshot.postpone(at, staging, self.now().monotonic);
                 return Ok(());
             }
-            Wanted::Never => {
+            InstallDecision::Never => {
                 if staging.is_in_place() {
                     return Err(self.half_installed());
                 }
@@ -105,7 +105,7 @@ impl ReplicaTask {
         let (done, recorded) = oneshot::channel();
         self.parts
             .journal
-            .order(Order::Record(self.parts.id, record, done));
+            .order(JournalCommand::Record(self.parts.id, record, done));
         recorded.await.map_err(|_| self.log_ended())?;
         let (reply, installed) = oneshot::channel();
         let thread = task::thread("install", move || {
@@ -118,7 +118,7 @@ impl ReplicaTask {
             self.parts
                 .fatal
                 .report(&format!("the state store: {reason}"));
-            Ended::Alone
+            TaskExit::Alone
         };
         thread.map_err(|error| failed(format!("cannot start a thread: {error}")))?;
         let gone = |_| failed("the snapshot install thread exited unexpectedly".into());

@@ -1,7 +1,7 @@
 //! Batches the inputs of a replica's task between two Raft steps, within limits that keep
 //! heartbeats on time.
 
-use super::{Ended, ReplicaTask};
+use super::{ReplicaTask, TaskExit};
 use bookshop_replica::network::Incoming;
 use std::task::Poll;
 use std::time::Duration;
@@ -18,7 +18,7 @@ const TAKEN_BYTES_MAX: usize = 1 << 20;
 
 impl ReplicaTask {
     /// Processes all inputs that are ready, up to the limits.
-    pub(super) async fn take_ready(&mut self) -> Result<(), Ended> {
+    pub(super) async fn take_ready(&mut self) -> Result<(), TaskExit> {
         let until = self.parts.os.clock.monotonic() + TAKING_MAX;
         let mut bytes = 0;
         for _ in 0..TAKEN_MAX {
@@ -61,7 +61,7 @@ impl ReplicaTask {
                     took = true;
                 }
                 Err(mpsc::error::TryRecvError::Empty) => {}
-                Err(mpsc::error::TryRecvError::Disconnected) => return Err(Ended::Alone),
+                Err(mpsc::error::TryRecvError::Disconnected) => return Err(TaskExit::Alone),
             }
             if !took || self.parts.os.clock.monotonic() >= until {
                 return Ok(());

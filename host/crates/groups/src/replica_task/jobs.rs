@@ -1,15 +1,15 @@
 //! Runs a group's commands and handlers, and sends results to their callers.
 
-use super::{Ran, ReplicaTask, Waiting, refuse};
+use super::{FinishedJob, PendingCommand, ReplicaTask, refuse};
 use crate::run::{self, Call};
 use bookshop_call::call_error::CallError;
 use bookshop_call::envelope::Envelope;
 use bookshop_os::clock::timeout_at;
-use bookshop_replica::event::{Answer, CommandId, Event, Job, Outcome, Refusal};
+use bookshop_replica::event::{CommandId, CommandResponse, Event, Job, Outcome, Refusal};
 use bookshop_replica::keyspace::Meta;
 use bookshop_replica::member::{Input, MemberError};
-use bookshop_replica::sessions::Recorded;
-use bookshop_replica::work::{Access, Work};
+use bookshop_replica::sessions::StoredResult;
+use bookshop_replica::transaction::{Access, CallTransaction};
 use bookshop_services::group::Command;
 use bookshop_services::waits::RETRY_AFTER;
 use bookshop_services::{Slot, not_running};
@@ -54,7 +54,7 @@ impl ReplicaTask {
             (None, _) => None,
         };
         let slice = command.slice;
-        let waiting = Waiting {
+        let waiting = PendingCommand {
             command,
             types,
             results: None,
@@ -72,7 +72,7 @@ impl ReplicaTask {
         }
     }
 
-    pub(super) fn ran(&mut self, ran: Ran) -> Result<(), MemberError> {
+    pub(super) fn ran(&mut self, ran: FinishedJob) -> Result<(), MemberError> {
         self.count(Counters::commanded);
         let outcome = match ran.ended {
             Ok((results, outcome)) => {
@@ -145,7 +145,7 @@ impl ReplicaTask {
             return failed;
         };
         let limits = &slot.service.config.limits;
-        let work = Work::new(view, meta, time_ms, limits.storage_bytes, Access::Write);
+        let work = CallTransaction::new(view, meta, time_ms, limits.storage_bytes, Access::Write);
         let deadline = self.parts.os.clock.monotonic().saturating_add(limits.time);
         let (command, call) = match job {
             Job::Command { id, keeps_answer } => {
@@ -196,7 +196,7 @@ impl ReplicaTask {
                     message: "did not respond in time; the call had no effect".into(),
                 }),
             };
-            Ran {
+            FinishedJob {
                 command,
                 arguments: call.arguments,
                 ended,
@@ -214,22 +214,22 @@ impl ReplicaTask {
         )
     }
 
-    pub(super) fn answer(&mut self, id: CommandId, answer: Answer) {
+    pub(super) fn answer(&mut self, id: CommandId, answer: CommandResponse) {
         let Some(waiting) = self.commands.remove(&id) else {
             return;
         };
         self.answer_budget.give(waiting.room);
         let service = self.name();
         let answered = match answer {
-            Answer::Own => Ok(waiting.results.unwrap_or_default()),
-            Answer::Recorded(recorded) => self.recorded(&waiting, &recorded),
-            Answer::Refused(Refusal::NotLeading) => Err(self.elsewhere()),
+            CommandResponse::Own => Ok(waiting.results.unwrap_or_default()),
+            CommandResponse::Recorded(recorded) => self.recorded(&waiting, &recorded),
+            CommandResponse::Refused(Refusal::NotLeading) => Err(self.elsewhere()),
             // The router looks up the slice again.
-            Answer::Refused(Refusal::Moved) => Err(CallError::Redirected {
+            CommandResponse::Refused(Refusal::Moved) => Err(CallError::Redirected {
                 to: self.parts.host.to_string(),
             }),
-            Answer::Refused(refusal) => Err(refused(service, refusal)),
-            Answer::Unsure(doubt) => Err(CallError::Unavailable {
+            CommandResponse::Refused(refusal) => Err(refused(service, refusal)),
+            CommandResponse::Unsure(doubt) => Err(CallError::Unavailable {
                 service,
                 message: doubt.to_string(),
                 maybe_executed: true,
@@ -252,7 +252,11 @@ impl ReplicaTask {
     }
 
     /// Decodes the stored result of a deduplicated call, if its types still match.
-    fn recorded(&self, waiting: &Waiting, recorded: &Recorded) -> Result<Vec<Val>, CallError> {
+    fn recorded(
+        &self,
+        waiting: &PendingCommand,
+        recorded: &StoredResult,
+    ) -> Result<Vec<Val>, CallError> {
         let service = self.name();
         let results = waiting.types.as_ref().map(|types| &types.types.results);
         let Some(results) = results.filter(|it| it.hash().to_bytes() == recorded.type_hash) else {

@@ -1,10 +1,10 @@
 //! Periodic maintenance in a replica's task.
 
 use super::handover::Handover;
-use super::{Ended, ReplicaTask};
-use crate::journal::Order;
+use super::{ReplicaTask, TaskExit};
+use crate::journal::JournalCommand;
 use bookshop_config::HostName;
-use bookshop_replica::member::{Input, Kept, MemberError};
+use bookshop_replica::member::{Input, LogRetention, MemberError};
 use bookshop_storage::state::Base;
 use bookshop_telemetry::Counters;
 use std::time::Duration;
@@ -16,7 +16,7 @@ const IDLE: Duration = Duration::from_millis(100);
 /// Entries retained for lagging replicas: minutes of traffic for a busy shop. The copy in the log
 /// is needed only if all hosts stopped together, and is rewritten repeatedly while the group is
 /// idle.
-const KEPT: Kept = Kept {
+const KEPT: LogRetention = LogRetention {
     in_memory: 8 << 20,
     in_log: 1 << 20,
 };
@@ -26,7 +26,7 @@ const KEPT: Kept = Kept {
 const KEPT_FOR_FETCHING_BYTES: usize = 128 << 20;
 
 impl ReplicaTask {
-    pub(super) fn upkeep(&mut self) -> Result<(), Ended> {
+    pub(super) fn upkeep(&mut self) -> Result<(), TaskExit> {
         let now = self.now().monotonic;
         if self.publish_at.is_some_and(|at| at <= now) {
             self.publish();
@@ -153,11 +153,11 @@ impl ReplicaTask {
                 true => KEPT_FOR_FETCHING_BYTES,
                 false => KEPT.in_memory,
             };
-            let kept = Kept { in_memory, ..KEPT };
+            let kept = LogRetention { in_memory, ..KEPT };
             let (through, record) = self.member.compact(through, kept);
             self.parts
                 .journal
-                .order(Order::Compact(self.parts.id, through, record));
+                .order(JournalCommand::Compact(self.parts.id, through, record));
         }
     }
 }

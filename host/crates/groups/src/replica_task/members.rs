@@ -6,7 +6,7 @@ use bookshop_replica::founding::{Founding, number};
 use bookshop_replica::member::{Change, ChangeError, Input, MemberError};
 use bookshop_replica::roster::Roster;
 use bookshop_replica::wit;
-use bookshop_services::group::{MemberPart, Membership, Positions};
+use bookshop_services::group::{MemberStatus, Membership, Positions};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
@@ -20,7 +20,7 @@ const CHANGES_MAX: usize = 16;
 const NO_MAJORITY: &str = "too few of the other voters are responding to continue without it; start them and let them catch up, or remove them first";
 
 /// A pending change with a waiting requester.
-pub(super) struct Changing {
+pub(super) struct PendingChange {
     change: Change,
     /// The ID assigned if the change adds a replica.
     id: Option<u64>,
@@ -59,7 +59,7 @@ impl ReplicaTask {
             return Ok(());
         }
         let until = self.now().monotonic + CHANGE_TIME;
-        self.changing.push(Changing {
+        self.changing.push(PendingChange {
             change,
             id: None,
             until,
@@ -353,7 +353,7 @@ impl ReplicaTask {
             } else {
                 "leaving"
             };
-            MemberPart {
+            MemberStatus {
                 id: number(*id),
                 host: host.to_string(),
                 kind: kind.into(),

@@ -8,7 +8,7 @@ use bookshop_replica::event::CommandId;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-struct Queued {
+struct QueuedCommand {
     id: CommandId,
     arrived: Duration,
     /// When the command has used three quarters of its time. The rest is reserved for running and
@@ -18,7 +18,7 @@ struct Queued {
 
 /// The commands that have not started, oldest first.
 #[derive(Default)]
-pub(super) struct Queue(VecDeque<Queued>);
+pub(super) struct Queue(VecDeque<QueuedCommand>);
 
 impl Queue {
     /// Returns how long the oldest command has waited. Commands for which `is_open` is false have
@@ -41,7 +41,7 @@ impl Queue {
         let time = deadline.saturating_sub(now);
         let is_admitted = delay <= time / 2;
         if is_admitted {
-            self.0.push_back(Queued {
+            self.0.push_back(QueuedCommand {
                 id,
                 arrived: now,
                 late_at: deadline.saturating_sub(time / 4),

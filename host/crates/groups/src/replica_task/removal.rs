@@ -1,8 +1,8 @@
 //! A replica leaves its group because it was removed, was replaced by another replica on its host,
 //! or has diverged. It keeps its data until the group adds it again.
 
-use super::{Ended, ReplicaTask};
-use crate::journal::Order;
+use super::{ReplicaTask, TaskExit};
+use crate::journal::JournalCommand;
 use bookshop_call::call_error::CallError;
 use bookshop_replica::founding;
 use bookshop_replica::identity::{Birth, Identity};
@@ -38,13 +38,13 @@ impl ReplicaTask {
     }
 
     /// Records that the replica has left, and fails its pending commands.
-    pub(super) async fn leave(&mut self) -> Ended {
+    pub(super) async fn leave(&mut self) -> TaskExit {
         let identity = Identity {
             birth: Birth::Removed,
             ..self.member.identity().clone()
         };
         let (done, recorded) = oneshot::channel();
-        let record = Order::Record(self.parts.id, identity.to_bytes(), done);
+        let record = JournalCommand::Record(self.parts.id, identity.to_bytes(), done);
         self.parts.journal.order(record);
         if recorded.await.is_err() {
             return self.log_ended();
@@ -64,6 +64,6 @@ impl ReplicaTask {
             // The caller may be gone.
             let _ = waiting.command.reply.send(Err(error));
         }
-        Ended::Removed
+        TaskExit::Removed
     }
 }

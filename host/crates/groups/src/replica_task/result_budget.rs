@@ -15,11 +15,11 @@ const VALUE_BYTES_PER_BYTE: usize = size_of::<Val>();
 
 /// The budget of one group.
 #[derive(Default)]
-pub(super) struct AnswerBudget {
+pub(super) struct ResultBudget {
     taken: usize,
 }
 
-impl AnswerBudget {
+impl ResultBudget {
     /// Reserves space for a result. Returns the amount to release later, or `None` if the result
     /// does not fit.
     pub fn take(&mut self, results: &[Val]) -> Option<usize> {
@@ -42,7 +42,7 @@ mod tests {
 
     #[test]
     fn small_answers_are_bounded_by_their_number() {
-        let mut room = AnswerBudget::default();
+        let mut room = ResultBudget::default();
         let taken: Vec<usize> = std::iter::from_fn(|| room.take(&[])).collect();
         assert_eq!(taken.len(), ROOM_BYTES / COMMAND_BYTES);
         room.give(taken[0]);
@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn a_large_answer_takes_what_its_values_take_in_memory() {
-        let mut room = AnswerBudget::default();
+        let mut room = ResultBudget::default();
         let large = [Val::List(vec![Val::U8(0); 300_000])];
         let bytes = room.take(&large).expect("one fits");
         assert!(bytes >= 300_000 * size_of::<Val>());

@@ -7,9 +7,9 @@ use bookshop_os::clock::sleep;
 use bookshop_os::task;
 use bookshop_replica::identity::Position;
 use bookshop_replica::network::{ChunkRequest, FetchError, ReplicaRequests};
-use bookshop_replica::part::{self, PART_BYTES};
-use bookshop_replica::work::pair_bytes;
-use bookshop_services::group::fetching::Fetching;
+use bookshop_replica::snapshot_chunk::{self, PART_BYTES};
+use bookshop_replica::transaction::pair_bytes;
+use bookshop_services::group::fetch_progress::FetchProgress;
 use bookshop_storage::state::{Chunk, GroupId, Staging, Store};
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
@@ -27,7 +27,7 @@ const WAITING_MAX: usize = 1;
 const WRITE_BYTES: usize = 4 << 20;
 
 /// The result of a snapshot fetch.
-pub struct Staged {
+pub struct StagedSnapshot {
     /// The snapshot's log position.
     pub at: Position,
     /// The staged snapshot, or the reason for the failure.
@@ -51,48 +51,48 @@ pub struct Fetch {
     /// Sends requests to the other host.
     pub asking: Arc<dyn ReplicaRequests>,
     /// Publishes the progress of the fetch.
-    pub shown: watch::Sender<Option<Fetching>>,
+    pub shown: watch::Sender<Option<FetchProgress>>,
     /// Access to the operating system.
     pub os: Os,
 }
 
 /// A chunk and its encoded length.
-type Part = (Chunk, usize);
+type SizedChunk = (Chunk, usize);
 
 /// Fetches a snapshot. Writes block, so they run on a dedicated thread.
-pub async fn fetch(fetch: Fetch) -> Staged {
+pub async fn fetch(fetch: Fetch) -> StagedSnapshot {
     let staging = fetch.all().await;
     if let Err(reason) = &staging {
         fetch.show(|shown| shown.problem = Some(reason.clone()));
     }
-    Staged {
+    StagedSnapshot {
         at: fetch.at,
         staging,
     }
 }
 
 impl Fetch {
-    fn show(&self, change: impl FnOnce(&mut Fetching)) {
+    fn show(&self, change: impl FnOnce(&mut FetchProgress)) {
         self.shown.send_modify(|shown| {
-            change(shown.get_or_insert_with(|| Fetching {
+            change(shown.get_or_insert_with(|| FetchProgress {
                 from: self.from.to_string(),
-                ..Fetching::default()
+                ..FetchProgress::default()
             }));
         });
     }
 
     async fn all(&self) -> Result<Staging, String> {
         // This request also marks the snapshot as in use, so that it stays pinned.
-        let meta = part::ask_for_meta(self.at.index);
+        let meta = snapshot_chunk::ask_for_meta(self.at.index);
         let meta = self.asking.fetch_chunk(&self.from, &self.service, meta);
-        let total_bytes = meta.await.ok().and_then(part::meta);
+        let total_bytes = meta.await.ok().and_then(snapshot_chunk::meta);
         let total_bytes = total_bytes.map(|meta| meta.total_bytes());
         self.show(|shown| {
             shown.from = self.from.to_string();
             (shown.bytes, shown.total_bytes) = (0, total_bytes);
         });
         sleep(self.os.clock.as_ref(), self.pause).await;
-        let (parts, inbox) = mpsc::channel::<Part>(WAITING_MAX);
+        let (parts, inbox) = mpsc::channel::<SizedChunk>(WAITING_MAX);
         let (done, written) = oneshot::channel();
         let (store, group) = (self.store.clone(), self.group);
         let thread = task::thread("snapshot", move || {
@@ -129,7 +129,7 @@ impl Fetch {
     }
 
     /// Fetches the chunk after a key, with retries.
-    async fn next(&self, after: Option<Bytes>) -> Result<Part, String> {
+    async fn next(&self, after: Option<Bytes>) -> Result<SizedChunk, String> {
         let mut failures = 0;
         loop {
             let request = ChunkRequest {
@@ -145,7 +145,7 @@ impl Fetch {
                 let length = bytes.len();
                 let from = &self.from;
                 let unreadable = || format!("{from} sent an unreadable snapshot chunk");
-                let part = part::decode(bytes);
+                let part = snapshot_chunk::decode(bytes);
                 part.map(|part| (part, length))
                     .map_err(|_| FetchError::Unreadable(unreadable()))
             });
@@ -169,7 +169,7 @@ impl Fetch {
 fn write(
     store: &Store,
     group: GroupId,
-    mut inbox: mpsc::Receiver<Part>,
+    mut inbox: mpsc::Receiver<SizedChunk>,
 ) -> Result<Staging, String> {
     let mut staging = store.stage(group);
     let (mut pairs, mut bytes) = (Vec::new(), 0);

@@ -15,11 +15,11 @@ const ROOM_BYTES: usize = 512 << 20;
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The memory budget for bodies being read.
-pub struct Room {
+pub struct BodyBudget {
     free: AtomicUsize,
 }
 
-impl Default for Room {
+impl Default for BodyBudget {
     fn default() -> Self {
         Self {
             free: AtomicUsize::new(ROOM_BYTES),
@@ -28,18 +28,18 @@ impl Default for Room {
 }
 
 /// A complete body, which holds its share of the budget until dropped.
-pub struct Read<'a> {
+pub struct BufferedBody<'a> {
     bytes: Vec<u8>,
     first: Bytes,
-    taken: Taken<'a>,
+    taken: BodyReservation<'a>,
 }
 
-struct Taken<'a> {
-    room: &'a Room,
+struct BodyReservation<'a> {
+    room: &'a BodyBudget,
     bytes: usize,
 }
 
-impl Taken<'_> {
+impl BodyReservation<'_> {
     fn more(&mut self, bytes: usize) -> bool {
         let taken = self
             .room
@@ -54,13 +54,13 @@ impl Taken<'_> {
     }
 }
 
-impl Drop for Taken<'_> {
+impl Drop for BodyReservation<'_> {
     fn drop(&mut self) {
         self.room.free.fetch_add(self.bytes, Ordering::Relaxed);
     }
 }
 
-impl Deref for Read<'_> {
+impl Deref for BufferedBody<'_> {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
@@ -81,9 +81,9 @@ impl Deref for Read<'_> {
 pub async fn read<'a, B>(
     mut body: B,
     limit: usize,
-    room: &'a Room,
+    room: &'a BodyBudget,
     service: &str,
-) -> Result<Read<'a>, ApiError>
+) -> Result<BufferedBody<'a>, ApiError>
 where
     B: http_body::Body<Data = Bytes> + Unpin,
     B::Error: std::fmt::Display,
@@ -95,8 +95,8 @@ where
     if body.size_hint().lower() > limit as u64 {
         return Err(too_large());
     }
-    let taken = Taken { room, bytes: 0 };
-    let mut read = Read {
+    let taken = BodyReservation { room, bytes: 0 };
+    let mut read = BufferedBody {
         bytes: Vec::new(),
         first: Bytes::new(),
         taken,
@@ -190,7 +190,7 @@ mod tests {
 
     #[track_caller]
     fn check(chunks: &[&'static str], expected: Result<&str, ApiError>) {
-        let room = Room::default();
+        let room = BodyBudget::default();
         let runtime = bookshop_os::task::runtime().unwrap();
         let read = runtime.block_on(read(Chunks::new(chunks), LIMIT, &room, "orders"));
         let text = read.as_ref().map(|read| std::str::from_utf8(read).unwrap());
@@ -227,14 +227,14 @@ mod tests {
 
     #[tokio::test]
     async fn an_announced_length_is_refused_unread() {
-        let room = Room::default();
+        let room = BodyBudget::default();
         let refused = read(Announced(1 << 40), LIMIT, &room, "orders").await;
         assert_eq!(refused.err(), Some(too_large()));
     }
 
     #[tokio::test]
     async fn room_is_given_back_and_its_lack_is_overload() {
-        let room = Room {
+        let room = BodyBudget {
             free: AtomicUsize::new(10),
         };
         let body = || Full::new(Bytes::from_static(b"12345678"));

@@ -1,6 +1,6 @@
 //! Describes the endpoint and the callable functions.
 
-use super::find::Found;
+use super::find::ResolvedFunction;
 use bookshop_config::{API, Config, HostName};
 use bookshop_services::{FunctionType, Services, Slot};
 use bookshop_values::codec::MessageType;
@@ -43,7 +43,7 @@ pub fn functions(services: &Services) -> Value {
 }
 
 /// Describes one function and its types.
-pub fn types(found: &Found<'_>) -> Value {
+pub fn types(found: &ResolvedFunction<'_>) -> Value {
     let function = &found.function;
     json!({
         "service": &*found.slot.service.name,

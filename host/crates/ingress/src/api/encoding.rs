@@ -9,7 +9,7 @@
 //! Errors are always JSON.
 
 use super::error::ApiError;
-use super::find::Found;
+use super::find::ResolvedFunction;
 use bookshop_client::{VALUES, WAVE};
 use bookshop_values::codec::Shape;
 use bytes::Bytes;
@@ -37,7 +37,7 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The encoding of arguments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum BodyEncoding {
     /// Values as JSON.
     Json,
     /// WAVE strings in JSON.
@@ -46,7 +46,7 @@ pub enum Form {
     Values,
 }
 
-impl Form {
+impl BodyEncoding {
     /// Returns the encoding of a request. Unknown types are treated as JSON, because `curl -d`
     /// labels everything as a web form.
     pub fn of(headers: &HeaderMap) -> Self {
@@ -82,7 +82,7 @@ impl Form {
     /// parameter and its type.
     pub fn arguments(
         self,
-        found: &Found<'_>,
+        found: &ResolvedFunction<'_>,
         headers: &HeaderMap,
         body: &[u8],
     ) -> Result<Vec<Val>, ApiError> {
@@ -100,7 +100,7 @@ impl Form {
     /// The results cannot be represented in this encoding.
     pub fn response(
         self,
-        found: &Found<'_>,
+        found: &ResolvedFunction<'_>,
         results: &[Val],
     ) -> Result<Response<Full<Bytes>>, ApiError> {
         match self {
@@ -123,7 +123,7 @@ pub fn json_response(value: &impl Serialize) -> Response<Full<Bytes>> {
 }
 
 /// Builds the error for a wrong number of arguments.
-fn wrong_count(found: &Found<'_>, given: usize) -> ApiError {
+fn wrong_count(found: &ResolvedFunction<'_>, given: usize) -> ApiError {
     let parameters: Vec<String> = found
         .function
         .ty

@@ -7,14 +7,14 @@ use bookshop_types::interface;
 use std::sync::Arc;
 
 /// A callable function.
-pub struct Found<'a> {
+pub struct ResolvedFunction<'a> {
     /// The function's service.
     pub slot: &'a Slot,
     /// The function's name and type.
     pub function: Arc<FunctionType>,
 }
 
-impl Found<'_> {
+impl ResolvedFunction<'_> {
     /// Builds the error for an incorrect use of the function.
     pub fn incompatible(&self, message: String) -> ApiError {
         CallError::Incompatible {
@@ -35,20 +35,20 @@ pub fn find<'a>(
     services: &'a Services,
     target: &str,
     function: &str,
-) -> Result<Found<'a>, ApiError> {
+) -> Result<ResolvedFunction<'a>, ApiError> {
     match services.find(target) {
         Some(slot) => of_service(slot, function),
         None => of_interface(services, target, function),
     }
 }
 
-fn of_service<'a>(slot: &'a Slot, function: &str) -> Result<Found<'a>, ApiError> {
+fn of_service<'a>(slot: &'a Slot, function: &str) -> Result<ResolvedFunction<'a>, ApiError> {
     let service = &slot.service.name;
     let types = slot.types().ok_or_else(|| not_running(slot))?;
     let named = |known: &&Arc<FunctionType>| known.name.function == function;
     let found: Vec<_> = types.iter().filter(named).collect();
     match found.as_slice() {
-        [function] => Ok(Found {
+        [function] => Ok(ResolvedFunction {
             slot,
             function: Arc::clone(function),
         }),
@@ -74,7 +74,7 @@ fn of_interface<'a>(
     services: &'a Services,
     target: &str,
     function: &str,
-) -> Result<Found<'a>, ApiError> {
+) -> Result<ResolvedFunction<'a>, ApiError> {
     let wanted = interface::compatible(target);
     let fits = |name: &str| {
         !name.is_empty() && (name == wanted || interface::without_version(name) == target)
@@ -116,7 +116,7 @@ fn of_interface<'a>(
             list(of_interface())
         ),
     })?;
-    Ok(Found {
+    Ok(ResolvedFunction {
         slot,
         function: Arc::clone(found),
     })

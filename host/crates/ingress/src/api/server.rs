@@ -3,13 +3,13 @@
 //! Each serving thread has a dedicated [`Api`], and runs [`connection`] or [`secured`] for its
 //! connections. A request never leaves that thread.
 
-use super::patience::{Patient, UnderWay};
+use super::timeouts::{InFlightCount, TimeoutStream};
 use super::{Api, ApiError, Caller};
-use crate::arrival::Arrival;
+use crate::first_request::FirstRequest;
 use bookshop_call::call_error::CallError;
 use bookshop_os::clock::timeout;
 use bookshop_os::executor::Tasks;
-use bookshop_transport::unread::{Answer, Unread};
+use bookshop_transport::backpressure::{SlicedBody, UnreadBytes};
 use bytes::Bytes;
 use http::{Request, Response};
 use http_body_util::{BodyExt, Collected, Full};
@@ -87,10 +87,10 @@ pub async fn connection<S>(
 {
     // Aborts any remaining requests when the connection ends.
     let tasks = Tasks::default();
-    let under_way = UnderWay::default();
-    let stream = Patient::new(stream, Arc::clone(&api.os.clock), under_way.clone());
-    let unread = Unread::default();
-    let (arrival, clock) = (Arrival::default(), Arc::clone(&api.os.clock));
+    let under_way = InFlightCount::default();
+    let stream = TimeoutStream::new(stream, Arc::clone(&api.os.clock), under_way.clone());
+    let unread = UnreadBytes::default();
+    let (arrival, clock) = (FirstRequest::default(), Arc::clone(&api.os.clock));
     let coming = arrival.clone();
     let service = service_fn(move |request| {
         coming.mark_first_request();
@@ -131,8 +131,8 @@ async fn answer(
     api: &Api,
     request: Request<Incoming>,
     caller: &Caller,
-    unread: &Unread,
-) -> Response<Answer> {
+    unread: &UnreadBytes,
+) -> Response<SlicedBody> {
     if let Err(error) = unread.check(HOST) {
         return refusal(error, unread).await;
     }
@@ -143,7 +143,7 @@ async fn answer(
     }
 }
 
-async fn refusal(error: CallError, unread: &Unread) -> Response<Answer> {
+async fn refusal(error: CallError, unread: &UnreadBytes) -> Response<SlicedBody> {
     let (head, body) = ApiError::from(error).response().into_parts();
     Response::from_parts(head, unread.refusal(whole(body).await))
 }

@@ -19,16 +19,16 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 
 /// Counts the in-flight requests on a connection.
 #[derive(Clone, Default)]
-pub struct UnderWay(Arc<AtomicUsize>);
+pub struct InFlightCount(Arc<AtomicUsize>);
 
 /// Marks one request as in flight until dropped.
-pub struct Request(Arc<AtomicUsize>);
+pub struct InFlightRequest(Arc<AtomicUsize>);
 
-impl UnderWay {
+impl InFlightCount {
     /// Registers a new request.
-    pub fn begin(&self) -> Request {
+    pub fn begin(&self) -> InFlightRequest {
         self.0.fetch_add(1, Ordering::Relaxed);
-        Request(Arc::clone(&self.0))
+        InFlightRequest(Arc::clone(&self.0))
     }
 
     fn is_none(&self) -> bool {
@@ -36,17 +36,17 @@ impl UnderWay {
     }
 }
 
-impl Drop for Request {
+impl Drop for InFlightRequest {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
 /// A stream that fails with `TimedOut` when its client is idle or stalled for too long.
-pub struct Patient<S> {
+pub struct TimeoutStream<S> {
     stream: S,
     clock: Arc<dyn Clock>,
-    under_way: UnderWay,
+    under_way: InFlightCount,
     /// The time of the last read. The timer is not reset on each read, but checks this when it
     /// fires.
     heard: Duration,
@@ -54,9 +54,9 @@ pub struct Patient<S> {
     stall: Option<Sleep>,
 }
 
-impl<S> Patient<S> {
+impl<S> TimeoutStream<S> {
     /// Wraps `stream`.
-    pub fn new(stream: S, clock: Arc<dyn Clock>, under_way: UnderWay) -> Self {
+    pub fn new(stream: S, clock: Arc<dyn Clock>, under_way: InFlightCount) -> Self {
         let heard = clock.monotonic();
         let silence = clock.sleep_until(heard.saturating_add(SILENCE_MAX));
         Self {
@@ -103,7 +103,7 @@ impl<S> Patient<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for TimeoutStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -118,7 +118,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Patient<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Patient<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for TimeoutStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -191,8 +191,8 @@ mod tests {
     async fn a_silent_client_is_cut_off_unless_it_waits_for_an_answer() {
         let clock: Arc<dyn Clock> = Arc::new(Jumping::default());
         let (stream, _client) = duplex(64);
-        let under_way = UnderWay::default();
-        let mut patient = Patient::new(stream, Arc::clone(&clock), under_way.clone());
+        let under_way = InFlightCount::default();
+        let mut patient = TimeoutStream::new(stream, Arc::clone(&clock), under_way.clone());
         let request = under_way.begin();
         let mut buffer = [0; 8];
         let read = patient.read(&mut buffer);
@@ -218,9 +218,9 @@ mod tests {
     async fn a_client_that_does_not_read_is_cut_off() {
         let clock: Arc<dyn Clock> = Arc::new(Jumping::default());
         let (stream, mut client) = duplex(4);
-        let under_way = UnderWay::default();
+        let under_way = InFlightCount::default();
         let _request = under_way.begin();
-        let mut patient = Patient::new(stream, Arc::clone(&clock), under_way.clone());
+        let mut patient = TimeoutStream::new(stream, Arc::clone(&clock), under_way.clone());
         let mut four = [0; 4];
         patient.write_all(b"1234").await.unwrap();
         client.read_exact(&mut four).await.unwrap();

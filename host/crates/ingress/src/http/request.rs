@@ -1,7 +1,7 @@
 //! Client request bodies. A small body is read completely before the handler is called. A large
 //! body is streamed to the handler.
 
-use super::stream::Course;
+use super::stream::ConnectionState;
 use super::uploads::Upload;
 use bookshop_os::Clock;
 use bookshop_os::clock::timeout;
@@ -29,18 +29,18 @@ pub enum ReadError {
 }
 
 /// A body whose first bytes have been read.
-pub enum Begun {
+pub enum PrefetchedBody {
     /// The complete body.
     Whole(Body),
     /// A body with more data to come.
-    Large(Coming),
+    Large(StreamingBody),
 }
 
 /// A body that is still arriving.
-pub struct Coming {
+pub struct StreamingBody {
     first: Option<Bytes>,
     rest: Incoming,
-    course: Course,
+    course: ConnectionState,
     /// This upload's share of the client's slots.
     upload: Option<Upload>,
 }
@@ -52,13 +52,13 @@ pub struct Coming {
 pub async fn begin(
     mut body: Incoming,
     headers: &HeaderMap,
-    course: &Course,
+    course: &ConnectionState,
     time: Duration,
     clock: &dyn Clock,
-) -> Result<Begun, ReadError> {
+) -> Result<PrefetchedBody, ReadError> {
     if body.is_end_stream() {
         let nothing = Empty::new().map_err(|never| match never {});
-        return Ok(Begun::Whole(nothing.boxed_unsync()));
+        return Ok(PrefetchedBody::Whole(nothing.boxed_unsync()));
     }
     // Leave `Expect` to the handler, which may refuse the request based on its headers.
     let asks = headers.contains_key(header::EXPECT);
@@ -69,11 +69,11 @@ pub async fn begin(
         let beginning = read.map_err(|_elapsed| ReadError::Late)??;
         if beginning.is_whole {
             course.is_read(true);
-            return Ok(Begun::Whole(beginning.into_body()));
+            return Ok(PrefetchedBody::Whole(beginning.into_body()));
         }
         first = Some(beginning.bytes);
     }
-    Ok(Begun::Large(Coming {
+    Ok(PrefetchedBody::Large(StreamingBody {
         first,
         rest: body,
         course: course.clone(),
@@ -82,14 +82,14 @@ pub async fn begin(
 }
 
 /// The first bytes of a body.
-struct Beginning {
+struct BodyPrefix {
     bytes: Bytes,
     /// Trailers that followed the body.
     trailers: Option<HeaderMap>,
     is_whole: bool,
 }
 
-impl Beginning {
+impl BodyPrefix {
     fn into_body(self) -> Body {
         let bytes = Full::new(self.bytes);
         match self.trailers {
@@ -102,7 +102,7 @@ impl Beginning {
     }
 }
 
-async fn read(body: &mut Incoming) -> Result<Beginning, ReadError> {
+async fn read(body: &mut Incoming) -> Result<BodyPrefix, ReadError> {
     // Most bodies are a single chunk, which is used without copying. Multiple chunks are copied,
     // because a small chunk may pin a large buffer.
     let (mut first, mut all, mut trailers) = (Bytes::new(), BytesMut::new(), None);
@@ -122,14 +122,14 @@ async fn read(body: &mut Incoming) -> Result<Beginning, ReadError> {
             all.extend_from_slice(&data);
         }
         if first.len() + all.len() >= FIRST_BYTES && !body.is_end_stream() {
-            return Ok(Beginning {
+            return Ok(BodyPrefix {
                 bytes: joined(first, all),
                 trailers: None,
                 is_whole: false,
             });
         }
     }
-    Ok(Beginning {
+    Ok(BodyPrefix {
         bytes: joined(first, all),
         trailers,
         is_whole: true,
@@ -143,7 +143,7 @@ fn joined(first: Bytes, all: BytesMut) -> Bytes {
     }
 }
 
-impl Coming {
+impl StreamingBody {
     /// Holds `upload` until the body ends.
     #[must_use]
     pub fn counted(mut self, upload: Upload) -> Self {
@@ -157,7 +157,7 @@ impl Coming {
     }
 }
 
-impl http_body::Body for Coming {
+impl http_body::Body for StreamingBody {
     type Data = Bytes;
     type Error = wasmtime_wasi_http::Error;
 
@@ -186,7 +186,7 @@ impl http_body::Body for Coming {
     }
 }
 
-impl Drop for Coming {
+impl Drop for StreamingBody {
     fn drop(&mut self) {
         self.end(false);
     }

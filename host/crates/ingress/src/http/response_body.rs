@@ -3,7 +3,7 @@
 //! Server-sent event streams end when the host stops. They may run for hours, and their clients
 //! reconnect automatically to a host that is still up.
 
-use super::Visitor;
+use super::ClientConnection;
 use bookshop_os::Clock;
 use bookshop_values::payload::Body;
 use bytes::Bytes;
@@ -15,7 +15,7 @@ use std::task::{Context, Poll};
 use tokio::sync::watch;
 
 /// A future that ends a body early.
-type Stopped = Pin<Box<dyn Future<Output = ()> + Send>>;
+type StopFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// Whether the response is a server-sent event stream.
 pub(super) fn is_event_stream(headers: &HeaderMap) -> bool {
@@ -38,22 +38,22 @@ pub(super) fn disable_proxy_buffering(headers: &mut HeaderMap) {
 }
 
 /// A response body that marks its connection idle when dropped.
-pub(super) struct Answer {
+pub(super) struct ResponseBody {
     body: Body,
-    visitor: Arc<Visitor>,
+    visitor: Arc<ClientConnection>,
     clock: Arc<dyn Clock>,
-    stopped: Option<Stopped>,
+    stopped: Option<StopFuture>,
 }
 
-impl Answer {
+impl ResponseBody {
     /// If `stopped` is given, the body ends when it becomes true.
     pub(super) fn new(
         body: Body,
-        visitor: Arc<Visitor>,
+        visitor: Arc<ClientConnection>,
         clock: Arc<dyn Clock>,
         stopped: Option<watch::Receiver<bool>>,
     ) -> Self {
-        let stopped = stopped.map(|mut stopped| -> Stopped {
+        let stopped = stopped.map(|mut stopped| -> StopFuture {
             Box::pin(async move {
                 // A dropped sender also means stop.
                 let _ = stopped.wait_for(|stopped| *stopped).await;
@@ -68,7 +68,7 @@ impl Answer {
     }
 }
 
-impl http_body::Body for Answer {
+impl http_body::Body for ResponseBody {
     type Data = Bytes;
     type Error = wasmtime_wasi_http::Error;
 
@@ -93,7 +93,7 @@ impl http_body::Body for Answer {
     }
 }
 
-impl Drop for Answer {
+impl Drop for ResponseBody {
     fn drop(&mut self) {
         let now = self.clock.monotonic();
         self.visitor.course.ends(now);

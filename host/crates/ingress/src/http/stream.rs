@@ -32,7 +32,7 @@ const DROPPED_BYTES: usize = 16 << 10;
 
 /// The HTTP-level state of a connection, which its bytes alone do not reveal.
 #[derive(Clone)]
-pub struct Course(Arc<Mutex<State>>);
+pub struct ConnectionState(Arc<Mutex<State>>);
 
 struct State {
     /// Number of requests started.
@@ -56,7 +56,7 @@ enum Request {
     Read,
 }
 
-impl Course {
+impl ConnectionState {
     /// Creates the state of a new connection, with `stall` as the write timeout.
     #[must_use]
     pub fn new(now: Duration, stall: Duration) -> Self {
@@ -119,7 +119,7 @@ impl Course {
 pub struct Stream<S> {
     stream: S,
     clock: Arc<dyn Clock>,
-    course: Course,
+    course: ConnectionState,
     idle_max: Duration,
     /// When an incomplete head started, and how many requests had started before it.
     head: Option<(Duration, u64)>,
@@ -133,7 +133,12 @@ pub struct Stream<S> {
 
 impl<S> Stream<S> {
     /// Wraps `stream`, whose client may be idle for `idle_max` between requests.
-    pub fn new(stream: S, clock: Arc<dyn Clock>, course: Course, idle_max: Duration) -> Self {
+    pub fn new(
+        stream: S,
+        clock: Arc<dyn Clock>,
+        course: ConnectionState,
+        idle_max: Duration,
+    ) -> Self {
         Self {
             stream,
             clock,

@@ -26,7 +26,7 @@ const PREFIX_BYTES: usize = 5;
 
 /// The collector accepted the batch, possibly only in part.
 #[derive(Debug, Default)]
-pub struct Accepted {
+pub struct ExportResponse {
     /// Number of rejected spans. They must not be resent.
     pub rejected: usize,
     /// The collector's explanation or warning. May be empty.
@@ -85,7 +85,7 @@ pub async fn send(
     settings: &Settings,
     message: &Bytes,
     clock: &dyn Clock,
-) -> Result<Accepted, Failure> {
+) -> Result<ExportResponse, Failure> {
     let response = client.fetch(request(settings, message), RESPONSE_BYTES_MAX);
     let response = response.await.map_err(|error| {
         let remedy = match error {
@@ -132,16 +132,16 @@ fn request(settings: &Settings, message: &Bytes) -> Request<Bytes> {
 }
 
 /// A success whose body cannot be decoded counts as complete.
-fn accepted(body: &[u8]) -> Accepted {
+fn accepted(body: &[u8]) -> ExportResponse {
     let response = ExportTraceServiceResponse::decode(body).unwrap_or_default();
     let partial = response.partial_success.unwrap_or_default();
-    Accepted {
+    ExportResponse {
         rejected: usize::try_from(partial.rejected_spans).unwrap_or_default(),
         message: excerpt(&partial.error_message),
     }
 }
 
-fn grpc_outcome(response: &Response<Bytes>) -> Result<Accepted, Failure> {
+fn grpc_outcome(response: &Response<Bytes>) -> Result<ExportResponse, Failure> {
     let headers = response.headers();
     let code = text(headers, "grpc-status");
     if code == "0" {

@@ -56,7 +56,7 @@ struct Environment<'a> {
 }
 
 /// A variable that is set: its name and its value.
-type Set = (String, String);
+type EnvVariable = (String, String);
 
 impl Settings {
     /// Returns `None` if traces are not exported. `collector`, from the cluster file, takes
@@ -125,13 +125,13 @@ fn configured(collector: &Collector) -> Option<(String, Uri, bool)> {
 
 impl Environment<'_> {
     /// An empty variable counts as unset.
-    fn get(&self, name: &str) -> Option<Set> {
+    fn get(&self, name: &str) -> Option<EnvVariable> {
         let value = (self.variable)(name)?.trim().to_owned();
         (!value.is_empty()).then(|| (name.to_owned(), value))
     }
 
     /// An exporter option. The variable for traces takes precedence over the one for all signals.
-    fn exporter(&self, option: &str) -> Option<Set> {
+    fn exporter(&self, option: &str) -> Option<EnvVariable> {
         let for_traces = self.get(&format!("OTEL_EXPORTER_OTLP_TRACES_{option}"));
         for_traces.or_else(|| self.get(&format!("OTEL_EXPORTER_OTLP_{option}")))
     }
@@ -142,14 +142,14 @@ impl Environment<'_> {
             .any(|value| value.trim().eq_ignore_ascii_case(wanted))
     }
 
-    fn number(&self, set: Option<Set>) -> Option<u64> {
+    fn number(&self, set: Option<EnvVariable>) -> Option<u64> {
         let (name, value) = set?;
         let warn = |_: &_| (self.warn)(format!("{name} is ignored: {value:?} is not an integer"));
         value.parse().inspect_err(warn).ok()
     }
 
     /// Reads `key=value,key=value` with percent-encoded values.
-    fn pairs(&self, set: Option<Set>) -> Vec<(String, String)> {
+    fn pairs(&self, set: Option<EnvVariable>) -> Vec<(String, String)> {
         let (name, list) = set.unwrap_or_default();
         let decode = |text: &str| percent_decode_str(text.trim()).decode_utf8_lossy().into();
         let mut pairs = Vec::new();

@@ -6,7 +6,7 @@
 //! a busy machine, where it jumps between fast and slow calls when they are equally common.
 
 use bookshop_config::Swap;
-use bookshop_telemetry::FiguresSnapshot;
+use bookshop_telemetry::CallStatsSnapshot;
 use bookshop_telemetry::histogram::Snapshot;
 use std::time::Duration;
 
@@ -34,14 +34,14 @@ pub enum Verdict {
 
 /// The latency of one version in a window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Pace {
+struct WindowLatency {
     /// The 25th percentile.
     quarter: Duration,
     /// The median.
     half: Duration,
 }
 
-impl Pace {
+impl WindowLatency {
     /// Returns `None` if there were too few calls.
     fn of(latency: &Snapshot) -> Option<Self> {
         let is_known = latency.count() >= CALLS_MIN;
@@ -65,24 +65,24 @@ impl Pace {
 #[derive(Debug, Default)]
 pub struct Comparison {
     /// The other version's statistics before that point.
-    before: FiguresSnapshot,
+    before: CallStatsSnapshot,
     /// Statistics of both versions since then. The other version has some only if it still receives
     /// calls.
-    new: FiguresSnapshot,
-    beside: Option<FiguresSnapshot>,
+    new: CallStatsSnapshot,
+    beside: Option<CallStatsSnapshot>,
     /// Statistics of both versions at the start of the current window.
-    window: (FiguresSnapshot, FiguresSnapshot),
+    window: (CallStatsSnapshot, CallStatsSnapshot),
     /// Number of completed windows.
     windows: u32,
     /// Number of most recent consecutive windows in which the new version was slower.
     slow: u32,
     /// Latencies of the new and the other version in the last window.
-    last: Option<(Pace, Pace)>,
+    last: Option<(WindowLatency, WindowLatency)>,
 }
 
 impl Comparison {
     /// Starts a comparison against a version with the earlier statistics `before`.
-    pub fn with(before: FiguresSnapshot) -> Self {
+    pub fn with(before: CallStatsSnapshot) -> Self {
         Self {
             before,
             ..Self::default()
@@ -91,11 +91,16 @@ impl Comparison {
 
     /// Updates the comparison with the new version's cumulative statistics, and with the other
     /// version's if both are running.
-    pub fn look(&mut self, new: FiguresSnapshot, beside: Option<FiguresSnapshot>, rules: &Swap) {
-        let pace = Pace::of(&new.since(&self.window.0).latency);
+    pub fn look(
+        &mut self,
+        new: CallStatsSnapshot,
+        beside: Option<CallStatsSnapshot>,
+        rules: &Swap,
+    ) {
+        let pace = WindowLatency::of(&new.since(&self.window.0).latency);
         let other = match &beside {
-            Some(beside) => Pace::of(&beside.since(&self.window.1).latency),
-            None => Pace::of(&self.before.latency),
+            Some(beside) => WindowLatency::of(&beside.since(&self.window.1).latency),
+            None => WindowLatency::of(&self.before.latency),
         };
         if let (Some(pace), Some(other)) = (pace, other) {
             let allowed = match &beside {
@@ -115,7 +120,7 @@ impl Comparison {
     }
 
     /// Ends a window.
-    fn add(&mut self, pace: Pace, other: Pace, allowed_percent: u32) {
+    fn add(&mut self, pace: WindowLatency, other: WindowLatency, allowed_percent: u32) {
         self.windows += 1;
         self.slow = match pace.exceeds(other, allowed_percent) {
             true => self.slow + 1,
@@ -135,7 +140,7 @@ impl Comparison {
 
     fn failures(&self, rules: &Swap) -> Verdict {
         // In basis points, so that rates below one percent count too.
-        let share = |figures: &FiguresSnapshot| {
+        let share = |figures: &CallStatsSnapshot| {
             let calls = figures.latency.count() + figures.faults;
             (figures.faults.saturating_mul(10_000))
                 .checked_div(calls)

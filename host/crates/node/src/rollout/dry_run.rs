@@ -1,7 +1,7 @@
 //! A dry run that checks whether this host could run a revision before adopting it.
 
-use super::{Rollout, Unfit};
-use crate::{listening, parts};
+use super::{RevisionFailure, Rollout};
+use crate::{listeners, parts};
 use bookshop_config::{self as config, Config};
 use bookshop_os::listeners::Listeners;
 use bookshop_services::supervisor;
@@ -13,10 +13,10 @@ use std::sync::Arc;
 impl Rollout {
     /// Compiles, loads and links all services, including those of other hosts, while this host
     /// keeps serving.
-    pub(super) async fn rehearse(&self, config: Config) -> Result<(), Unfit> {
+    pub(super) async fn rehearse(&self, config: Config) -> Result<(), RevisionFailure> {
         self.try_addresses(&config)?;
         let config = Arc::new(config);
-        let engine = |error: String| Unfit::Engine(error);
+        let engine = |error: String| RevisionFailure::Engine(error);
         // No replica runs and no guest is called in a rehearsal.
         let (admin, groups) = (SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), BTreeMap::new());
         let (host, compiler) = (&self.host, &self.compiler);
@@ -34,11 +34,11 @@ impl Rollout {
         if said.is_empty() {
             return Ok(());
         }
-        Err(Unfit::Services(said))
+        Err(RevisionFailure::Services(said))
     }
 
     /// Checks that this host can listen on its new addresses.
-    fn try_addresses(&self, config: &Config) -> Result<(), Unfit> {
+    fn try_addresses(&self, config: &Config) -> Result<(), RevisionFailure> {
         let name = self.host.as_str();
         let (Some(now), Some(next)) = (self.config.host(name), config.host(name)) else {
             return Ok(());
@@ -57,7 +57,7 @@ impl Rollout {
         for (key, address) in others {
             // The listener is closed again immediately.
             let mut held = Listeners::default();
-            listening::listen(&self.os, name, key, *address, &mut held).map_err(Box::new)?;
+            listeners::listen(&self.os, name, key, *address, &mut held).map_err(Box::new)?;
         }
         Ok(())
     }

@@ -3,10 +3,10 @@
 use crate::{RestartError, StartError};
 use bookshop_control::components::ComponentsError;
 use bookshop_control::host_revision::RevisionError;
-use bookshop_control::registry::{ApplyError, RegistryError, TurnError};
+use bookshop_control::registry::{ApplyError, LeaseError, RegistryError};
 use bookshop_os::task::TaskError;
 use bookshop_services::supervisor::SupervisorError;
-use bookshop_transport::component_replication::SpreadError;
+use bookshop_transport::component_replication::ReplicationError;
 
 /// A failure that currently keeps a host from following the active revision.
 #[derive(Debug, thiserror::Error)]
@@ -14,7 +14,7 @@ pub(super) enum RolloutError {
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
-    Turn(#[from] TurnError),
+    Turn(#[from] LeaseError),
     #[error("the file that this host was started with cannot become the first revision")]
     First(#[source] ApplyError),
     #[error("cannot apply a canary step or rollback")]
@@ -23,7 +23,7 @@ pub(super) enum RolloutError {
     Spread {
         service: String,
         #[source]
-        source: SpreadError,
+        source: ReplicationError,
     },
     #[error(transparent)]
     Components(#[from] ComponentsError),
@@ -37,7 +37,7 @@ pub(super) enum RolloutError {
 
 /// The reason why a host cannot run a revision.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unfit {
+pub(super) enum RevisionFailure {
     #[error("{}", .0.join("; "))]
     Services(Vec<String>),
     #[error("cannot test-load its services: {0}")]

@@ -3,7 +3,7 @@
 
 use super::{Rollout, RolloutError};
 use bookshop_config::HostName;
-use bookshop_control::registry::{Outcome, TurnError};
+use bookshop_control::registry::{LeaseError, Outcome};
 use bookshop_os::clock::sleep;
 use bookshop_transport::peers::Health;
 use std::time::Duration;
@@ -92,10 +92,10 @@ impl Rollout {
         loop {
             match self.registry.take_turn(&self.host, revision).await {
                 Ok(()) => return Ok(true),
-                Err(TurnError::Busy(_)) => sleep(self.os.clock.as_ref(), TURN_POLL).await,
+                Err(LeaseError::Busy(_)) => sleep(self.os.clock.as_ref(), TURN_POLL).await,
                 // The next poll finds the newer revision.
-                Err(TurnError::Superseded(_)) => return Ok(false),
-                Err(TurnError::Failed(host)) => {
+                Err(LeaseError::Superseded(_)) => return Ok(false),
+                Err(LeaseError::Failed(host)) => {
                     self.stays(&host, revision);
                     return Ok(false);
                 }

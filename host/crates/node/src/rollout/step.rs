@@ -1,8 +1,8 @@
 //! The single step that moves this host to another revision: planned, checked without side effects,
 //! then performed.
 
-use super::{Rollout, RolloutError, Unfit};
-use bookshop_config::{Config, Pinned};
+use super::{RevisionFailure, Rollout, RolloutError};
+use bookshop_config::{Config, PinnedComponent};
 use bookshop_control::registry::Component;
 use bookshop_runtime::Digest;
 use std::future::pending;
@@ -13,13 +13,13 @@ pub(super) enum Step {
     /// Hot swap one component.
     Swap {
         service: String,
-        component: Pinned,
-        before: Option<Pinned>,
+        component: PinnedComponent,
+        before: Option<PinnedComponent>,
     },
     /// Change a canary's share of a service's calls, or remove the canary.
     Canary {
         service: String,
-        canary: Option<(Pinned, u32)>,
+        canary: Option<(PinnedComponent, u32)>,
     },
     /// Restart the host in place.
     Restart,
@@ -75,7 +75,7 @@ impl Rollout {
     }
 
     /// Loads and links what the step needs, without running it.
-    pub(super) async fn check(&self, step: &Step, config: Config) -> Result<(), Unfit> {
+    pub(super) async fn check(&self, step: &Step, config: Config) -> Result<(), RevisionFailure> {
         match step {
             // All other services are already loaded and linked.
             Step::Swap {
@@ -91,7 +91,7 @@ impl Rollout {
     }
 
     /// Performs the step. Does not return once a restart has started.
-    pub(super) async fn perform(&mut self, step: Step) -> Result<(), Unfit> {
+    pub(super) async fn perform(&mut self, step: Step) -> Result<(), RevisionFailure> {
         match step {
             Step::Swap {
                 service,

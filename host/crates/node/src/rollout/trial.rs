@@ -1,7 +1,7 @@
 //! The trial of a revision, which checks that the host can serve with it.
 
 use super::Rollout;
-use bookshop_control::host_revision::{Before, Trial};
+use bookshop_control::host_revision::{HealthBaseline, Trial};
 use bookshop_os::clock::sleep;
 use bookshop_services::group::GroupHandle;
 use bookshop_services::{Slot, State};
@@ -20,7 +20,7 @@ const TRIAL_MAX: Duration = Duration::from_secs(60);
 const WRITE_PAUSE: Duration = Duration::from_secs(1);
 
 /// A condition that keeps a host from serving.
-enum Hindrance {
+enum ServingBlocker {
     /// A service cannot be loaded.
     Failed(String),
     /// A service or group is not ready yet.
@@ -36,8 +36,10 @@ impl Rollout {
             let passed = clock.monotonic().saturating_sub(began);
             match self.hindrance(&trial.before) {
                 None => break None,
-                Some(Hindrance::Failed(reason)) if passed >= LOADING_MAX => break Some(reason),
-                Some(Hindrance::Late(reason)) if passed >= TRIAL_MAX => break Some(reason),
+                Some(ServingBlocker::Failed(reason)) if passed >= LOADING_MAX => {
+                    break Some(reason);
+                }
+                Some(ServingBlocker::Late(reason)) if passed >= TRIAL_MAX => break Some(reason),
                 Some(_) => sleep(clock.as_ref(), TRIAL_POLL).await,
             }
         };
@@ -64,7 +66,7 @@ impl Rollout {
     }
 
     /// Captures the current health of this host's services.
-    pub(super) fn before(&self) -> Before {
+    pub(super) fn before(&self) -> HealthBaseline {
         let ailing = self
             .services
             .iter()
@@ -74,29 +76,31 @@ impl Rollout {
             .iter()
             .flat_map(groups)
             .filter(|(_, group)| group.knows_leader());
-        Before {
+        HealthBaseline {
             ailing: ailing.map(|slot| slot.service.name.to_string()).collect(),
             led: led.map(|(name, _)| name).collect(),
         }
     }
 
     /// Returns the first condition that keeps the host from serving as it did before.
-    fn hindrance(&self, before: &Before) -> Option<Hindrance> {
+    fn hindrance(&self, before: &HealthBaseline) -> Option<ServingBlocker> {
         self.services.iter().find_map(|slot| {
             let name = slot.service.name.as_ref();
             match &*slot.state() {
                 State::Failed { reason } if !before.ailing.iter().any(|it| it == name) => {
-                    return Some(Hindrance::Failed(format!("service {name}: {reason}")));
+                    return Some(ServingBlocker::Failed(format!("service {name}: {reason}")));
                 }
                 State::Starting => {
-                    return Some(Hindrance::Late(format!("service {name} does not start")));
+                    return Some(ServingBlocker::Late(format!(
+                        "service {name} does not start"
+                    )));
                 }
                 _ => {}
             }
             let mut leaderless =
                 groups(slot).filter(|(_, it)| !it.is_removed() && !it.knows_leader());
             let (name, _) = leaderless.find(|(name, _)| before.led.contains(name))?;
-            Some(Hindrance::Late(format!(
+            Some(ServingBlocker::Late(format!(
                 "the replica of {name} finds no leader"
             )))
         })

@@ -1,12 +1,12 @@
 //! Monitors a component after a hot swap and compares it with its predecessor.
 
 use super::comparison::{CALLS_MIN, Comparison, Verdict};
-use super::{Rollout, Unfit};
-use bookshop_config::{Pinned, Swap};
+use super::{RevisionFailure, Rollout};
+use bookshop_config::{PinnedComponent, Swap};
 use bookshop_os::clock::sleep;
 use bookshop_runtime::short_digest;
 use bookshop_services::Slot;
-use bookshop_telemetry::figures::Recent;
+use bookshop_telemetry::call_stats::RecentStats;
 use bookshop_types::error_chain::chain;
 use std::time::Duration;
 
@@ -27,9 +27,9 @@ impl Rollout {
     pub(super) async fn swap(
         &self,
         service: &str,
-        component: Pinned,
-        before: Option<Pinned>,
-    ) -> Result<(), Unfit> {
+        component: PinnedComponent,
+        before: Option<PinnedComponent>,
+    ) -> Result<(), RevisionFailure> {
         let digest = short_digest(&component.digest).to_owned();
         let Some(slot) = self.services.find(service) else {
             return Ok(());
@@ -74,7 +74,7 @@ impl Rollout {
 
     /// Monitors a service for its configured watch period, and longer while the verdict is
     /// doubtful. `before` holds its statistics before the swap.
-    async fn watch(&self, slot: &Slot, before: Recent) -> Result<(), Unfit> {
+    async fn watch(&self, slot: &Slot, before: RecentStats) -> Result<(), RevisionFailure> {
         let (clock, rules) = (&self.os.clock, &slot.service.config.swap);
         let figures = &slot.service.figures;
         let (began, at_swap) = (clock.monotonic(), figures.snapshot());
@@ -95,7 +95,7 @@ impl Rollout {
             // next.
             let is_late = is_busy && comparison.is_unknown() && slot.admission.running() > 0;
             match comparison.verdict(rules, watched >= longest) {
-                Verdict::Worse(reason) => return Err(Unfit::Worse(reason)),
+                Verdict::Worse(reason) => return Err(RevisionFailure::Worse(reason)),
                 Verdict::Good if watched >= longest => return Ok(()),
                 Verdict::Good if watched >= rules.watch && !is_late => return Ok(()),
                 Verdict::Doubtful(doubt) if watched >= longest => {
@@ -116,7 +116,7 @@ impl Rollout {
 /// Two versions run side by side only if the service is stateless, so that neither has to read the
 /// other's data. The service must also have enough traffic, and a failing previous version is not
 /// called just for comparison.
-fn former_percent(slot: &Slot, recent: &Recent) -> u32 {
+fn former_percent(slot: &Slot, recent: &RecentStats) -> u32 {
     let config = &slot.service.config;
     let Swap {
         watch,
@@ -137,7 +137,7 @@ fn former_percent(slot: &Slot, recent: &Recent) -> u32 {
 }
 
 /// Estimates how many calls complete within `time` at the recent rate.
-fn answered_within(recent: &Recent, time: Duration) -> u64 {
+fn answered_within(recent: &RecentStats, time: Duration) -> u64 {
     let answered = u128::from(recent.figures.latency.count()) * time.as_millis();
     let answered = answered.checked_div(recent.within.as_millis()).unwrap_or(0);
     u64::try_from(answered).unwrap_or(u64::MAX)
@@ -146,13 +146,13 @@ fn answered_within(recent: &Recent, time: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bookshop_telemetry::Figures;
+    use bookshop_telemetry::CallStats;
 
     #[test]
     fn what_comes_while_it_is_watched_is_told_by_what_came() {
-        let figures = Figures::default();
+        let figures = CallStats::default();
         (0..600).for_each(|_| figures.completed(Duration::from_millis(1)));
-        let recent = |within| Recent {
+        let recent = |within| RecentStats {
             within,
             figures: figures.snapshot(),
         };

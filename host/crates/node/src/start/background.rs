@@ -2,14 +2,14 @@
 //! following the active revision.
 
 use super::super::exporter::Exporter;
-use super::super::leaders::Leaders;
-use super::super::lifecycle::Follower;
+use super::super::leaders::LeaderBalancer;
+use super::super::lifecycle::RegistryWatcher;
 use super::super::migration::Migrator;
 use super::super::rollout::Rollout;
-use super::super::slices::Mover;
-use super::loaded::Loaded;
-use super::opened::{Opened, Operation};
-use super::wired::Wired;
+use super::super::slices::SliceRebalancer;
+use super::load::LoadedServices;
+use super::open::{OpenedHost, OperationalState};
+use super::wiring::WiredHost;
 use bookshop_admin as admin;
 use bookshop_admin::parent::Parent;
 use bookshop_admin::restart_request::Restart;
@@ -19,14 +19,14 @@ use bookshop_control::rollout_status::RolloutStatus;
 use bookshop_os::network::TcpListener;
 use bookshop_os::process;
 use bookshop_os::task::{self, Task};
-use bookshop_transport::component_replication::Spread;
-use bookshop_transport::components::Carrier;
+use bookshop_transport::component_replication::ComponentReplicator;
+use bookshop_transport::components::ComponentClient;
 use bookshop_transport::probe::{self, Schedule};
 use std::sync::Arc;
 use tokio::sync::watch;
 
 /// The background tasks of a host.
-pub struct Tended {
+pub struct BackgroundTasks {
     /// Serves the admin interface.
     pub administration: Task<()>,
     /// All other tasks.
@@ -35,23 +35,23 @@ pub struct Tended {
 
 /// Starts all background tasks.
 pub fn start(
-    opened: &Opened,
-    loaded: &Loaded,
-    wired: &Wired,
-    operation: Operation,
+    opened: &OpenedHost,
+    loaded: &LoadedServices,
+    wired: &WiredHost,
+    operation: OperationalState,
     socket: TcpListener,
     parent: Parent,
     restart: &Restart,
-) -> Tended {
-    let Operation { door, taken } = operation;
+) -> BackgroundTasks {
+    let OperationalState { door, taken } = operation;
     let (config, os, shared) = (&opened.config, &opened.os, &wired.shared);
-    let carrier = Carrier::new(
+    let carrier = ComponentClient::new(
         Arc::clone(&shared.peers),
         Arc::clone(&wired.wire),
         os.clone(),
     );
     let spread = shared.components.clone();
-    let spread = spread.map(|depot| Spread::new(depot, carrier));
+    let spread = spread.map(|depot| ComponentReplicator::new(depot, carrier));
     let (status, rollout_status) = watch::channel(RolloutStatus {
         started_with: loaded.text.clone(),
         ..RolloutStatus::default()
@@ -94,7 +94,7 @@ pub fn start(
         log: opened.log.clone(),
         os: os.clone(),
     };
-    let leaders = Leaders {
+    let leaders = LeaderBalancer {
         services: Arc::clone(&loaded.services),
         peers: Arc::clone(&shared.peers),
         log: opened.log.clone(),
@@ -110,7 +110,7 @@ pub fn start(
         task::spawn(async move { services.tend(clock.as_ref()).await }),
     ]);
     for slot in loaded.services.iter().filter(|slot| slot.groups.len() > 1) {
-        let mover = Mover {
+        let mover = SliceRebalancer {
             services: Arc::clone(&loaded.services),
             registry: taken.as_ref().map(|_| registry(opened, loaded, wired)),
             os: os.clone(),
@@ -124,13 +124,13 @@ pub fn start(
         tasks.push(task::spawn(rollout.lifecycle.clone().run()));
         tasks.push(task::spawn(rollout.run()));
     }
-    Tended {
+    BackgroundTasks {
         administration,
         tasks,
     }
 }
 
-fn registry(opened: &Opened, loaded: &Loaded, wired: &Wired) -> Registry {
+fn registry(opened: &OpenedHost, loaded: &LoadedServices, wired: &WiredHost) -> Registry {
     Registry::new(
         opened.config.cluster.hops_max,
         Arc::clone(&loaded.services),
@@ -141,15 +141,15 @@ fn registry(opened: &Opened, loaded: &Loaded, wired: &Wired) -> Registry {
 
 /// Builds the task that moves the host to the cluster's active revision.
 fn rollout(
-    opened: &Opened,
-    loaded: &Loaded,
-    wired: &Wired,
+    opened: &OpenedHost,
+    loaded: &LoadedServices,
+    wired: &WiredHost,
     taken: RevisionFile,
-    spread: Spread,
+    spread: ComponentReplicator,
     restart: &Restart,
     status: watch::Sender<RolloutStatus>,
 ) -> Rollout {
-    let Opened {
+    let OpenedHost {
         config, file, os, ..
     } = opened;
     Rollout {
@@ -159,7 +159,7 @@ fn rollout(
         host: opened.host.clone(),
         taken,
         registry: registry(opened, loaded, wired),
-        lifecycle: Follower {
+        lifecycle: RegistryWatcher {
             config: Arc::clone(config),
             host: opened.host.clone(),
             registry: registry(opened, loaded, wired),

@@ -1,14 +1,14 @@
 //! The second startup stage: binds the host's addresses and loads its certificates.
 
-use super::super::{StartError, listening, parts};
-use super::opened::Opened;
+use super::super::{StartError, listeners, parts};
+use super::open::OpenedHost;
 use bookshop_certificates::Credentials;
 use bookshop_os::listeners::Listeners;
 use bookshop_os::network::TcpListener;
 use std::net::SocketAddr;
 
 /// The bound addresses of a host, which is not accepting connections yet.
-pub struct Bound {
+pub struct BoundAddresses {
     /// The HTTP address.
     pub http: SocketAddr,
     /// The address for other hosts.
@@ -31,17 +31,17 @@ pub struct Sockets {
     pub admin: TcpListener,
 }
 
-impl Bound {
+impl BoundAddresses {
     /// Listens on all addresses of the host.
     ///
     /// # Errors
     /// See [`StartError`].
-    pub fn bind(opened: &Opened) -> Result<(Self, Sockets), StartError> {
-        let Opened { config, os, .. } = opened;
+    pub fn bind(opened: &OpenedHost) -> Result<(Self, Sockets), StartError> {
+        let OpenedHost { config, os, .. } = opened;
         let host = parts::host(config, opened.host.as_str())?;
         let name = host.name.as_str();
         let mut held = Listeners::default();
-        let mut listen = |key, address| listening::listen(os, name, key, address, &mut held);
+        let mut listen = |key, address| listeners::listen(os, name, key, address, &mut held);
         let (http_socket, http) = listen("http", host.http)?;
         let (peer_socket, peer) = listen("peer", host.peer)?;
         let (api_socket, api) = listen("api", host.api)?;

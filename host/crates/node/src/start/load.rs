@@ -1,10 +1,10 @@
 //! The third startup stage: recovers replicated state, and loads and links every service.
 
 use super::super::{COMPILED_FOLDER, StartError, parts};
-use super::bound::Bound;
-use super::opened::Opened;
+use super::bind::BoundAddresses;
+use super::open::OpenedHost;
 use bookshop_groups as groups;
-use bookshop_groups::recovery::Recovered;
+use bookshop_groups::recovery::RecoveredReplicas;
 use bookshop_os::task::Task;
 use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::engine::Ticker;
@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// The loaded services of a host, before any is called.
-pub struct Loaded {
+pub struct LoadedServices {
     /// The services.
     pub services: Arc<Services>,
     /// Stops and starts the services.
@@ -29,18 +29,18 @@ pub struct Loaded {
     pub text: Option<Arc<str>>,
 }
 
-impl Loaded {
+impl LoadedServices {
     /// Recovers the host's stored data and loads its services. `program` is the `bookshop-host`
     /// binary used to compile components.
     ///
     /// # Errors
     /// See [`StartError`]. A service that fails to load is not an error.
     pub async fn load(
-        opened: &Opened,
-        bound: &Bound,
+        opened: &OpenedHost,
+        bound: &BoundAddresses,
         program: PathBuf,
-    ) -> Result<(Self, Recovered), StartError> {
-        let Opened {
+    ) -> Result<(Self, RecoveredReplicas), StartError> {
+        let OpenedHost {
             config,
             host,
             log,

@@ -1,14 +1,14 @@
 //! The first startup stage: locks the host's directory and determines its active configuration.
 
-use super::super::{parts, private, whose};
+use super::super::{data_owner, parts, permissions};
 use crate::StartError;
-use bookshop_admin::Door;
+use bookshop_admin::Authenticator;
 use bookshop_admin::client::TOKEN_FILE;
 use bookshop_config::{Config, HostName};
 use bookshop_control::host_revision::{RevisionFile, effective};
 use bookshop_os::Os;
 use bookshop_os::clock::cluster::HostClock;
-use bookshop_os::disk::FolderLock;
+use bookshop_os::disk::DirectoryLock;
 use bookshop_os::process;
 use bookshop_telemetry::Log;
 use std::io;
@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A host that holds the lock on its directory.
-pub struct Opened {
+pub struct OpenedHost {
     /// The active configuration: the adopted revision, if any, or else the file.
     pub config: Arc<Config>,
     /// The configuration that the host was started with.
@@ -34,26 +34,30 @@ pub struct Opened {
     /// The host's diagnostic log.
     pub log: Log,
     /// Keeps other processes out of the directory.
-    pub lock: FolderLock,
+    pub lock: DirectoryLock,
     /// Access to the operating system.
     pub os: Os,
 }
 
 /// Operational state read from the host's directory.
-pub struct Operation {
+pub struct OperationalState {
     /// Access control for the admin interface.
-    pub door: Door,
+    pub door: Authenticator,
     /// The host's adopted revision, or `None` if `control` is disabled.
     pub taken: Option<RevisionFile>,
 }
 
-impl Opened {
+impl OpenedHost {
     /// Locks and opens the directory of the host called `name`.
     ///
     /// # Errors
     /// See [`StartError`].
-    pub fn open(file: &Arc<Config>, name: &str, os: &Os) -> Result<(Self, Operation), StartError> {
-        whose::check(file, parts::host(file, name)?, os)?;
+    pub fn open(
+        file: &Arc<Config>,
+        name: &str,
+        os: &Os,
+    ) -> Result<(Self, OperationalState), StartError> {
+        data_owner::check(file, parts::host(file, name)?, os)?;
         let open_files = process::raise_open_files();
         let log = Log::new(name, Arc::clone(&os.clock));
         let folder = file.cluster.data.join(name);
@@ -64,11 +68,12 @@ impl Opened {
                 _ => StartError::Data { path, source },
             }
         })?;
-        private::close_folders(file, name, &log, os);
-        let door = Door::of(&folder, &file.cluster, os).map_err(|source| StartError::Data {
-            path: folder.join(TOKEN_FILE),
-            source,
-        })?;
+        permissions::close_folders(file, name, &log, os);
+        let door =
+            Authenticator::of(&folder, &file.cluster, os).map_err(|source| StartError::Data {
+                path: folder.join(TOKEN_FILE),
+                source,
+            })?;
         let taken = match file.cluster.control {
             true => Some(RevisionFile::begin(&folder, os)?),
             false => None,
@@ -79,8 +84,8 @@ impl Opened {
             None => Arc::clone(file),
         };
         let host = parts::host(&config, name)?;
-        let is_new = whose::is_new(&folder, os);
-        whose::note(&config, host, os)?;
+        let is_new = data_owner::is_new(&folder, os);
+        data_owner::note(&config, host, os)?;
         let clock = HostClock::new(Arc::clone(&os.clock), config.hosts.len() - 1);
         let opened = Self {
             host: host.name.clone(),
@@ -97,6 +102,6 @@ impl Opened {
                 ..os.clone()
             },
         };
-        Ok((opened, Operation { door, taken }))
+        Ok((opened, OperationalState { door, taken }))
     }
 }

@@ -3,48 +3,48 @@
 
 use super::super::StartError;
 use super::super::parts;
-use super::super::serving::{self, Handovers};
+use super::super::serving::{self, HandoffSenders};
 use super::super::shared::Shared;
-use super::bound::Bound;
-use super::loaded::Loaded;
-use super::opened::Opened;
+use super::bind::BoundAddresses;
+use super::load::LoadedServices;
+use super::open::OpenedHost;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_config::Config;
 use bookshop_groups as groups;
 use bookshop_groups::consensus::Engines;
 use bookshop_groups::discovery::Registry;
-use bookshop_groups::recovery::{Network, Recovered, Surroundings};
+use bookshop_groups::recovery::{GroupDependencies, Network, RecoveredReplicas};
 use bookshop_groups::snapshots::Pins;
 use bookshop_ingress::http::uploads::Uploads;
-use bookshop_os::network::Accepted;
+use bookshop_os::network::AcceptedStream;
 use bookshop_os::task;
 use bookshop_replica::network::ReplicaNetwork;
 use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::depot::SharedDepot;
 use bookshop_runtime::linker::HTTP_INTERFACE;
 use bookshop_services::daemon::{self, Daemons};
-use bookshop_services::group::fatal::Fatal;
+use bookshop_services::group::fatal::FatalSignal;
 use bookshop_telemetry::LogCounters;
 use bookshop_telemetry::traces::Traces;
 use bookshop_transport::Refusals;
 use bookshop_transport::chaos::Chaos;
 use bookshop_transport::peers::Peers;
-use bookshop_transport::probe::{Intention, Introducer};
+use bookshop_transport::probe::{Intention, ProbeBuilder};
 use bookshop_transport::replicas::{Replicas, Sources};
-use bookshop_transport::wire::Wire;
+use bookshop_transport::wire::PeerConnections;
 use bookshop_types::interface::FunctionName;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use tokio::sync::{mpsc, watch};
 
 /// A host that can make calls but does not accept external ones yet.
-pub struct Wired {
+pub struct WiredHost {
     /// State shared by the host's threads.
     pub shared: Shared,
     /// The host's replicas.
-    pub groups: groups::Running,
+    pub groups: groups::RunningGroups,
     /// Stops the host when its stored data is no longer safe.
-    pub fatal: Fatal,
+    pub fatal: FatalSignal,
     /// Snapshots that other hosts may fetch.
     pub pins: Pins,
     /// Discovery information about the replicas.
@@ -56,9 +56,9 @@ pub struct Wired {
     /// The serving threads.
     pub threads: Vec<JoinHandle<()>>,
     /// Channels to the serving threads.
-    pub handovers: Handovers,
+    pub handovers: HandoffSenders,
     /// Connections from the host's own thread to other hosts.
-    pub wire: Arc<Wire>,
+    pub wire: Arc<PeerConnections>,
     /// Dispatches the calls of that thread.
     pub dispatch: Arc<dyn Dispatch>,
     /// Signals all accepting and serving tasks to stop.
@@ -67,17 +67,17 @@ pub struct Wired {
     pub intention: watch::Sender<Intention>,
 }
 
-impl Wired {
+impl WiredHost {
     /// Connects the loaded parts. Replica connections from other hosts arrive on `accepted`.
     ///
     /// # Errors
     /// See [`StartError`].
     pub fn wire(
-        opened: &Opened,
-        bound: &Bound,
-        loaded: &Loaded,
-        recovered: Recovered,
-        accepted: mpsc::Receiver<Accepted>,
+        opened: &OpenedHost,
+        bound: &BoundAddresses,
+        loaded: &LoadedServices,
+        recovered: RecoveredReplicas,
+        accepted: mpsc::Receiver<AcceptedStream>,
     ) -> Result<Self, StartError> {
         let (stop, stopped) = watch::channel(false);
         let (intention, intended) = watch::channel(Intention::Stay);
@@ -122,13 +122,13 @@ impl Wired {
 }
 
 fn shared(
-    opened: &Opened,
-    bound: &Bound,
-    loaded: &Loaded,
-    recovered: &Recovered,
+    opened: &OpenedHost,
+    bound: &BoundAddresses,
+    loaded: &LoadedServices,
+    recovered: &RecoveredReplicas,
     intended: watch::Receiver<Intention>,
 ) -> Shared {
-    let Opened {
+    let OpenedHost {
         config,
         host,
         log,
@@ -148,7 +148,7 @@ fn shared(
         host: host.clone(),
         services: Arc::clone(&loaded.services),
         credentials: bound.credentials.clone(),
-        introducer: Arc::new(Introducer {
+        introducer: Arc::new(ProbeBuilder {
             host: host.to_string(),
             peer: bound.peer,
             services: Arc::clone(&loaded.services),
@@ -174,10 +174,10 @@ fn shared(
 /// Builds the replicas' dependencies on the rest of the host.
 fn surroundings(
     shared: &Shared,
-    recovered: &Recovered,
-    accepted: mpsc::Receiver<Accepted>,
+    recovered: &RecoveredReplicas,
+    accepted: mpsc::Receiver<AcceptedStream>,
     compiler: &Compiler,
-) -> Surroundings {
+) -> GroupDependencies {
     let (wire, dispatch) = shared.router();
     let replicas = shared.replicas(wire, accepted, recovered.partners.clone());
     let has_peers = shared.config.hosts.len() > 1;
@@ -190,7 +190,7 @@ fn surroundings(
     };
     let others = (1..recovered.threads).map(|_| shared.router().1);
     let engines = compiler.clone();
-    Surroundings {
+    GroupDependencies {
         dispatches: [dispatch].into_iter().chain(others).collect(),
         connect: has_peers.then_some(Box::new(connect)),
         start_engine: Arc::new(move |window, boot| {

@@ -33,7 +33,7 @@ mod tests;
 
 use content::Content;
 pub use content::SECTOR_BYTES;
-pub use faults::{Faults, Injected};
+pub use faults::{FaultCounts, Faults};
 use file::SimFile;
 use names::{FileId, Names};
 
@@ -44,7 +44,7 @@ pub struct SimDisk(Arc<Mutex<State>>);
 struct State {
     random: Random,
     faults: Faults,
-    injected: Injected,
+    injected: FaultCounts,
     capacity: u64,
     copies_on_write: bool,
     names: Names,
@@ -100,7 +100,7 @@ impl SimDisk {
         Self(Arc::new(Mutex::new(State {
             random: Random::new(seed),
             faults: Faults::default(),
-            injected: Injected::default(),
+            injected: FaultCounts::default(),
             capacity: u64::MAX,
             copies_on_write: false,
             names: Names::default(),
@@ -239,7 +239,7 @@ impl SimDisk {
 
     /// Returns the faults injected so far.
     #[must_use]
-    pub fn injected(&self) -> Injected {
+    pub fn injected(&self) -> FaultCounts {
         self.state().injected
     }
 

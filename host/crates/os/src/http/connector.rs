@@ -2,7 +2,7 @@
 //! [`Network`](crate::Network), then a proxy tunnel and TLS where needed.
 
 use super::{Options, cause};
-use crate::connect::{NotConnected, addresses, connect, is_closed};
+use crate::connect::{ConnectFailure, addresses, connect, is_closed};
 use crate::network::end_if_silent;
 use crate::{Network, Os, trust};
 use http::uri::Scheme;
@@ -54,7 +54,7 @@ pub enum ConnectError {
 
 /// The two addresses of a TCP connection.
 #[derive(Debug, Clone, Copy)]
-pub struct Ends {
+pub struct SocketAddresses {
     /// The server, or the proxy.
     pub remote: SocketAddr,
     /// This process.
@@ -132,12 +132,12 @@ impl Connector {
         let unreachable = |error| ConnectError::Unreachable(Arc::new(error));
         let stream = match connect(self.0.network.as_ref(), closed, host(url), port(url)).await {
             Ok(stream) => stream,
-            Err(NotConnected::Closed(address)) => return Err(ConnectError::Closed(address)),
-            Err(NotConnected::Failed(error)) => return Err(unreachable(error)),
+            Err(ConnectFailure::Closed(address)) => return Err(ConnectError::Closed(address)),
+            Err(ConnectFailure::Failed(error)) => return Err(unreachable(error)),
         };
         end_if_silent(&stream, SILENT_MAX).map_err(unreachable)?;
         Ok(Stream {
-            ends: Ends {
+            ends: SocketAddresses {
                 remote: stream.peer_addr().map_err(unreachable)?,
                 local: stream.local_addr().map_err(unreachable)?,
             },
@@ -167,12 +167,12 @@ impl Connector {
             return Err("only http and https proxies are supported".into());
         }
         if self.forwarding_proxy(url).is_some() {
-            let opened = ToProxy(self.clone()).call(proxy.uri().clone()).await;
+            let opened = ProxyConnector(self.clone()).call(proxy.uri().clone()).await;
             let mut stream = opened.map_err(|error| error.to_string())?.into_inner();
             stream.is_forwarded = true;
             return Ok(stream);
         }
-        let mut tunnel = Tunnel::new(proxy.uri().clone(), ToProxy(self.clone()));
+        let mut tunnel = Tunnel::new(proxy.uri().clone(), ProxyConnector(self.clone()));
         if let Some(password) = proxy.basic_auth() {
             tunnel = tunnel.with_auth(password.clone());
         }
@@ -198,36 +198,36 @@ fn port(url: &Uri) -> u16 {
         .unwrap_or(if is_secure(url) { 443 } else { 80 })
 }
 
-type Opening = Pin<Box<dyn Future<Output = Result<TokioIo<Stream>, ConnectError>> + Send>>;
+type StreamFuture = Pin<Box<dyn Future<Output = Result<TokioIo<Stream>, ConnectError>> + Send>>;
 
 impl Service<Uri> for Connector {
     type Response = TokioIo<Stream>;
     type Error = ConnectError;
-    type Future = Opening;
+    type Future = StreamFuture;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectError>> {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, url: Uri) -> Opening {
+    fn call(&mut self, url: Uri) -> StreamFuture {
         let connector = self.clone();
         Box::pin(async move { connector.open(url).await.map(TokioIo::new) })
     }
 }
 
 /// Connects to the proxy itself.
-struct ToProxy(Connector);
+struct ProxyConnector(Connector);
 
-impl Service<Uri> for ToProxy {
+impl Service<Uri> for ProxyConnector {
     type Response = TokioIo<Stream>;
     type Error = ConnectError;
-    type Future = Opening;
+    type Future = StreamFuture;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectError>> {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, proxy: Uri) -> Opening {
+    fn call(&mut self, proxy: Uri) -> StreamFuture {
         let connector = self.0.clone();
         Box::pin(async move {
             let mut stream = connector.open_tcp(&proxy, &[]).await?;
@@ -246,7 +246,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
 /// An open connection, with any layers of TLS.
 pub(super) struct Stream {
     io: Box<dyn Io>,
-    ends: Ends,
+    ends: SocketAddresses,
     /// Whether requests go to a proxy, which needs absolute URLs.
     is_forwarded: bool,
 }

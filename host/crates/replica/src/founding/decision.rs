@@ -6,7 +6,7 @@
 //! an existing group requests a new ID from the leader, because it may have lost its votes.
 
 use super::{Founding, Lineage};
-use crate::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use crate::discovery::{HostFacts, Layout, ReplicaReport, ReportedBirth, Survey};
 use bookshop_config::HostName;
 
 /// The state of the group according to the `control` service.
@@ -110,10 +110,10 @@ impl Situation {
             return Decision::Delete("its service was removed from the cluster");
         }
         match self.own.birth {
-            Some(Born::Started) => self.resume(),
-            Some(Born::Prepared) => self.start(),
-            Some(Born::Removed) if self.placement().is_none() => self.clean_up(),
-            Some(Born::Removed) => self.join(),
+            Some(ReportedBirth::Started) => self.resume(),
+            Some(ReportedBirth::Prepared) => self.start(),
+            Some(ReportedBirth::Removed) if self.placement().is_none() => self.clean_up(),
+            Some(ReportedBirth::Removed) => self.join(),
             None if self.placement().is_none() => Decision::Idle,
             None if self.replicas().next().is_some() => self.join(),
             None => self.found().unwrap_or_else(Decision::Wait),
@@ -134,7 +134,12 @@ impl Situation {
     /// Returns the current and former replicas on other hosts.
     fn replicas(&self) -> impl Iterator<Item = (&HostName, &ReplicaReport)> + Clone {
         let reports = self.answers().map(|(host, it)| (host, &it.replica));
-        reports.filter(|(_, it)| matches!(it.birth, Some(Born::Started | Born::Removed)))
+        reports.filter(|(_, it)| {
+            matches!(
+                it.birth,
+                Some(ReportedBirth::Started | ReportedBirth::Removed)
+            )
+        })
     }
 
     /// Returns the replicas on other hosts that are active in a founding that was neither removed
@@ -142,7 +147,7 @@ impl Situation {
     fn members(&self) -> impl Iterator<Item = (&HostName, &ReplicaReport)> + Clone {
         self.replicas().filter(|(_, replica)| {
             let replaces = |other: &ReplicaReport| other.replaces(replica.founding());
-            replica.birth == Some(Born::Started)
+            replica.birth == Some(ReportedBirth::Started)
                 && !self.control.has_removed(replica)
                 && !replaces(&self.own)
                 && !self.replicas().any(|(_, other)| replaces(other))
@@ -150,7 +155,8 @@ impl Situation {
     }
 
     fn is_own_group(&self, replica: &ReplicaReport) -> bool {
-        replica.birth == Some(Born::Started) && replica.founding().fits(self.own.founding())
+        replica.birth == Some(ReportedBirth::Started)
+            && replica.founding().fits(self.own.founding())
     }
 
     /// Returns the newest revision that any host has seen.

@@ -1,6 +1,6 @@
 use super::decision::{Control, Decision, Peer, Situation};
 use super::*;
-use crate::discovery::{Born, HostFacts, Layout, ReplicaReport, Survey};
+use crate::discovery::{HostFacts, Layout, ReplicaReport, ReportedBirth, Survey};
 use bookshop_config::HostName;
 use proptest::prelude::*;
 
@@ -29,7 +29,7 @@ fn survey(replica: ReplicaReport, hosts: &[&str]) -> Option<Survey> {
 /// Builds the report of a founding's only member, which is the leader.
 fn leader(host: &str, founding: Founding) -> ReplicaReport {
     ReplicaReport {
-        birth: Some(Born::Started),
+        birth: Some(ReportedBirth::Started),
         hosts: vec![host.into()],
         leader: Some(host.into()),
         id: founding.id(1),
@@ -193,14 +193,14 @@ proptest! {
             match situation.decide() {
                 Decision::Prepare(founding, lineage) => {
                     let hosts = situation.facts.layout.unwrap().hosts;
-                    let birth = Some(if hosts.len() == 1 { Born::Started } else { Born::Prepared });
+                    let birth = Some(if hosts.len() == 1 { ReportedBirth::Started } else { ReportedBirth::Prepared });
                     *replica = ReplicaReport { birth, hosts, id: founding.id(1), lineage, ..ReplicaReport::default() };
                 }
-                Decision::Start => replica.birth = Some(Born::Started),
+                Decision::Start => replica.birth = Some(ReportedBirth::Started),
                 Decision::Delete(_) => *replica = ReplicaReport::default(),
                 _ => {}
             }
-            started.extend((replica.birth == Some(Born::Started)).then(|| replica.founding()));
+            started.extend((replica.birth == Some(ReportedBirth::Started)).then(|| replica.founding()));
             prop_assert!(started.len() <= 1, "{hosts:?}");
         }
     }

@@ -2,20 +2,24 @@
 
 use super::super::draft::Draft;
 use super::super::entry::{ENTRY_BYTES_MAX, Entry, Kind, Write};
-use super::super::event::{Action, Answer, Job, Outcome, Refusal};
+use super::super::event::{Action, CommandResponse, Job, Outcome, Refusal};
 use super::super::keyspace::{MessageId, Meta};
 use super::super::mutant::Mutant;
-use super::super::sessions::{self, Found};
+use super::super::sessions::{self, SessionLookup};
 use super::super::slices::{Record, Stage};
-use super::super::time::Now;
-use super::super::work::Effects;
+use super::super::time::ClockReading;
+use super::super::transaction::Effects;
 use super::super::{messages, timers};
-use super::{Cause, Group, GroupError, PENDING_BYTES_MAX, Pending, Running, Waiting};
+use super::{Cause, Group, GroupError, PENDING_BYTES_MAX, PendingEntry, QueuedJob, RunningJob};
 use bytes::Bytes;
 
 impl Group {
     /// Starts the next queued job if none is running.
-    pub(super) fn run(&mut self, now: Now, actions: &mut Vec<Action>) -> Result<(), GroupError> {
+    pub(super) fn run(
+        &mut self,
+        now: ClockReading,
+        actions: &mut Vec<Action>,
+    ) -> Result<(), GroupError> {
         while self.running.is_none() && self.pending_bytes < PENDING_BYTES_MAX {
             if let Some(siblings) = self.siblings.take() {
                 let time_ms = self.time.at(now);
@@ -31,16 +35,16 @@ impl Group {
 
     fn begin(
         &mut self,
-        now: Now,
-        waiting: Waiting,
+        now: ClockReading,
+        waiting: QueuedJob,
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
         let Some(view) = &self.speculative else {
             return Ok(());
         };
         let Some(meta) = self.confined(view, self.slice_of(&waiting))? else {
-            if let Waiting::Command(id, ..) = waiting {
-                let answer = Answer::Refused(Refusal::Moved);
+            if let QueuedJob::Command(id, ..) = waiting {
+                let answer = CommandResponse::Refused(Refusal::Moved);
                 actions.push(Action::Answer { id, answer });
             }
             self.put_off(&waiting, now);
@@ -48,13 +52,17 @@ impl Group {
         };
         let time_ms = self.time.at(now);
         let job = match &waiting {
-            Waiting::Command(id, key, _) => {
+            QueuedJob::Command(id, key, _) => {
                 if let Some(key) = key {
                     let answer = match sessions::find(view, key)? {
-                        Found::New => None,
-                        Found::Answered(recorded) => Some(Answer::Recorded(recorded)),
-                        Found::Reused => Some(Answer::Refused(Refusal::KeyReused)),
-                        Found::Expired => Some(Answer::Refused(Refusal::KeyExpired)),
+                        SessionLookup::New => None,
+                        SessionLookup::Answered(recorded) => {
+                            Some(CommandResponse::Recorded(recorded))
+                        }
+                        SessionLookup::Reused => Some(CommandResponse::Refused(Refusal::KeyReused)),
+                        SessionLookup::Expired => {
+                            Some(CommandResponse::Refused(Refusal::KeyExpired))
+                        }
                     };
                     if let Some(answer) = answer {
                         self.answer(*id, answer, actions);
@@ -67,7 +75,7 @@ impl Group {
                     keeps_answer,
                 }
             }
-            Waiting::Timer(timer) => match timers::read(view, timer)? {
+            QueuedJob::Timer(timer) => match timers::read(view, timer)? {
                 Some((mut key, payload)) => {
                     if meta.slice.is_some() {
                         key.remove(0);
@@ -81,7 +89,7 @@ impl Group {
                     return Ok(());
                 }
             },
-            Waiting::Reply(id) => {
+            QueuedJob::Reply(id) => {
                 let Some(message) = messages::read(view, *id)? else {
                     self.messages.remove(id);
                     return Ok(());
@@ -93,7 +101,7 @@ impl Group {
             }
         };
         let view = view.clone();
-        self.running = Some(Running {
+        self.running = Some(RunningJob {
             waiting,
             time_ms,
             is_stale: false,
@@ -109,7 +117,7 @@ impl Group {
 
     pub(super) fn ran(
         &mut self,
-        now: Now,
+        now: ClockReading,
         outcome: Outcome,
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
@@ -131,24 +139,24 @@ impl Group {
     /// Builds a log entry from a finished job.
     fn make_entry(
         &mut self,
-        running: &Running,
+        running: &RunningJob,
         effects: Effects,
-        answer: Option<sessions::Recorded>,
+        answer: Option<sessions::StoredResult>,
         version: [u8; 8],
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
         let (kind, cause) = match &running.waiting {
-            Waiting::Command(id, None, _) if effects.is_empty() => {
+            QueuedJob::Command(id, None, _) if effects.is_empty() => {
                 if self.pending.is_empty() && !self.is_alone && !self.has(Mutant::TrustLead) {
                     actions.push(Action::Confirm(*id));
                 } else {
-                    self.answer(*id, Answer::Own, actions);
+                    self.answer(*id, CommandResponse::Own, actions);
                 }
                 return Ok(());
             }
-            Waiting::Command(..) => (Kind::Command, Cause::Command),
-            Waiting::Timer(timer) => (Kind::Timer, Cause::Timer(timer.clone())),
-            Waiting::Reply(id) => (Kind::Reply, Cause::Reply(*id)),
+            QueuedJob::Command(..) => (Kind::Command, Cause::Command),
+            QueuedJob::Timer(timer) => (Kind::Timer, Cause::Timer(timer.clone())),
+            QueuedJob::Reply(id) => (Kind::Reply, Cause::Reply(*id)),
         };
         let index = self.last_index() + 1;
         let Some(speculative) = &self.speculative else {
@@ -166,7 +174,7 @@ impl Group {
         }
         draft.extend(effects.writes);
         match &running.waiting {
-            Waiting::Command(_, key, _) => {
+            QueuedJob::Command(_, key, _) => {
                 if let (Some(key), Some(answer)) = (key, &answer)
                     && !self.has(Mutant::ForgetSession)
                 {
@@ -178,12 +186,12 @@ impl Group {
                     }
                 }
             }
-            Waiting::Timer(timer) => {
+            QueuedJob::Timer(timer) => {
                 if !self.has(Mutant::KeepTimer) {
                     timers::end(&mut draft, timer)?;
                 }
             }
-            Waiting::Reply(id) => messages::end(&mut draft, *id)?,
+            QueuedJob::Reply(id) => messages::end(&mut draft, *id)?,
         }
         for (key, alarm) in effects.timers {
             timers::change(&mut draft, &key, alarm)?;
@@ -213,8 +221,8 @@ impl Group {
         }
         self.append(logged, entry.writes, meta, cause, actions);
         self.oldest_session = oldest;
-        if let Waiting::Command(id, ..) = running.waiting {
-            self.answer(id, Answer::Own, actions);
+        if let QueuedJob::Command(id, ..) = running.waiting {
+            self.answer(id, CommandResponse::Own, actions);
         }
         Ok(())
     }
@@ -234,7 +242,7 @@ impl Group {
             speculative.apply(writes.iter().cloned());
         }
         self.pending_bytes += bytes;
-        self.pending.push_back(Pending {
+        self.pending.push_back(PendingEntry {
             index,
             bytes,
             meta,
@@ -245,26 +253,26 @@ impl Group {
     }
 
     /// Schedules a handler for a retry.
-    fn put_off(&mut self, waiting: &Waiting, now: Now) {
+    fn put_off(&mut self, waiting: &QueuedJob, now: ClockReading) {
         match waiting {
-            Waiting::Command(..) => {}
-            Waiting::Timer(timer) => self.timers.failed(timer, now.monotonic),
+            QueuedJob::Command(..) => {}
+            QueuedJob::Timer(timer) => self.timers.failed(timer, now.monotonic),
             // The message is resent and gets the same response, because the callee has seen the
             // idempotency key.
-            Waiting::Reply(id) => self.messages.failed(id, now.monotonic),
+            QueuedJob::Reply(id) => self.messages.failed(id, now.monotonic),
         }
     }
 
-    fn too_large(&mut self, running: &Running, bytes: usize, actions: &mut Vec<Action>) {
+    fn too_large(&mut self, running: &RunningJob, bytes: usize, actions: &mut Vec<Action>) {
         match &running.waiting {
-            Waiting::Command(id, ..) => {
-                let answer = Answer::Refused(Refusal::TooLarge { bytes });
+            QueuedJob::Command(id, ..) => {
+                let answer = CommandResponse::Refused(Refusal::TooLarge { bytes });
                 self.answer(*id, answer, actions);
             }
             // The guest's own limits are lower, so a handler should not get here. If one does, it
             // is retried.
-            Waiting::Timer(timer) => self.timers.release(timer),
-            Waiting::Reply(id) => self.messages.release(id),
+            QueuedJob::Timer(timer) => self.timers.release(timer),
+            QueuedJob::Reply(id) => self.messages.release(id),
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Leadership changes and their effect on uncommitted entries.
 
-use super::super::event::{Action, Answer, Doubt, Refusal};
+use super::super::event::{Action, CommandResponse, Refusal, UnknownOutcome};
 use super::super::mutant::Mutant;
-use super::super::sessions::Oldest;
+use super::super::sessions::OldestSession;
 use super::super::time::GroupTime;
-use super::{Cause, Group, Waiting};
+use super::{Cause, Group, QueuedJob};
 
 impl Group {
     /// Becomes the leader: from now on this replica runs commands, fires timers and sends messages.
@@ -18,7 +18,7 @@ impl Group {
             self.meta.time_ms
         });
         self.speculative = Some(self.committed.clone());
-        self.oldest_session = Oldest::default();
+        self.oldest_session = OldestSession::default();
     }
 
     /// Steps down and drops all in-flight work.
@@ -26,7 +26,7 @@ impl Group {
         if !self.leads() {
             return;
         }
-        self.doubt(Doubt::Deposed, actions);
+        self.doubt(UnknownOutcome::Deposed, actions);
         if !self.has(Mutant::KeepDeposed) {
             self.pending.clear();
         }
@@ -38,8 +38,8 @@ impl Group {
             actions.push(Action::Abandon);
         }
         for waiting in running.into_iter().chain(self.queue.drain(..)) {
-            if let Waiting::Command(id, ..) = waiting {
-                let answer = Answer::Refused(Refusal::NotLeading);
+            if let QueuedJob::Command(id, ..) = waiting {
+                let answer = CommandResponse::Refused(Refusal::NotLeading);
                 actions.push(Action::Answer { id, answer });
             }
         }
@@ -59,13 +59,13 @@ impl Group {
     }
 
     /// Notifies callers with pending entries that the outcome is unknown.
-    pub(super) fn doubt(&mut self, doubt: Doubt, actions: &mut Vec<Action>) {
+    pub(super) fn doubt(&mut self, doubt: UnknownOutcome, actions: &mut Vec<Action>) {
         let waiting = self
             .pending
             .iter_mut()
             .flat_map(|pending| pending.answers.drain(..));
         for (id, _) in waiting {
-            let answer = Answer::Unsure(doubt);
+            let answer = CommandResponse::Unsure(doubt);
             actions.push(Action::Answer { id, answer });
         }
     }
@@ -87,7 +87,7 @@ impl Group {
             }
             // This includes read-only commands, since they read state that is now dropped.
             for (id, _) in pending.answers {
-                let answer = Answer::Refused(Refusal::NotLeading);
+                let answer = CommandResponse::Refused(Refusal::NotLeading);
                 actions.push(Action::Answer { id, answer });
             }
         }
@@ -105,7 +105,7 @@ impl Group {
             return;
         };
         *speculative = self.committed.clone();
-        self.oldest_session = Oldest::default();
+        self.oldest_session = OldestSession::default();
         for pending in &self.pending {
             speculative.apply(pending.writes.iter().cloned());
         }

@@ -1,6 +1,6 @@
 //! Membership changes as they affect a group's entries.
 
-use super::{Cause, Group, Pending};
+use super::{Cause, Group, PendingEntry};
 use bytes::Bytes;
 
 impl Group {
@@ -18,7 +18,7 @@ impl Group {
     pub fn reserve(&mut self) -> u64 {
         assert!(self.leads(), "only a leader proposes entries");
         let (index, meta) = (self.last_index() + 1, self.speculative_meta());
-        self.pending.push_back(Pending {
+        self.pending.push_back(PendingEntry {
             index,
             bytes: 0,
             meta,

@@ -6,8 +6,8 @@ use super::super::event::{Action, Outgoing};
 use super::super::keyspace::{self, MESSAGE, MessageId, TIMER_ORDER};
 use super::super::messages;
 use super::super::mutant::Mutant;
-use super::super::time::Now;
-use super::{Group, GroupError, MESSAGES_BUSY_MAX, TIMERS_BUSY_MAX, Waiting};
+use super::super::time::ClockReading;
+use super::{Group, GroupError, MESSAGES_BUSY_MAX, QueuedJob, TIMERS_BUSY_MAX};
 use bookshop_config::GroupName;
 
 impl Group {
@@ -56,7 +56,7 @@ impl Group {
     }
 
     /// Queues the handlers of timers that are due.
-    pub(super) fn fire(&mut self, now: Now) {
+    pub(super) fn fire(&mut self, now: ClockReading) {
         let mut time_ms = self.time.at(now);
         if self.has(Mutant::FireEarly) {
             time_ms += 300;
@@ -66,14 +66,14 @@ impl Group {
                 .timers
                 .take(now.monotonic, |(due_ms, _)| *due_ms <= time_ms)
         {
-            self.queue.push_back(Waiting::Timer(timer));
+            self.queue.push_back(QueuedJob::Timer(timer));
         }
     }
 
     /// Sends messages, oldest first.
     pub(super) fn deliver(
         &mut self,
-        now: Now,
+        now: ClockReading,
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
         while self.messages.busy() < MESSAGES_BUSY_MAX

@@ -6,11 +6,11 @@ use super::super::entry::{Entry, Kind};
 use super::super::event::Action;
 use super::super::keyspace::Meta;
 use super::super::mutant::Mutant;
-use super::super::sessions::Oldest;
+use super::super::sessions::OldestSession;
 use super::super::slices::moves::Siblings;
 use super::super::slices::{Record, Stage};
 use super::super::time::GroupTime;
-use super::{Cause, Group, GroupError, Waiting};
+use super::{Cause, Group, GroupError, QueuedJob};
 use bookshop_storage::state::View;
 use bookshop_types::slice::Slice;
 use std::sync::Arc;
@@ -38,11 +38,11 @@ impl Group {
     }
 
     /// Returns the slice of a queued job, if this group is a partition.
-    pub(super) fn slice_of(&self, waiting: &Waiting) -> Option<Slice> {
+    pub(super) fn slice_of(&self, waiting: &QueuedJob) -> Option<Slice> {
         self.partition.and(match waiting {
-            Waiting::Command(_, _, slice) => *slice,
-            Waiting::Timer((_, key)) => Slice::of_key(key),
-            Waiting::Reply(id) => id.origin.map(|(slice, _)| slice),
+            QueuedJob::Command(_, _, slice) => *slice,
+            QueuedJob::Timer((_, key)) => Slice::of_key(key),
+            QueuedJob::Reply(id) => id.origin.map(|(slice, _)| slice),
         })
     }
 
@@ -87,7 +87,7 @@ impl Group {
             version: [0; 8],
             writes,
         };
-        self.oldest_session = Oldest::default();
+        self.oldest_session = OldestSession::default();
         self.append(entry.to_bytes(), entry.writes, meta, Cause::Move, actions);
         Ok(())
     }

@@ -2,8 +2,8 @@ use super::*;
 use crate::entry::ENTRY_BYTES_MAX;
 use crate::event::Outgoing;
 use crate::event::{Delivery, Job, Outcome};
-use crate::sessions::Recorded;
-use crate::work::{Access, Alarm, Effects, Message, Work};
+use crate::sessions::StoredResult;
+use crate::transaction::{Access, CallTransaction, Effects, Message, TimerRequest};
 use bookshop_os::clock::cluster::Confirmation;
 use bookshop_os::fake::disk::SimDisk;
 use bookshop_storage::state::Store;
@@ -19,7 +19,7 @@ struct Host {
     store: Store,
     group: Group,
     log: Vec<(u64, Bytes)>,
-    now: Now,
+    now: ClockReading,
     /// The job to run, if any.
     job: Option<(Job, View, Meta, u64)>,
     told: Vec<String>,
@@ -53,7 +53,7 @@ impl Host {
             group: Group::recover(options(), base, 0).expect("nothing to recover"),
             store,
             log: Vec::new(),
-            now: Now {
+            now: ClockReading {
                 monotonic: Duration::from_secs(1),
                 wall_ms: START_MS,
                 confirmation: Confirmation::Confirmed,
@@ -95,10 +95,12 @@ impl Host {
                     self.log.push((index, entry));
                 }
                 Action::Answer { id, answer } => self.told.push(match answer {
-                    Answer::Own => format!("{}: own", id.0),
-                    Answer::Recorded(recorded) => format!("{}: {:?}", id.0, recorded.reply),
-                    Answer::Refused(refusal) => format!("{}: {refusal:?}", id.0),
-                    Answer::Unsure(doubt) => format!("{}: unsure, {doubt:?}", id.0),
+                    CommandResponse::Own => format!("{}: own", id.0),
+                    CommandResponse::Recorded(recorded) => {
+                        format!("{}: {:?}", id.0, recorded.reply)
+                    }
+                    CommandResponse::Refused(refusal) => format!("{}: {refusal:?}", id.0),
+                    CommandResponse::Unsure(doubt) => format!("{}: unsure, {doubt:?}", id.0),
                 }),
                 Action::Abandon => self.job = None,
                 Action::Confirm(id) => self.told.push(format!("{}: to be confirmed", id.0)),
@@ -118,7 +120,7 @@ impl Host {
     }
 
     /// Runs the pending job and checks that it is the expected one.
-    fn run(&mut self, expected: &str, guest: impl FnOnce(&mut Work)) {
+    fn run(&mut self, expected: &str, guest: impl FnOnce(&mut CallTransaction)) {
         let (job, view, meta, time_ms) = self.job.take().expect("a job is pending");
         let described = match job {
             Job::Command { id, .. } => format!("command {}", id.0),
@@ -126,10 +128,10 @@ impl Host {
             Job::Reply { tag, .. } => format!("reply {tag}"),
         };
         assert_eq!(described, expected);
-        let mut work = Work::new(view, meta, time_ms, 1 << 20, Access::Write);
+        let mut work = CallTransaction::new(view, meta, time_ms, 1 << 20, Access::Write);
         guest(&mut work);
         let effects = work.finish().expect("the changes are within limits");
-        let answer = Recorded {
+        let answer = StoredResult {
             type_hash: [0; 16],
             reply: format!("answer of {expected}").into(),
         };
@@ -166,7 +168,7 @@ impl Host {
 
     fn get(&self, key: &str) -> Option<String> {
         let (view, meta, _) = self.group.committed();
-        let work = Work::new(view.clone(), meta, 0, 0, Access::Read);
+        let work = CallTransaction::new(view.clone(), meta, 0, 0, Access::Read);
         let value = work.get(key.as_bytes()).expect("readable")?;
         Some(String::from_utf8(value.to_vec()).expect("text"))
     }
@@ -467,7 +469,7 @@ fn an_entry_that_is_too_large_is_refused() {
         writes: vec![("dk".into(), Some(vec![0; ENTRY_BYTES_MAX].into()))],
         timers: vec![(
             "t".into(),
-            Some(Alarm {
+            Some(TimerRequest {
                 due_ms: 0,
                 payload: Bytes::new(),
             }),

@@ -1,14 +1,14 @@
 //! Starts a replica from its stored state, and restarts it after a Raft failure.
 
-use super::news::News;
-use super::{Asker, Member, MemberError, Output, Record, Saves, record};
+use super::event_batch::EventBatch;
+use super::{Member, MemberError, Output, ReadRequester, Record, Saves, record};
 use crate::consensus::{Consensus, EngineError};
 use crate::group::{self, Group};
 use crate::identity::Identity;
 use crate::keyspace::ROSTER;
+use crate::role::RoleStatus;
 use crate::roster::Roster;
-use crate::standing::Standing;
-use crate::time::Now;
+use crate::time::ClockReading;
 use crate::window::Window;
 use crate::wit;
 use bookshop_storage::state::View;
@@ -91,7 +91,7 @@ impl<C: Consensus> Member<C> {
     /// See [`MemberError`].
     pub fn start(
         boot: Boot,
-        now: Now,
+        now: ClockReading,
         start: impl FnOnce(Window, &wit::Boot) -> Result<(C, wit::Output), EngineError>,
         outputs: &mut Vec<Output>,
     ) -> Result<Self, MemberError> {
@@ -142,14 +142,14 @@ impl<C: Consensus> Member<C> {
             met: BTreeMap::new(),
             timing,
             seed,
-            news: News::default(),
+            news: EventBatch::default(),
             standing: wit::Standing {
                 role: wit::Role::Follower,
                 term: 0,
                 leader: 0,
             },
             first_own: None,
-            told: Standing::default(),
+            told: RoleStatus::default(),
             saves: Saves::default(),
             asking: Vec::new(),
             asked: BTreeMap::new(),
@@ -175,21 +175,21 @@ impl<C: Consensus> Member<C> {
     /// its saves are on disk.
     pub(super) fn fail(
         &mut self,
-        now: Now,
+        now: ClockReading,
         error: &EngineError,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
         let delay = RESTART_MIN.saturating_mul(1 << self.failures.min(10));
         self.failures = self.failures.saturating_add(1);
         self.broken = Some(now.monotonic.saturating_add(delay.min(RESTART_MAX)));
-        self.news = News::default();
+        self.news = EventBatch::default();
         self.offer = None;
         self.saves.forget_engine();
         self.restart_log(outputs);
         outputs.push(Output::Failed(error.to_string()));
         let asked = mem::take(&mut self.asked).into_values().flatten();
         let asking = mem::take(&mut self.asking);
-        outputs.extend(asked.chain(asking).map(Asker::failed));
+        outputs.extend(asked.chain(asking).map(ReadRequester::failed));
         let standing = wit::Standing {
             role: wit::Role::Follower,
             term: self.standing.term,
@@ -202,7 +202,7 @@ impl<C: Consensus> Member<C> {
 
     pub(super) fn revive(
         &mut self,
-        now: Now,
+        now: ClockReading,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
         // The new instance's read contexts must not be confused with those of the previous one.

@@ -4,7 +4,7 @@ use crate::wit::Event;
 
 /// The events since the last Raft step.
 #[derive(Default)]
-pub(super) struct News {
+pub(super) struct EventBatch {
     /// The last applied index. It does not trigger a step, but is delivered first in the next one.
     applied: Option<u64>,
     /// All other events, in order.
@@ -12,7 +12,7 @@ pub(super) struct News {
     is_urgent: bool,
 }
 
-impl News {
+impl EventBatch {
     /// Adds an event that Raft needs immediately.
     pub(super) fn push(&mut self, event: Event) {
         self.events.push(event);
@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn what_was_applied_waits_for_company_and_goes_first() {
-        let mut news = News::default();
+        let mut news = EventBatch::default();
         news.hurry();
         assert!(!news.is_urgent(), "no events are pending");
         news.applied(7);

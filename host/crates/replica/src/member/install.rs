@@ -14,7 +14,7 @@ use bytes::Bytes;
 
 /// The action to take with a fetched snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted {
+pub enum InstallDecision {
     /// Install it now.
     Now,
     /// Install it once there is a leader.
@@ -77,26 +77,26 @@ impl<C: Consensus> Member<C> {
     }
 
     /// Decides what to do with a fetched snapshot.
-    pub fn wants(&mut self, at: Position) -> Wanted {
+    pub fn wants(&mut self, at: Position) -> InstallDecision {
         let Some(offer) = &mut self.offer else {
-            return Wanted::Never;
+            return InstallDecision::Never;
         };
         let snapshot = offer.snapshot.as_ref();
         let is_offered = snapshot.is_some_and(|offer| offer.index == at.index);
         let is_newer = self.group.committed().2 < at.index;
         if !is_offered || !is_newer || self.standing.role == wit::Role::Leader {
-            return Wanted::Never;
+            return InstallDecision::Never;
         }
         if self.standing.term > offer.term {
             // A new leader was elected during the transfer, which is common for a large state. The
             // snapshot is still valid: it is committed, so every later leader has it too (Ongaro
             // 2014, section 3.6.3). But Raft accepts it only from the leader of the current term.
             if self.standing.leader == 0 {
-                return Wanted::Later;
+                return InstallDecision::Later;
             }
             (offer.term, offer.from) = (self.standing.term, self.standing.leader);
         }
-        Wanted::Now
+        InstallDecision::Now
     }
 
     /// Returns the record to persist before installing a fetched snapshot, so that recovery can

@@ -5,7 +5,7 @@ use crate::consensus::EngineError;
 use crate::event::{Action, Event};
 use crate::group::GroupError;
 use crate::identity::Position;
-use crate::standing::Standing;
+use crate::role::RoleStatus;
 use crate::wit;
 use bookshop_config::HostName;
 use bookshop_storage::state::View;
@@ -72,7 +72,7 @@ pub enum Output {
         at: Position,
     },
     /// The replica's role has changed.
-    Standing(Standing),
+    Standing(RoleStatus),
     /// Raft failed for this reason and will be restarted.
     Failed(String),
 }
@@ -98,7 +98,7 @@ pub enum MemberError {
     Group(#[from] GroupError),
     /// The roster cannot be decoded.
     #[error("the group's membership record cannot be decoded")]
-    Roster(#[from] crate::bytes::Unreadable),
+    Roster(#[from] crate::bytes::InvalidRecord),
     /// The roster cannot be read.
     #[error(transparent)]
     Read(#[from] bookshop_storage::state::ReadError),

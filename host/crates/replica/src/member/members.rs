@@ -5,7 +5,7 @@ use crate::consensus::Consensus;
 use crate::founding::Founding;
 use crate::keyspace::ROSTER;
 use crate::roster;
-use crate::time::Now;
+use crate::time::ClockReading;
 use crate::wit::{self, ChangeKind, MemberChange};
 use bookshop_config::HostName;
 use bytes::Bytes;
@@ -194,7 +194,7 @@ impl<C: Consensus> Member<C> {
     }
 
     /// Stops starting new work, and transfers leadership once nothing is in flight.
-    pub(super) fn transfer(&mut self, now: Now, to: &HostName) {
+    pub(super) fn transfer(&mut self, now: ClockReading, to: &HostName) {
         let successor = self.roster.id_of(to);
         let successor = successor.filter(|id| self.roster.members.voters.contains(id));
         if let Some(id) = successor
@@ -208,7 +208,7 @@ impl<C: Consensus> Member<C> {
         }
     }
 
-    pub(super) fn hand_over(&mut self, now: Now) {
+    pub(super) fn hand_over(&mut self, now: ClockReading) {
         let Some((id, until)) = self.successor else {
             return;
         };

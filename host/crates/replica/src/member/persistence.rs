@@ -10,14 +10,14 @@ use std::collections::VecDeque;
 
 /// How many bytes of entries a replica retains for lagging followers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Kept {
+pub struct LogRetention {
     /// Bytes in memory. A follower that lags further receives a snapshot.
     pub in_memory: usize,
     /// Bytes in the log. They are loaded back into memory after a restart.
     pub in_log: usize,
 }
 
-impl Kept {
+impl LogRetention {
     /// Retains nothing, for a group without followers.
     pub const NOTHING: Self = Self {
         in_memory: 0,
@@ -169,11 +169,11 @@ impl<C: Consensus> Member<C> {
     /// Compacts the log after a checkpoint at index `folded`, retaining what followers may need.
     /// Returns the index through which the log may be truncated, and the identity record that
     /// reflects it.
-    pub fn compact(&mut self, folded: u64, kept: Kept) -> (u64, Bytes) {
+    pub fn compact(&mut self, folded: u64, kept: LogRetention) -> (u64, Bytes) {
         let kept = if self.roster.hosts.len() > 1 {
             kept
         } else {
-            Kept::NOTHING
+            LogRetention::NOTHING
         };
         let window = self.engine.window_mut();
         let before = window.first() - 1;

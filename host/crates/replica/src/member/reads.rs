@@ -2,9 +2,9 @@
 
 use super::{Member, Output};
 use crate::consensus::Consensus;
-use crate::event::{Action, Answer, CommandId, Refusal};
+use crate::event::{Action, CommandId, CommandResponse, Refusal};
 use crate::mutant::Mutant;
-use crate::time::Now;
+use crate::time::ClockReading;
 use crate::wit;
 use std::mem;
 use std::time::Duration;
@@ -18,21 +18,21 @@ const QUESTION_TIME: Duration = Duration::from_millis(10);
 
 /// A reader that is waiting for the commit index.
 #[derive(Clone, Copy)]
-pub(super) enum Asker {
+pub(super) enum ReadRequester {
     /// A caller, identified by its number.
     Caller(u64),
     /// A command that changed nothing.
     Command(CommandId),
 }
 
-impl Asker {
+impl ReadRequester {
     /// Returns the output for a failed read. Nothing was executed.
     pub(super) fn failed(self) -> Output {
         match self {
             Self::Caller(caller) => Output::ReadFailed(caller),
             Self::Command(id) => Output::Group(Action::Answer {
                 id,
-                answer: Answer::Refused(Refusal::NotLeading),
+                answer: CommandResponse::Refused(Refusal::NotLeading),
             }),
         }
     }
@@ -46,7 +46,7 @@ impl<C: Consensus> Member<C> {
         } else if waiting >= READS_MAX || self.broken.is_some() {
             outputs.push(Output::ReadFailed(caller));
         } else {
-            self.asking.push(Asker::Caller(caller));
+            self.asking.push(ReadRequester::Caller(caller));
         }
     }
 
@@ -63,7 +63,7 @@ impl<C: Consensus> Member<C> {
     }
 
     /// Makes one read index request for all readers that arrived since the last one.
-    pub(super) fn ask(&mut self, now: Now) {
+    pub(super) fn ask(&mut self, now: ClockReading) {
         if self.next_question().is_some_and(|at| at <= now.monotonic) {
             self.asked_at = now.monotonic;
             self.next_question += 1;
@@ -80,10 +80,10 @@ impl<C: Consensus> Member<C> {
             let is_ready = *needed <= index;
             if is_ready {
                 outputs.push(match *asker {
-                    Asker::Caller(caller) => Output::ReadReady(caller, index),
-                    Asker::Command(id) => Output::Group(Action::Answer {
+                    ReadRequester::Caller(caller) => Output::ReadReady(caller, index),
+                    ReadRequester::Command(id) => Output::Group(Action::Answer {
                         id,
-                        answer: Answer::Own,
+                        answer: CommandResponse::Own,
                     }),
                 });
             }
@@ -95,8 +95,8 @@ impl<C: Consensus> Member<C> {
     /// Fails commands that changed nothing. They may have read state older than the next leader's
     /// commits, and that leader's read index cannot validate an earlier read.
     pub(super) fn forget_commands(&mut self, outputs: &mut Vec<Output>) {
-        let mut forget = |asker: &Asker| {
-            let is_command = matches!(asker, Asker::Command(_));
+        let mut forget = |asker: &ReadRequester| {
+            let is_command = matches!(asker, ReadRequester::Command(_));
             if is_command {
                 outputs.push(asker.failed());
             }

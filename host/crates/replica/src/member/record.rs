@@ -1,6 +1,6 @@
 //! The log encoding of a Raft entry: kind and term, followed by the data.
 
-use crate::bytes::{Reader, Unreadable, Writer};
+use crate::bytes::{InvalidRecord, Reader, Writer};
 use crate::window::Entry;
 use crate::wit::{self, EntryKind};
 use bytes::Bytes;
@@ -34,12 +34,12 @@ pub fn encode(entry: &wit::Entry) -> Record {
 /// # Errors
 /// See [`RecordError`].
 pub fn decode((index, record): Record) -> Result<Entry, RecordError> {
-    let read = || -> Result<Entry, Unreadable> {
+    let read = || -> Result<Entry, InvalidRecord> {
         let mut reader = Reader::new(record);
         let kind = match reader.byte()? {
             0 => EntryKind::Normal,
             1 => EntryKind::Change,
-            _ => return Err(Unreadable),
+            _ => return Err(InvalidRecord),
         };
         Ok(Entry {
             index,

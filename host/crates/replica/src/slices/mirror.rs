@@ -1,10 +1,10 @@
 //! Syncs one partition's copy of a slice to another's, a bounded amount per entry. Only differences
 //! are written, so a second pass is fast.
 
-use super::super::bytes::Unreadable;
+use super::super::bytes::InvalidRecord;
 use super::super::draft::{Draft, DraftError};
 use super::super::keyspace::{DATA, MESSAGE, MIGRATED, MessageId, SESSION, TIMER};
-use super::super::work::pair_bytes;
+use super::super::transaction::pair_bytes;
 use super::super::{messages, sessions, timers};
 use bookshop_storage::state::View;
 use bookshop_types::slice::Slice;
@@ -134,7 +134,7 @@ fn change(
         // Each partition expires its sessions independently.
         (SESSION, _) => {}
         (TIMER, new) => {
-            let name = str::from_utf8(&key[1..]).map_err(|_| Unreadable)?;
+            let name = str::from_utf8(&key[1..]).map_err(|_| InvalidRecord)?;
             timers::change(draft, name, new.map(timers::alarm).transpose()?)?;
         }
         (_, new) => draft.extend([(key, new)]),

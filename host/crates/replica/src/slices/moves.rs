@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// All partitions of a service, as published by the replicas on one host.
 pub struct Siblings {
     /// `None` for a replica that has not published a state yet.
-    shown: Vec<Option<Shown>>,
+    shown: Vec<Option<PartitionView>>,
     /// The number of partitions to distribute the slices over. Moves in progress finish regardless
     /// of this value.
     count: u32,
@@ -29,7 +29,7 @@ pub struct Siblings {
     step_bytes: usize,
 }
 
-struct Shown {
+struct PartitionView {
     snapshot: Arc<Snapshot>,
     records: Vec<Record>,
 }
@@ -37,8 +37,8 @@ struct Shown {
 /// A partition's next step for a slice.
 enum Move<'a> {
     Give(u32),
-    TakeOver(&'a Shown),
-    Copy(&'a Shown),
+    TakeOver(&'a PartitionView),
+    Copy(&'a PartitionView),
     /// Deletes the slice, which then enters the given stage.
     Delete(Stage),
 }
@@ -58,7 +58,7 @@ impl Siblings {
                 return Ok(None);
             };
             let records = Record::read_all(&snapshot.view, partition)?;
-            Ok(Some(Shown { snapshot, records }))
+            Ok(Some(PartitionView { snapshot, records }))
         });
         Ok(Self {
             shown: shown.collect::<Result<_, DraftError>>()?,

@@ -5,7 +5,7 @@ use bytes::Bytes;
 
 /// A timer to set.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Alarm {
+pub struct TimerRequest {
     /// The group time at which the timer fires.
     pub due_ms: u64,
     /// Passed to the timer handler.
@@ -47,7 +47,7 @@ pub struct Effects {
     /// The size of the service's own data after the writes.
     pub data_bytes: u64,
     /// Timers to set. `None` cancels the timer.
-    pub timers: Vec<(String, Option<Alarm>)>,
+    pub timers: Vec<(String, Option<TimerRequest>)>,
     /// Messages to send, in order.
     pub messages: Vec<Message>,
     /// The new form of the state, if the call migrated it.

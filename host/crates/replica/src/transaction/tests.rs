@@ -3,7 +3,7 @@ use bookshop_os::fake::disk::SimDisk;
 use bookshop_storage::state::Store;
 use std::path::Path;
 
-fn work(pairs: &[(&str, &str)], data_bytes_max: u64, access: Access) -> Work {
+fn work(pairs: &[(&str, &str)], data_bytes_max: u64, access: Access) -> CallTransaction {
     let store = Store::open(&SimDisk::new(1), Path::new("/state")).expect("an empty disk");
     let id = store.register("service").expect("room");
     let mut view = View::new(store.base(id).expect("readable"));
@@ -27,10 +27,16 @@ fn work(pairs: &[(&str, &str)], data_bytes_max: u64, access: Access) -> Work {
         data_bytes,
         ..Meta::default()
     };
-    Work::new(view, meta, 5_000, data_bytes_max, access)
+    CallTransaction::new(view, meta, 5_000, data_bytes_max, access)
 }
 
-fn scan(work: &Work, low: &str, high: Option<&str>, limit: usize, reverse: bool) -> String {
+fn scan(
+    work: &CallTransaction,
+    low: &str,
+    high: Option<&str>,
+    limit: usize,
+    reverse: bool,
+) -> String {
     let pairs = work
         .scan(low.as_bytes(), high.map(str::as_bytes), limit, reverse)
         .expect("readable");
@@ -65,15 +71,18 @@ fn a_scan_sees_the_calls_own_writes_in_order() {
 fn a_query_may_read_and_nothing_else() {
     let mut work = work(&[("a", "1")], 10_000, Access::Read);
     assert_eq!(work.get(b"a").expect("readable"), Some("1".into()));
-    assert!(matches!(work.set(b"a", vec![]), Err(WorkError::ReadOnly)));
-    assert!(matches!(work.delete(b"a"), Err(WorkError::ReadOnly)));
+    assert!(matches!(
+        work.set(b"a", vec![]),
+        Err(TransactionError::ReadOnly)
+    ));
+    assert!(matches!(work.delete(b"a"), Err(TransactionError::ReadOnly)));
     assert!(matches!(
         work.set_timer("t".into(), 0, vec![]),
-        Err(WorkError::ReadOnly)
+        Err(TransactionError::ReadOnly)
     ));
     assert!(matches!(
         work.cancel_timer("t".into()),
-        Err(WorkError::ReadOnly)
+        Err(TransactionError::ReadOnly)
     ));
 }
 
@@ -82,7 +91,7 @@ fn the_quota_counts_what_is_stored_then() {
     let pair = |bytes: usize| PAIR_BYTES + 2 + bytes as u64;
     let mut full = work(&[("a", "1"), ("b", "2")], 2 * pair(1) + 10, Access::Write);
     full.set(b"c", vec![0; 10]).expect("the write alone fits");
-    assert!(matches!(full.finish(), Err(WorkError::Full(_))));
+    assert!(matches!(full.finish(), Err(TransactionError::Full(_))));
     let mut work = work(&[("a", "1"), ("b", "2")], 2 * pair(1) + 10, Access::Write);
     work.delete(b"a").expect("room");
     work.set(b"c", vec![0; 10])
@@ -107,7 +116,7 @@ fn what_does_not_fit_into_an_entry_is_refused_at_once() {
         .expect("an overwrite needs no extra space");
     assert!(matches!(
         work.set(b"b", half),
-        Err(WorkError::TooLarge { .. })
+        Err(TransactionError::TooLarge { .. })
     ));
 }
 
@@ -117,17 +126,17 @@ fn keys_and_payloads_have_a_longest_length() {
     let long = vec![b'k'; KEY_BYTES_MAX + 1];
     assert!(matches!(
         work.set(&long, vec![]),
-        Err(WorkError::TooLong { .. })
+        Err(TransactionError::TooLong { .. })
     ));
     let key = "k".repeat(TIMER_KEY_BYTES_MAX + 1);
     assert!(matches!(
         work.set_timer(key, 0, vec![]),
-        Err(WorkError::TooLong { .. })
+        Err(TransactionError::TooLong { .. })
     ));
     let payload = vec![0; TIMER_PAYLOAD_BYTES_MAX + 1];
     assert!(matches!(
         work.set_timer("k".into(), 0, payload),
-        Err(WorkError::TooLong { .. })
+        Err(TransactionError::TooLong { .. })
     ));
 }
 
@@ -159,13 +168,19 @@ fn timers_and_messages_are_refused_beyond_their_limits() {
         work.set_timer("t".into(), 0, vec![]).expect("room");
         assert!(matches!(
             work.send(message(257)),
-            Err(WorkError::TooLong { .. })
+            Err(TransactionError::TooLong { .. })
         ));
         work.send(message(256)).expect("room");
         work.finish()
     };
     let room = (64 << 20) - message(256).bytes() as u64;
     assert!(finish(199_999, room).is_ok());
-    assert!(matches!(finish(200_000, room), Err(WorkError::Full(_))));
-    assert!(matches!(finish(0, room + 1), Err(WorkError::Full(_))));
+    assert!(matches!(
+        finish(200_000, room),
+        Err(TransactionError::Full(_))
+    ));
+    assert!(matches!(
+        finish(0, room + 1),
+        Err(TransactionError::Full(_))
+    ));
 }

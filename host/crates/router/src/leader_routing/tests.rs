@@ -6,22 +6,22 @@ use bookshop_call::dispatch::{Dispatch, ServiceId};
 use bookshop_certificates::{Credentials, DAYS_DEFAULT, Registrar};
 use bookshop_config::{Config, HostName};
 use bookshop_os::{Os, task};
-use bookshop_replica::published::Published;
-use bookshop_runtime::Loaded;
-use bookshop_runtime::engine::{self, Room};
+use bookshop_replica::published::PublishedState;
+use bookshop_runtime::LoadedComponent;
+use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_runtime::linker::{Exporters, ServiceLinker};
 use bookshop_runtime::service::Service;
-use bookshop_services::group::fatal::Fatal;
-use bookshop_services::group::{Command, Ends, Request};
+use bookshop_services::group::fatal::FatalSignal;
+use bookshop_services::group::{Command, Request, TaskChannels};
 use bookshop_services::version::Version;
 use bookshop_services::{ServiceTypes, Services, State};
 use bookshop_storage::scratch::Scratch;
 use bookshop_telemetry::traces::Traces;
-use bookshop_telemetry::{Callers, Figures, Log, Metrics, ServiceLog};
+use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog};
 use bookshop_transport::chaos::Chaos;
 use bookshop_transport::outgoing::Outgoing;
 use bookshop_transport::peers::Peers;
-use bookshop_transport::wire::Wire;
+use bookshop_transport::wire::PeerConnections;
 use bookshop_types::interface::FunctionName;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -68,7 +68,7 @@ fn where_there_is_no_replica_any_host_that_has_one_may_know() {
 /// A service whose function takes an integer. The test plays the part of its local replica.
 struct Scene {
     router: Arc<Router>,
-    standing: watch::Sender<Standing>,
+    standing: watch::Sender<RoleStatus>,
     requests: tokio::sync::mpsc::Receiver<Request>,
     readers: bookshop_services::group::read_barrier::Readers,
     os: Os,
@@ -110,8 +110,8 @@ fn host(name: &str) -> HostName {
     name.parse().expect("a name")
 }
 
-fn standing(term: u64, role: Role, leader: Option<&str>) -> Standing {
-    Standing {
+fn standing(term: u64, role: Role, leader: Option<&str>) -> RoleStatus {
+    RoleStatus {
         role,
         serves: role == Role::Leader,
         term,
@@ -146,18 +146,18 @@ impl Scene {
         )]
         std::fs::remove_dir_all(&folder).expect("the directory exists");
         let chaos = Chaos::new(&config, &host("alpha"), log.clone(), os.clone());
-        let wire = Wire::new(Arc::clone(&peers), credentials, chaos, os.clone());
+        let wire = PeerConnections::new(Arc::clone(&peers), credentials, chaos, os.clone());
         let outgoing = Outgoing::new(peers, Arc::new(wire), os.clone());
         let (checkpoints, _) = tokio::sync::mpsc::channel(1);
         let (group, ends) = GroupHandle::new(
             "keeper",
             3,
             0,
-            Published::default(),
+            PublishedState::default(),
             checkpoints,
-            Fatal::default(),
+            FatalSignal::default(),
         );
-        let Ends {
+        let TaskChannels {
             requests,
             readers,
             standing,
@@ -184,9 +184,9 @@ impl Scene {
     fn call(
         &self,
         within: Duration,
-        reach: Reach,
+        reach: CallLocality,
         key: Option<&str>,
-    ) -> bookshop_call::dispatch::Answer {
+    ) -> bookshop_call::dispatch::CallFuture {
         let deadline = self.os.clock.monotonic() + within;
         let mut envelope = Envelope::enter(self.os.entropy.as_ref(), &"test".into(), deadline, 4);
         envelope.idempotency_key = key.map(Into::into);
@@ -217,13 +217,13 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
         .service("keeper")
         .expect("the service is configured")
         .clone();
-    let room = Room {
+    let room = PoolCapacity {
         calls: 1,
         memory_bytes: 1 << 20,
     };
     let (engine, _) = engine::runtime(room).expect("an engine");
     let bytes = wat::parse_str(COMPONENT).expect("valid component WAT");
-    let loaded = Loaded {
+    let loaded = LoadedComponent {
         digest: String::new(),
         bytes: bytes.len(),
         component: Component::new(&engine, bytes).expect("a component"),
@@ -248,7 +248,7 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
         is_typed: false,
         closed: Arc::new([]),
         config: service,
-        figures: Figures::default(),
+        figures: CallStats::default(),
         callers: Callers::default(),
         metrics: Metrics::default(),
         storage: None,
@@ -286,14 +286,14 @@ fn was_maybe_executed(answer: Result<Payload, CallError>) -> bool {
 fn without_a_leader_a_command_ends_at_its_deadline_and_was_not_executed() {
     Scene::run("leaderless", async |scene| {
         assert!(!was_maybe_executed(
-            scene.call(SOON, Reach::Cluster, None).await
+            scene.call(SOON, CallLocality::Cluster, None).await
         ));
         // The leader is known but unreachable.
         scene
             .standing
             .send_replace(standing(4, Role::Follower, Some("beta")));
         assert!(!was_maybe_executed(
-            scene.call(SOON, Reach::Cluster, None).await
+            scene.call(SOON, CallLocality::Cluster, None).await
         ));
     });
 }
@@ -309,7 +309,7 @@ fn a_command_whose_slice_moves_does_not_blame_the_leader() {
         scene
             .standing
             .send_replace(standing(1, Role::Leader, Some("alpha")));
-        let calling = task::spawn(scene.call(SOON, Reach::Cluster, None));
+        let calling = task::spawn(scene.call(SOON, CallLocality::Cluster, None));
         let command = scene.command().await;
         // No second attempt is made, so the deadline expires while the call waits.
         scene.standing.send_modify(|it| it.serves = false);
@@ -332,7 +332,7 @@ fn a_command_whose_slice_moves_does_not_blame_the_leader() {
 #[test]
 fn a_command_goes_on_as_soon_as_there_is_a_leader_again() {
     Scene::run("elected", async |scene| {
-        let calling = task::spawn(scene.call(LONG, Reach::Cluster, None));
+        let calling = task::spawn(scene.call(LONG, CallLocality::Cluster, None));
         scene
             .standing
             .send_replace(standing(1, Role::Leader, Some("alpha")));
@@ -367,7 +367,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         scene
             .standing
             .send_replace(standing(1, Role::Leader, Some("alpha")));
-        let calling = task::spawn(scene.call(LONG, Reach::Cluster, None));
+        let calling = task::spawn(scene.call(LONG, CallLocality::Cluster, None));
         let command = scene.command().await;
         command
             .reply
@@ -375,7 +375,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
             .expect("the caller is waiting");
         assert!(was_maybe_executed(calling.await.expect("no panic")));
 
-        let calling = task::spawn(scene.call(LONG, Reach::Cluster, Some("key")));
+        let calling = task::spawn(scene.call(LONG, CallLocality::Cluster, Some("key")));
         let command = scene.command().await;
         command
             .reply
@@ -390,7 +390,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         assert!(calling.await.expect("no panic").is_ok());
 
         // A refusal of the second attempt implies nothing about the first.
-        let calling = task::spawn(scene.call(LONG, Reach::Cluster, Some("key")));
+        let calling = task::spawn(scene.call(LONG, CallLocality::Cluster, Some("key")));
         for maybe_executed in [true, false] {
             let refusal = Err(unavailable(maybe_executed));
             let command = scene.command().await;
@@ -399,7 +399,7 @@ fn what_may_have_been_executed_is_made_again_only_with_a_key() {
         assert!(was_maybe_executed(calling.await.expect("no panic")));
 
         // The final error is "maybe executed", even if there was no leader afterwards.
-        let calling = task::spawn(scene.call(SOON, Reach::Cluster, Some("key")));
+        let calling = task::spawn(scene.call(SOON, CallLocality::Cluster, Some("key")));
         let command = scene.command().await;
         scene
             .standing
@@ -418,7 +418,7 @@ fn what_a_leader_refuses_is_refused() {
         scene
             .standing
             .send_replace(standing(1, Role::Leader, Some("alpha")));
-        let calling = task::spawn(scene.call(LONG, Reach::Cluster, Some("key")));
+        let calling = task::spawn(scene.call(LONG, CallLocality::Cluster, Some("key")));
         let command = scene.command().await;
         command
             .reply
@@ -432,20 +432,20 @@ fn what_a_leader_refuses_is_refused() {
 fn a_host_that_does_not_lead_says_who_does_and_one_that_will_soon_waits() {
     Scene::run("here", async |scene| {
         assert!(!was_maybe_executed(
-            scene.call(LONG, Reach::Here, None).await
+            scene.call(LONG, CallLocality::Here, None).await
         ));
         scene
             .standing
             .send_replace(standing(4, Role::Follower, Some("beta")));
-        let answer = scene.call(LONG, Reach::Here, None).await;
+        let answer = scene.call(LONG, CallLocality::Here, None).await;
         let redirected = CallError::Redirected { to: "beta".into() };
         assert_eq!(answer.err(), Some(redirected));
-        let elected = Standing {
+        let elected = RoleStatus {
             serves: false,
             ..standing(5, Role::Leader, Some("alpha"))
         };
         scene.standing.send_replace(elected);
-        let calling = task::spawn(scene.call(LONG, Reach::Here, None));
+        let calling = task::spawn(scene.call(LONG, CallLocality::Here, None));
         task::yield_now().await;
         scene
             .standing

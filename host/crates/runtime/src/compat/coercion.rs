@@ -4,12 +4,12 @@ use wasmtime::component::Val;
 
 /// The conversions applied to the arguments and results of a call.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Fit {
+pub struct CallCoercion {
     pub(super) arguments: Vec<Coercion>,
     pub(super) results: Vec<Coercion>,
 }
 
-impl Fit {
+impl CallCoercion {
     /// Converts the caller's arguments to the callee's types.
     #[must_use]
     pub fn arguments(&self, values: Vec<Val>) -> Vec<Val> {

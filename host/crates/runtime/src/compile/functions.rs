@@ -45,9 +45,9 @@ type Key = [u8; KEY_BYTES];
 pub struct Functions {
     folder: PathBuf,
     os: Os,
-    files: Vec<Kept>,
-    places: BTreeMap<Key, Place>,
-    added: Mutex<Added>,
+    files: Vec<CacheFile>,
+    places: BTreeMap<Key, CacheLocation>,
+    added: Mutex<AddedFunctions>,
 }
 
 /// Size limits of the cache.
@@ -58,7 +58,7 @@ struct Bounds {
 }
 
 /// An open cache file.
-struct Kept {
+struct CacheFile {
     path: PathBuf,
     file: Arc<dyn BlockFile>,
     is_used: AtomicBool,
@@ -66,7 +66,7 @@ struct Kept {
 
 /// The location of a cached function.
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct CacheLocation {
     file: usize,
     offset: u64,
     length: u32,
@@ -74,7 +74,7 @@ struct Place {
 }
 
 #[derive(Default)]
-struct Added {
+struct AddedFunctions {
     functions: Vec<(Key, Vec<u8>)>,
     bytes: u64,
 }
@@ -102,7 +102,7 @@ impl Functions {
                 .chunks_exact(ENTRY_BYTES)
                 .filter_map(|it| place(it, at));
             functions.places.extend(places);
-            functions.files.push(Kept {
+            functions.files.push(CacheFile {
                 path,
                 file,
                 is_used: AtomicBool::new(false),
@@ -200,9 +200,9 @@ fn read_index(file: &dyn BlockFile) -> Option<Vec<u8>> {
     (crc32c::crc32c(&index) == checksum).then_some(index)
 }
 
-fn place(entry: &[u8], file: usize) -> Option<(Key, Place)> {
+fn place(entry: &[u8], file: usize) -> Option<(Key, CacheLocation)> {
     let (key, place) = entry.split_at(KEY_BYTES);
-    let place = Place {
+    let place = CacheLocation {
         file,
         offset: u64::from_le_bytes(place[..8].try_into().ok()?),
         length: u32::from_le_bytes(place[8..12].try_into().ok()?),

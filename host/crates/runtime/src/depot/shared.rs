@@ -26,7 +26,9 @@ struct Inner {
 }
 
 /// A permit to hold one component in memory. Released on drop.
-pub struct Room(#[expect(dead_code, reason = "held only for its drop")] OwnedSemaphorePermit);
+pub struct MemoryPermit(
+    #[expect(dead_code, reason = "held only for its drop")] OwnedSemaphorePermit,
+);
 
 impl SharedDepot {
     /// Creates a handle to the depot below `host_folder`.
@@ -72,9 +74,11 @@ impl SharedDepot {
     ///
     /// # Errors
     /// [`DepotError::Stopping`].
-    pub async fn room(&self) -> Result<Room, DepotError> {
+    pub async fn room(&self) -> Result<MemoryPermit, DepotError> {
         let permit = Arc::clone(&self.0.room).acquire_owned().await;
-        permit.map(Room).map_err(|_closed| DepotError::Stopping)
+        permit
+            .map(MemoryPermit)
+            .map_err(|_closed| DepotError::Stopping)
     }
 
     /// Stores a component; see [`Depot::put`]. Acquire [`SharedDepot::room`] before receiving its

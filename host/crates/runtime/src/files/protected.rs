@@ -34,7 +34,7 @@ const SECRET: &str = "a secret of a service";
 
 /// The locations of a cluster's private files. `default()` recognizes files by name only.
 #[derive(Debug, Clone, Default)]
-pub struct Protected {
+pub struct ProtectedPaths {
     /// The data directory. Its other subdirectories are allowed, because packed applications are
     /// unpacked there.
     data: Option<PathBuf>,
@@ -44,7 +44,7 @@ pub struct Protected {
     databases: Vec<Databases>,
 }
 
-impl Protected {
+impl ProtectedPaths {
     /// Collects the private files of all hosts and services of a cluster.
     #[must_use]
     pub fn of(config: &Config) -> Self {
@@ -100,7 +100,7 @@ impl Protected {
     }
 }
 
-/// [`Protected`] during one read of a service's files. All paths are resolved. Each check returns a
+/// [`ProtectedPaths`] during one read of a service's files. All paths are resolved. Each check returns a
 /// description of the private file.
 pub(super) struct Guard<'a> {
     disk: &'a dyn Disk,

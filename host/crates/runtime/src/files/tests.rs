@@ -41,11 +41,11 @@ fn shown(name: &str, node: &Node, lines: &mut Vec<String>) {
 fn check(limit: u64, prepare: impl FnOnce(&Path), expected: Expect) {
     let folder = folder();
     prepare(&folder);
-    let around = Surroundings {
+    let around = GuestEnvironment {
         files: Some(folder.join("site")),
-        ..Surroundings::default()
+        ..GuestEnvironment::default()
     };
-    let said = match Given::read(&around, limit, &Protected::default(), &RealDisk) {
+    let said = match ServiceFiles::read(&around, limit, &ProtectedPaths::default(), &RealDisk) {
         Ok(given) => {
             let mut lines = Vec::new();
             let root = given.root.expect("`files` is configured");

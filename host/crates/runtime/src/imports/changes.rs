@@ -2,7 +2,7 @@
 
 use crate::imports::{CallState, HasCallState, StoreData, lifecycle};
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Position, Wait};
+use bookshop_call::dispatch::{PositionFuture, WaitRequest};
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::types::ComponentFunc;
@@ -32,7 +32,7 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Service, position, milliseconds.
 type Arguments = (String, u64, u64);
-type Waited = (Result<u64, wit::CallError>,);
+type WaitReturn = (Result<u64, wit::CallError>,);
 
 /// Defines `function` with the type that the guest imports, because wasmtime distinguishes `async`
 /// imports from synchronous ones. An unknown function stays undefined, so that wasmtime rejects it.
@@ -63,7 +63,7 @@ pub fn define(
     }
 }
 
-fn start(state: &mut CallState, (service, after, timeout_ms): Arguments) -> Position {
+fn start(state: &mut CallState, (service, after, timeout_ms): Arguments) -> PositionFuture {
     if state.is_command() {
         let message = "a command of a replicated service must not wait; wait from a query, or from a service that calls this one".into();
         let service = state.service.name.to_string();
@@ -77,7 +77,7 @@ fn start(state: &mut CallState, (service, after, timeout_ms): Arguments) -> Posi
         // A daemon's call timeout covers the callee's work, so it starts after the wait.
         envelope.deadline = envelope.deadline.saturating_add(timeout);
     }
-    let position = Arc::clone(&state.dispatch).wait(Wait {
+    let position = Arc::clone(&state.dispatch).wait(WaitRequest {
         service,
         after,
         timeout,
@@ -97,7 +97,7 @@ fn start(state: &mut CallState, (service, after, timeout_ms): Arguments) -> Posi
     })
 }
 
-fn finish(position: Result<u64, CallError>) -> Waited {
+fn finish(position: Result<u64, CallError>) -> WaitReturn {
     (position.map_err(Into::into),)
 }
 

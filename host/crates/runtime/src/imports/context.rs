@@ -1,6 +1,6 @@
 //! `bookshop:platform/context`: information about the current call.
 
-use crate::imports::{CallState, HasCallState, Kept, StoreData};
+use crate::imports::{CallState, HasCallState, StateTransaction, StoreData};
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {
@@ -20,14 +20,16 @@ use generated::bookshop::platform::context;
 impl context::Host for CallState {
     fn now_ms(&mut self) -> u64 {
         match (&self.kept, self.service.config.replicated.is_some()) {
-            (Kept::Replicated(work), _) => work.time_ms(),
+            (StateTransaction::Replicated(work), _) => work.time_ms(),
             // A query that has not read anything yet. Start it now, so that it sees a single time
             // throughout.
-            (Kept::Untouched | Kept::Volatile(_), true) => match self.work() {
-                Ok(work) => work.time_ms(),
-                Err(_no_state) => milliseconds(self.service.os.clock.wall()),
-            },
-            (Kept::Untouched | Kept::Volatile(_), false) => {
+            (StateTransaction::Untouched | StateTransaction::Volatile(_), true) => {
+                match self.work() {
+                    Ok(work) => work.time_ms(),
+                    Err(_no_state) => milliseconds(self.service.os.clock.wall()),
+                }
+            }
+            (StateTransaction::Untouched | StateTransaction::Volatile(_), false) => {
                 milliseconds(self.service.os.clock.wall())
             }
         }

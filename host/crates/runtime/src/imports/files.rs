@@ -2,7 +2,7 @@
 //!
 //! All files are in memory, so no operation blocks or uses a file descriptor.
 
-use crate::files::{Folder, Node};
+use crate::files::{MemoryDirectory, Node};
 use crate::imports::{CallState, HasCallState, StoreData};
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -34,7 +34,7 @@ fn own_listing(stream: &Resource<DirectoryEntryStream>) -> Resource<Listing> {
 
 /// Resolves `path` relative to `folder`. Never ascends above `folder`, because the component's
 /// access to the parent is unknown.
-fn find(folder: &Arc<Folder>, path: &str) -> Result<Node, ErrorCode> {
+fn find(folder: &Arc<MemoryDirectory>, path: &str) -> Result<Node, ErrorCode> {
     if path.starts_with('/') {
         return Err(ErrorCode::NotPermitted);
     }
@@ -65,7 +65,7 @@ fn find(folder: &Arc<Folder>, path: &str) -> Result<Node, ErrorCode> {
 
 /// Resolves `path` for an operation that would create or remove it. Returns `None` if only the last
 /// segment is missing.
-fn find_entry(folder: &Arc<Folder>, path: &str) -> Result<Option<Node>, ErrorCode> {
+fn find_entry(folder: &Arc<MemoryDirectory>, path: &str) -> Result<Option<Node>, ErrorCode> {
     match find(folder, path) {
         Err(ErrorCode::NoEntry) if !path.is_empty() => {
             let parent = path.trim_end_matches('/').rsplit_once('/');

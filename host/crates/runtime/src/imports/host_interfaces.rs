@@ -106,7 +106,7 @@ pub fn requirement(interface: &str) -> Requirement {
 
 /// The parts of a service's configuration that affect its imports. `default()` grants nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Given {
+pub struct ImportGrants {
     /// The service has `storage`.
     pub has_storage: bool,
     /// The service has `replicated`.
@@ -117,7 +117,7 @@ pub struct Given {
     pub reaches_outside: bool,
 }
 
-impl From<&ServiceConfig> for Given {
+impl From<&ServiceConfig> for ImportGrants {
     fn from(service: &ServiceConfig) -> Self {
         Self {
             has_storage: service.storage.is_some(),
@@ -155,7 +155,7 @@ pub fn grant_outside(interface: &str) -> Option<&'static str> {
 /// Returns the line to add to a service's section so that it may import `interface`, or `None` if
 /// it already may.
 #[must_use]
-pub fn missing_grant(interface: &str, given: Given) -> Option<&'static str> {
+pub fn missing_grant(interface: &str, given: ImportGrants) -> Option<&'static str> {
     match requirement(interface) {
         Requirement::Storage if !given.has_storage && !given.is_replicated => {
             Some(if given.reaches_outside {
@@ -231,26 +231,26 @@ mod tests {
     }
 
     #[track_caller]
-    fn check_line(interface: &str, given: Given, expected: Option<&str>) {
+    fn check_line(interface: &str, given: ImportGrants, expected: Option<&str>) {
         assert_eq!(missing_grant(interface, given), expected);
     }
 
     #[test]
     fn the_line_to_add_is_one_that_the_service_may_have() {
-        let nothing = Given::default();
-        let volatile = Given {
+        let nothing = ImportGrants::default();
+        let volatile = ImportGrants {
             has_storage: true,
             ..nothing
         };
-        let replicated = Given {
+        let replicated = ImportGrants {
             is_replicated: true,
             ..nothing
         };
-        let outside = Given {
+        let outside = ImportGrants {
             reaches_outside: true,
             ..nothing
         };
-        let stores = Given {
+        let stores = ImportGrants {
             has_stores: true,
             ..nothing
         };

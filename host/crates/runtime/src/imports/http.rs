@@ -73,8 +73,8 @@ fn port(uri: &http::Uri) -> u16 {
 /// A future that drives a connection while its response is read.
 type Io = Box<dyn Future<Output = Result<(), Error>> + Send>;
 /// A response and the future that must run alongside it.
-type Answered = Result<(http::Response<WasiBody>, Io), Error>;
-type Sent = Box<dyn Future<Output = Answered> + Send>;
+type ResponseWithIo = Result<(http::Response<WasiBody>, Io), Error>;
+type ResponseFuture = Box<dyn Future<Output = ResponseWithIo> + Send>;
 
 impl WasiHttpHooks for Outgoing {
     fn send_request(
@@ -82,7 +82,7 @@ impl WasiHttpHooks for Outgoing {
         mut request: http::Request<WasiBody>,
         options: Option<RequestOptions>,
         _received: Io,
-    ) -> Sent {
+    ) -> ResponseFuture {
         let (host, port) = (request.uri().host().unwrap_or(""), port(request.uri()));
         if !self.is_granted(host, port) {
             let what = format!("a request to {host}:{port}");

@@ -1,9 +1,9 @@
 //! Host imports for guests, and the per-call state that they operate on.
 //!
 //! Calls to other services always go through [`Dispatch`]. Each capability has one file, and
-//! [`offered`] defines which capabilities need a grant.
+//! [`host_interfaces`] defines which capabilities need a grant.
 
-use crate::imports::answer::Answering;
+use crate::imports::response_commit::ResponseTracker;
 use crate::imports::wasi::Wasi;
 use crate::limits::MemoryMeter;
 use crate::service::Service;
@@ -11,7 +11,7 @@ use bookshop_call::dispatch::Dispatch;
 use bookshop_call::envelope::Envelope;
 use bookshop_os::clock::cluster;
 use bookshop_replica::published::Snapshot;
-use bookshop_replica::work::{Access, Effects, Work};
+use bookshop_replica::transaction::{Access, CallTransaction, Effects};
 use bookshop_storage::volatile::Transaction;
 use bookshop_telemetry::Call;
 use bookshop_types::interface::FunctionName;
@@ -27,18 +27,18 @@ use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 pub use bookshop_wasi::StoreData;
 
-pub mod answer;
 pub mod changes;
 pub mod config;
 pub mod context;
 pub mod files;
+pub mod host_interfaces;
 pub mod http;
 pub mod keyvalue;
 pub mod lifecycle;
 pub mod logging;
-pub mod offered;
 pub mod outbox;
 pub mod postgres;
+pub mod response_commit;
 pub mod scratch;
 pub mod service;
 pub mod sockets;
@@ -67,13 +67,13 @@ const STATE_SEEN_MAX: Duration = Duration::from_secs(60);
 pub const RESOURCES_MAX: usize = 4096;
 
 /// A call's transaction on its service's state.
-pub enum Kept {
+pub enum StateTransaction {
     /// The call has not accessed the state yet.
     Untouched,
     /// A transaction on volatile state, which is lost when the host stops.
     Volatile(Transaction),
     /// A transaction on replicated state.
-    Replicated(Box<Work>),
+    Replicated(Box<CallTransaction>),
 }
 
 /// The data of a wasmtime store: all state that belongs to one call.
@@ -91,7 +91,7 @@ pub struct CallState {
     /// Dispatches calls to other services.
     pub dispatch: Arc<dyn Dispatch>,
     /// The call's transaction on its service's state, if started.
-    pub kept: Kept,
+    pub kept: StateTransaction,
     /// The snapshot that a query of a replicated service must read. `None` selects the newest at
     /// the first read.
     pub snapshot: Option<Arc<Snapshot>>,
@@ -103,9 +103,9 @@ pub struct CallState {
     /// the daemon.
     pub lifecycle: Option<watch::Receiver<bool>>,
     /// The response state, if this is a call to an HTTP handler.
-    pub answering: Option<Answering>,
+    pub answering: Option<ResponseTracker>,
     /// The amounts that this call has added to its service's gauges.
-    pub added: telemetry::Added,
+    pub added: telemetry::GaugeDeltas,
     table: ResourceTable,
     /// Created on first use, because most calls need no WASI and seeding its random generators has
     /// a cost.
@@ -127,13 +127,13 @@ impl CallState {
             version: 0,
             envelope,
             children: 0,
-            kept: Kept::Untouched,
+            kept: StateTransaction::Untouched,
             snapshot: None,
             reading_since: None,
             effects: None,
             lifecycle: None,
             answering: None,
-            added: telemetry::Added::default(),
+            added: telemetry::GaugeDeltas::default(),
             dispatch,
             table,
             wasi: None,
@@ -225,7 +225,7 @@ impl CallState {
     /// anything external.
     #[must_use]
     pub fn is_command(&self) -> bool {
-        matches!(&self.kept, Kept::Replicated(work) if work.may_write())
+        matches!(&self.kept, StateTransaction::Replicated(work) if work.may_write())
     }
 
     /// Flushes incomplete output lines to the log at the end of a call.
@@ -260,11 +260,13 @@ impl CallState {
     /// [`CommitError`](bookshop_storage::volatile::CommitError), or a command did something that is
     /// not allowed.
     pub fn commit(&mut self) -> wasmtime::Result<()> {
-        match std::mem::replace(&mut self.kept, Kept::Untouched) {
-            Kept::Untouched => {}
-            Kept::Volatile(transaction) => transaction.commit()?,
-            Kept::Replicated(work) if work.may_write() => self.effects = Some(work.finish()?),
-            Kept::Replicated(_query) => {}
+        match std::mem::replace(&mut self.kept, StateTransaction::Untouched) {
+            StateTransaction::Untouched => {}
+            StateTransaction::Volatile(transaction) => transaction.commit()?,
+            StateTransaction::Replicated(work) if work.may_write() => {
+                self.effects = Some(work.finish()?)
+            }
+            StateTransaction::Replicated(_query) => {}
         }
         Ok(())
     }
@@ -274,8 +276,8 @@ impl CallState {
     /// # Errors
     /// [`NoState`] if the state has not been recovered yet, or if the service has none, which
     /// linking should have rejected.
-    pub fn work(&mut self) -> Result<&mut Work, NoState> {
-        if matches!(self.kept, Kept::Untouched) {
+    pub fn work(&mut self) -> Result<&mut CallTransaction, NoState> {
+        if matches!(self.kept, StateTransaction::Untouched) {
             let published = self.service.published.as_ref().ok_or(NoState::Missing)?;
             let given = self.snapshot.take();
             self.reading_since = match given {
@@ -286,7 +288,7 @@ impl CallState {
             let snapshot = chosen.ok_or(NoState::Missing)?;
             let now = cluster::now(self.service.os.clock.as_ref());
             let time_ms = now.wall_ms.max(snapshot.meta.time_ms);
-            self.kept = Kept::Replicated(Box::new(Work::new(
+            self.kept = StateTransaction::Replicated(Box::new(CallTransaction::new(
                 snapshot.view.clone(),
                 snapshot.meta,
                 time_ms,
@@ -295,8 +297,8 @@ impl CallState {
             )));
         }
         match &mut self.kept {
-            Kept::Replicated(work) => Ok(work),
-            Kept::Untouched | Kept::Volatile(_) => Err(NoState::Missing),
+            StateTransaction::Replicated(work) => Ok(work),
+            StateTransaction::Untouched | StateTransaction::Volatile(_) => Err(NoState::Missing),
         }
     }
 }
@@ -309,11 +311,12 @@ impl CallState {
         let Some(since) = self.reading_since else {
             return;
         };
-        let is_reading = matches!(&self.kept, Kept::Replicated(work) if !work.may_write());
+        let is_reading =
+            matches!(&self.kept, StateTransaction::Replicated(work) if !work.may_write());
         let now = self.service.os.clock.monotonic();
         if is_reading && now.saturating_sub(since) >= STATE_SEEN_MAX {
             self.reading_since = None;
-            self.kept = Kept::Untouched;
+            self.kept = StateTransaction::Untouched;
         }
     }
 }
@@ -351,7 +354,7 @@ impl WasiHttpView for CallState {
 /// Fails only on a host bug: an interface was added twice.
 pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     bookshop_wasi::add_to_linker(linker)?;
-    answer::add_to_linker(linker)?;
+    response_commit::add_to_linker(linker)?;
     sockets::add_to_linker(linker)?;
     files::add_to_linker(linker)?;
     config::add_to_linker(linker)?;

@@ -1,7 +1,7 @@
 //! `bookshop:platform/outbox`: outgoing calls that commit atomically with a command's writes.
 
 use crate::imports::{CallState, HasCallState, StoreData};
-use bookshop_replica::work::Message;
+use bookshop_replica::transaction::Message;
 use wasmtime::component::{HasSelf, Linker};
 
 mod generated {

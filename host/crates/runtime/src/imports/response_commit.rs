@@ -10,8 +10,8 @@
 //! handler did up to that point. For WASI 0.2, this module wraps three of wasmtime's
 //! `wasi:http/types` functions. For 0.3, `services::handler` triggers the commits.
 
-use crate::imports::{CallState, HasCallState, Kept, StoreData};
-use bookshop_call::pace::Pace;
+use crate::imports::{CallState, HasCallState, StateTransaction, StoreData};
+use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_storage::volatile::CommitError;
 use std::sync::Arc;
 use wasmtime::StoreContextMut;
@@ -30,11 +30,11 @@ const TYPES: &str = "wasi:http/types@0.2.12";
 /// Writes made after the response started could not be committed.
 #[derive(Debug, thiserror::Error)]
 #[error("storage writes made after the response started were discarded: {0}")]
-pub struct RestLost(#[from] CommitError);
+pub struct LateCommitError(#[from] CommitError);
 
 /// Tracks the response of an HTTP handler.
-pub struct Answering {
-    pace: Arc<Pace>,
+pub struct ResponseTracker {
+    pace: Arc<HandlerDeadline>,
     /// A response to HEAD declares a body length but has no body.
     is_head: bool,
     /// Resource indexes of each response that the handler created, and of its body.
@@ -43,10 +43,10 @@ pub struct Answering {
     body: Option<u32>,
 }
 
-impl Answering {
+impl ResponseTracker {
     /// Creates the state for a handler that has not responded yet.
     #[must_use]
-    pub fn new(pace: Arc<Pace>, is_head: bool) -> Self {
+    pub fn new(pace: Arc<HandlerDeadline>, is_head: bool) -> Self {
         Self {
             pace,
             is_head,
@@ -57,7 +57,7 @@ impl Answering {
 
     /// Returns the handler's deadline tracker.
     #[must_use]
-    pub fn pace(&self) -> &Pace {
+    pub fn pace(&self) -> &HandlerDeadline {
         &self.pace
     }
 }
@@ -67,11 +67,13 @@ impl CallState {
     /// conflicts are ignored.
     ///
     /// # Errors
-    /// See [`RestLost`].
-    pub fn commit_rest(&mut self) -> Result<(), RestLost> {
-        match std::mem::replace(&mut self.kept, Kept::Untouched) {
-            Kept::Volatile(rest) if rest.has_writes() => Ok(rest.commit()?),
-            Kept::Volatile(_) | Kept::Untouched | Kept::Replicated(_) => Ok(()),
+    /// See [`LateCommitError`].
+    pub fn commit_rest(&mut self) -> Result<(), LateCommitError> {
+        match std::mem::replace(&mut self.kept, StateTransaction::Untouched) {
+            StateTransaction::Volatile(rest) if rest.has_writes() => Ok(rest.commit()?),
+            StateTransaction::Volatile(_)
+            | StateTransaction::Untouched
+            | StateTransaction::Replicated(_) => Ok(()),
         }
     }
 
@@ -104,8 +106,8 @@ impl CallState {
     /// Commits once the returned response has been written completely.
     ///
     /// # Errors
-    /// See [`RestLost`].
-    pub fn end_answer(&mut self) -> Result<(), RestLost> {
+    /// See [`LateCommitError`].
+    pub fn end_answer(&mut self) -> Result<(), LateCommitError> {
         self.commit_rest()?;
         if let Some(answering) = &self.answering {
             answering.pace.answer_is_written();

@@ -6,7 +6,7 @@
 
 use crate::imports::{CallState, HasCallState, StoreData};
 use bookshop_call::call_error::{CallError, ErrorPlace};
-use bookshop_call::dispatch::{Answer, Invocation, Reach, ServiceId};
+use bookshop_call::dispatch::{CallFuture, CallLocality, Invocation, ServiceId};
 use bookshop_call::signature::Signature;
 use bookshop_values::payload::Payload;
 use std::sync::Arc;
@@ -75,7 +75,7 @@ pub fn define(
 }
 
 impl Link {
-    fn start(&self, state: &mut CallState, params: &[Val]) -> Answer {
+    fn start(&self, state: &mut CallState, params: &[Val]) -> CallFuture {
         if state.is_command() {
             return Box::pin(std::future::ready(Err(self.refused(state))));
         }
@@ -88,7 +88,7 @@ impl Link {
             // the only copy that a call makes.
             arguments: Payload::Values(params.to_vec()),
             envelope,
-            reach: Reach::Cluster,
+            reach: CallLocality::Cluster,
         })
     }
 

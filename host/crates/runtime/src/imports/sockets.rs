@@ -20,16 +20,16 @@ use wasmtime_wasi::p3::bindings::sockets::ip_name_lookup as p3;
 use wasmtime_wasi::p3::bindings::sockets::types::IpAddress as P3Address;
 use wasmtime_wasi::sockets::{SocketAddrUse, WasiSocketsView};
 
-mod next;
 pub mod udp;
+mod wasi_p3;
 
 /// The result of the address check that wasmtime runs before each socket operation.
-pub type Granted = Pin<Box<dyn Future<Output = bool> + Send + Sync>>;
+pub type GrantCheck = Pin<Box<dyn Future<Output = bool> + Send + Sync>>;
 
 /// Checks whether a service may use `address` for `purpose`.
 #[must_use]
-pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> Granted {
-    let refuse = |what: &str, grant: Option<&str>| -> Granted {
+pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> GrantCheck {
+    let refuse = |what: &str, grant: Option<&str>| -> GrantCheck {
         refused(service, what, grant);
         Box::pin(std::future::ready(false))
     };
@@ -64,7 +64,7 @@ pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse
     }
 }
 
-fn connects(service: &Arc<Service>, address: SocketAddr) -> Granted {
+fn connects(service: &Arc<Service>, address: SocketAddr) -> GrantCheck {
     if service.closed.contains(&address) {
         refused(service, &closed(address), None);
         return Box::pin(std::future::ready(false));
@@ -90,7 +90,7 @@ fn connects(service: &Arc<Service>, address: SocketAddr) -> Granted {
 }
 
 /// Checks whether any of the granted host `names` resolves to `address`.
-fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> Granted {
+fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> GrantCheck {
     let (literal, names): (Vec<String>, Vec<String>) = names
         .into_iter()
         .partition(|host| host.parse::<IpAddr>().is_ok());
@@ -147,7 +147,7 @@ pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     tcp_create_socket::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     udp_create_socket::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     p3::add_to_linker::<_, Lookups>(linker, StoreData::state_mut)?;
-    next::add_to_linker(linker)?;
+    wasi_p3::add_to_linker(linker)?;
     linker.allow_shadowing(false);
     Ok(())
 }
@@ -193,10 +193,10 @@ impl network::HostNetwork for CallState {
 const LOCALHOST: &str = "localhost";
 
 /// The result of a name lookup.
-type Found = Result<Vec<IpAddr>, ErrorCode>;
+type LookupResult = Result<Vec<IpAddr>, ErrorCode>;
 
 /// Looks up a name that appears in a service's grants. An IP address resolves to itself.
-fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<Found>, ErrorCode> {
+fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<LookupResult>, ErrorCode> {
     // Normalize: URLs put IPv6 addresses in brackets, and DNS names are case-insensitive.
     let name = name.trim_matches(['[', ']']).to_ascii_lowercase();
     if let Ok(address) = name.parse::<IpAddr>() {
@@ -235,7 +235,7 @@ fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<Found>, ErrorCode>
 /// The state of a guest's lookup. Signatures use wasmtime's resource type in its place.
 struct Lookup {
     /// `None` once the lookup has finished.
-    task: Option<Task<Found>>,
+    task: Option<Task<LookupResult>>,
     found: Result<std::vec::IntoIter<IpAddr>, ErrorCode>,
 }
 

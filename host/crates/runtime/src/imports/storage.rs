@@ -1,8 +1,8 @@
 //! `bookshop:platform/storage`: the service's ordered key-value state. A call's writes commit
 //! atomically when it succeeds.
 
-use crate::imports::{CallState, HasCallState, Kept, NoState, StoreData};
-use bookshop_replica::work::{Work, WorkError};
+use crate::imports::{CallState, HasCallState, NoState, StateTransaction, StoreData};
+use bookshop_replica::transaction::{CallTransaction, TransactionError};
 use bookshop_storage::volatile::{Full, Transaction};
 use wasmtime::component::{HasSelf, Linker};
 
@@ -28,11 +28,11 @@ const SCAN_MAX: usize = 10_000;
 pub(super) type Pair = (Vec<u8>, Vec<u8>);
 
 /// The transaction that backs this call's storage.
-pub(super) enum Place<'a> {
+pub(super) enum BackingTransaction<'a> {
     /// State that is lost when the host stops.
     Volatile(&'a mut Transaction),
     /// State persisted in the log and the state store.
-    Replicated(&'a mut Work),
+    Replicated(&'a mut CallTransaction),
 }
 
 impl CallState {
@@ -40,35 +40,37 @@ impl CallState {
     ///
     /// # Errors
     /// See [`NoState`].
-    pub(super) fn place(&mut self) -> Result<Place<'_>, NoState> {
+    pub(super) fn place(&mut self) -> Result<BackingTransaction<'_>, NoState> {
         if self.lifecycle.is_some() {
             return Err(NoState::Daemon);
         }
-        if let (Kept::Untouched, Some(storage)) = (&self.kept, &self.service.storage) {
-            self.kept = Kept::Volatile(storage.begin());
+        if let (StateTransaction::Untouched, Some(storage)) = (&self.kept, &self.service.storage) {
+            self.kept = StateTransaction::Volatile(storage.begin());
         }
-        if !matches!(self.kept, Kept::Volatile(_)) {
-            return self.work().map(Place::Replicated);
+        if !matches!(self.kept, StateTransaction::Volatile(_)) {
+            return self.work().map(BackingTransaction::Replicated);
         }
         match &mut self.kept {
-            Kept::Volatile(transaction) => Ok(Place::Volatile(transaction)),
-            Kept::Untouched | Kept::Replicated(_) => Err(NoState::Missing),
+            StateTransaction::Volatile(transaction) => {
+                Ok(BackingTransaction::Volatile(transaction))
+            }
+            StateTransaction::Untouched | StateTransaction::Replicated(_) => Err(NoState::Missing),
         }
     }
 }
 
 /// A rejected read or write.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Refused {
+pub(super) enum StorageRefusal {
     /// Rejected by volatile state.
     #[error(transparent)]
     Full(#[from] Full),
     /// Rejected by replicated state.
     #[error(transparent)]
-    Work(#[from] WorkError),
+    Work(#[from] TransactionError),
 }
 
-impl Refused {
+impl StorageRefusal {
     /// Converts to a trap. Unwraps the cause, because its type determines the error that the caller
     /// receives.
     pub(super) fn trap(self) -> wasmtime::Error {
@@ -79,15 +81,15 @@ impl Refused {
     }
 }
 
-impl Place<'_> {
-    pub(super) fn get(&mut self, key: &[u8]) -> Result<Option<Vec<u8>>, Refused> {
+impl BackingTransaction<'_> {
+    pub(super) fn get(&mut self, key: &[u8]) -> Result<Option<Vec<u8>>, StorageRefusal> {
         Ok(match self {
             Self::Volatile(transaction) => transaction.get(key),
             Self::Replicated(work) => work.get(key)?.map(Vec::from),
         })
     }
 
-    pub(super) fn set(&mut self, key: Vec<u8>, value: Vec<u8>) -> Result<(), Refused> {
+    pub(super) fn set(&mut self, key: Vec<u8>, value: Vec<u8>) -> Result<(), StorageRefusal> {
         match self {
             Self::Volatile(transaction) => transaction.set(key, value)?,
             Self::Replicated(work) => work.set(&key, value)?,
@@ -95,7 +97,7 @@ impl Place<'_> {
         Ok(())
     }
 
-    pub(super) fn delete(&mut self, key: Vec<u8>) -> Result<bool, Refused> {
+    pub(super) fn delete(&mut self, key: Vec<u8>) -> Result<bool, StorageRefusal> {
         Ok(match self {
             Self::Volatile(transaction) => transaction.delete(key),
             Self::Replicated(work) => work.delete(&key)?,
@@ -116,7 +118,7 @@ impl Place<'_> {
         high: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<Pair>, Refused> {
+    ) -> Result<Vec<Pair>, StorageRefusal> {
         Ok(match self {
             Self::Volatile(transaction) => transaction.scan(low, high, limit, reverse),
             Self::Replicated(work) => {
@@ -130,15 +132,15 @@ impl Place<'_> {
 
 impl storage::Host for CallState {
     fn get(&mut self, key: Vec<u8>) -> wasmtime::Result<Option<Vec<u8>>> {
-        self.place()?.get(&key).map_err(Refused::trap)
+        self.place()?.get(&key).map_err(StorageRefusal::trap)
     }
 
     fn set(&mut self, key: Vec<u8>, value: Vec<u8>) -> wasmtime::Result<()> {
-        self.place()?.set(key, value).map_err(Refused::trap)
+        self.place()?.set(key, value).map_err(StorageRefusal::trap)
     }
 
     fn delete(&mut self, key: Vec<u8>) -> wasmtime::Result<bool> {
-        self.place()?.delete(key).map_err(Refused::trap)
+        self.place()?.delete(key).map_err(StorageRefusal::trap)
     }
 
     fn scan(
@@ -151,7 +153,7 @@ impl storage::Host for CallState {
         let limit = usize::try_from(limit).unwrap_or(SCAN_MAX).min(SCAN_MAX);
         self.place()?
             .scan(&low, high.as_deref(), limit, reverse)
-            .map_err(Refused::trap)
+            .map_err(StorageRefusal::trap)
     }
 
     fn current_usage(&mut self) -> wasmtime::Result<storage::Usage> {

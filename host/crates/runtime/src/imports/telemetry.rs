@@ -36,9 +36,9 @@ const ADDED_MAX: usize = 64;
 
 /// The net amounts that a call has added to gauges.
 #[derive(Default)]
-pub struct Added(BTreeMap<(String, Labels), i64>);
+pub struct GaugeDeltas(BTreeMap<(String, Labels), i64>);
 
-impl Added {
+impl GaugeDeltas {
     fn add(&mut self, name: String, labels: Labels, by: i64) {
         let gauge = (name, labels);
         let sum = self.0.get(&gauge).copied().unwrap_or(0).saturating_add(by);

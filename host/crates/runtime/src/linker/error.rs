@@ -4,7 +4,7 @@ use crate::compat::Mismatch;
 use bookshop_config::Query;
 use bookshop_types::interface;
 use bookshop_types::interface::FunctionName;
-use bookshop_values::partition::NoArgument;
+use bookshop_values::partition::PartitionKeyError;
 
 /// A failure to link a component. Each message names the component, the import or export, and the
 /// fix.
@@ -201,7 +201,7 @@ pub enum LinkError {
         /// The name of the required argument.
         by: String,
         /// Why no argument qualifies.
-        reason: NoArgument,
+        reason: PartitionKeyError,
     },
     /// A function that queries all partitions does not return a list.
     #[error(

@@ -46,10 +46,10 @@ fn service(lines: &str) -> ServiceConfig {
     config.service("a").expect("the service exists").clone()
 }
 
-fn loaded(engine: &Engine, component: &str) -> Loaded {
+fn loaded(engine: &Engine, component: &str) -> LoadedComponent {
     let text = format!("(component {component})");
     let bytes = wat::parse_str(text).expect("valid component text");
-    Loaded {
+    LoadedComponent {
         digest: String::new(),
         bytes: bytes.len(),
         component: Component::new(engine, bytes).expect("a component"),

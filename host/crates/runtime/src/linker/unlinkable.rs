@@ -2,7 +2,7 @@
 
 use super::{ServiceLinker, check_offered, imported_functions, refused_import};
 use crate::compat;
-use crate::imports::{self, StoreData, offered};
+use crate::imports::{self, StoreData, host_interfaces};
 use bookshop_types::interface;
 use std::collections::BTreeMap;
 use wasmtime::component::types::ComponentItem;
@@ -50,7 +50,7 @@ impl ServiceLinker {
                     Ok(refused)
                 };
             };
-            let reason = match offered::other_versions(&name) {
+            let reason = match host_interfaces::other_versions(&name) {
                 Some(_) => not_offered(&name),
                 None => error
                     .chain()
@@ -112,5 +112,6 @@ impl ServiceLinker {
 }
 
 fn not_offered(name: &str) -> String {
-    offered::other_versions(name).unwrap_or_else(|| "the host has no such interface".to_owned())
+    host_interfaces::other_versions(name)
+        .unwrap_or_else(|| "the host has no such interface".to_owned())
 }

@@ -1,7 +1,7 @@
 //! One run of a daemon in a dedicated store, from the call of `run` to its return.
 
 use crate::instance;
-use crate::program::{self, Ended};
+use crate::program::{self, ProgramExit};
 use crate::version::Version;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_call::envelope::Envelope;
@@ -34,9 +34,9 @@ pub async fn live(
     let counters = &version.service.figures.counters;
     let life = program::run(version, &mut store, &meter);
     match Metered::new(Arc::clone(&meter), counters, life).await {
-        Ended::Returned(Ok(())) | Ended::Exited(0) => Ok(()),
-        Ended::Returned(Err(())) => Err("returned an error".into()),
-        Ended::Exited(code) => Err(format!("exited with {code}")),
-        Ended::Failed(error) => Err(error.to_string()),
+        ProgramExit::Returned(Ok(())) | ProgramExit::Exited(0) => Ok(()),
+        ProgramExit::Returned(Err(())) => Err("returned an error".into()),
+        ProgramExit::Exited(code) => Err(format!("exited with {code}")),
+        ProgramExit::Failed(error) => Err(error.to_string()),
     }
 }

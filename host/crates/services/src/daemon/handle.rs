@@ -67,7 +67,7 @@ impl Phase {
 
 /// A daemon's status.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Condition {
+pub struct DaemonState {
     /// The current phase.
     pub phase: Phase,
     /// Restarts since the service was started.
@@ -88,15 +88,15 @@ pub(super) struct Run {
 #[derive(Default)]
 pub struct Daemon {
     wanted: watch::Sender<Option<Run>>,
-    condition: watch::Sender<Condition>,
+    condition: watch::Sender<DaemonState>,
 }
 
 impl Daemon {
     /// Requests that `version` runs.
     pub fn run(&self, version: Arc<Version>) {
-        self.condition.send_replace(Condition {
+        self.condition.send_replace(DaemonState {
             phase: Phase::Starting,
-            ..Condition::default()
+            ..DaemonState::default()
         });
         let stop = watch::Sender::new(false);
         self.want(Some(Run { version, stop }));
@@ -138,7 +138,7 @@ impl Daemon {
 
     /// Returns the status, or `None` if the service has no daemon.
     #[must_use]
-    pub fn condition(&self) -> Option<Condition> {
+    pub fn condition(&self) -> Option<DaemonState> {
         let condition = self.condition.borrow();
         (condition.phase != Phase::Absent).then(|| condition.clone())
     }
@@ -149,7 +149,7 @@ impl Daemon {
     }
 
     /// Updates the status. Only the keeper calls this.
-    pub(super) fn note(&self, change: impl FnOnce(&mut Condition)) {
+    pub(super) fn note(&self, change: impl FnOnce(&mut DaemonState)) {
         self.condition.send_modify(change);
     }
 }

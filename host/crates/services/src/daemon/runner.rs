@@ -2,8 +2,8 @@
 //! stop.
 
 use super::backoff::Backoff;
+use super::execution;
 use super::handle::{Daemon, Phase, Run};
-use super::life;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_os::Os;
 use bookshop_os::clock::{sleep, timeout};
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// The keeper of one service's daemon.
-pub struct Keeper {
+pub struct DaemonRunner {
     /// The daemon's desired and actual state.
     pub daemon: Arc<Daemon>,
     /// The service.
@@ -32,12 +32,12 @@ pub struct Keeper {
 }
 
 /// Signals that the desired state has changed.
-struct Changed;
+struct DesiredStateChanged;
 
 /// The outcome of a run: `Ok` if no restart is needed.
-type Ended = Result<(), String>;
+type RunResult = Result<(), String>;
 
-impl Keeper {
+impl DaemonRunner {
     /// Supervises the daemon until the host shuts down all daemons.
     pub async fn keep(self) {
         let mut wanted = self.daemon.wanted();
@@ -55,11 +55,15 @@ impl Keeper {
                 continue;
             };
             // The next iteration rereads the desired state.
-            let Changed = self.keep_run(&run, &mut wanted).await;
+            let DesiredStateChanged = self.keep_run(&run, &mut wanted).await;
         }
     }
 
-    async fn keep_run(&self, run: &Run, wanted: &mut watch::Receiver<Option<Run>>) -> Changed {
+    async fn keep_run(
+        &self,
+        run: &Run,
+        wanted: &mut watch::Receiver<Option<Run>>,
+    ) -> DesiredStateChanged {
         let clock = self.os.clock.as_ref();
         let mut backoff = Backoff::default();
         loop {
@@ -68,7 +72,7 @@ impl Keeper {
                 .note(|condition| condition.phase = Phase::Running { since });
             self.info("the daemon is running");
             let reason = match self.live(run, wanted).await {
-                Err(Changed) => return Changed,
+                Err(DesiredStateChanged) => return DesiredStateChanged,
                 Ok(Ok(())) => {
                     self.info("the daemon has finished; it runs again when the service is started");
                     let since = clock.monotonic();
@@ -76,7 +80,7 @@ impl Keeper {
                         .note(|condition| condition.phase = Phase::Finished { since });
                     // The sender is dropped with the daemon's owner, which also ends this task.
                     let _ = wanted.changed().await;
-                    return Changed;
+                    return DesiredStateChanged;
                 }
                 Ok(Err(reason)) => reason,
             };
@@ -93,7 +97,7 @@ impl Keeper {
             });
             tokio::select! {
                 biased;
-                _ = wanted.changed() => return Changed,
+                _ = wanted.changed() => return DesiredStateChanged,
                 () = sleep(clock, delay) => {}
             }
             self.daemon.note(|condition| condition.restarts += 1);
@@ -106,11 +110,16 @@ impl Keeper {
         &self,
         run: &Run,
         wanted: &mut watch::Receiver<Option<Run>>,
-    ) -> Result<Ended, Changed> {
+    ) -> Result<RunResult, DesiredStateChanged> {
         let clock = self.os.clock.as_ref();
         let dispatch = Arc::clone(&self.dispatch);
         let stopping = run.stop.subscribe();
-        let mut life = pin!(life::live(&run.version, dispatch, self.hops_max, stopping));
+        let mut life = pin!(execution::live(
+            &run.version,
+            dispatch,
+            self.hops_max,
+            stopping
+        ));
         tokio::select! {
             biased;
             ended = &mut life => return Ok(ended),
@@ -133,7 +142,7 @@ impl Keeper {
                 );
             }
         }
-        Err(Changed)
+        Err(DesiredStateChanged)
     }
 
     fn info(&self, message: &str) {

@@ -1,6 +1,6 @@
 //! The thread that runs all of a host's daemons.
 
-use super::keeper::Keeper;
+use super::runner::DaemonRunner;
 use crate::{Services, Slot, State};
 use bookshop_call::dispatch::Dispatch;
 use bookshop_os::Os;
@@ -53,7 +53,7 @@ pub fn start(options: Options) -> io::Result<Daemons> {
 
 fn keepers(options: &Options) -> Vec<Task<()>> {
     let is_here = |slot: &&Slot| !matches!(&*slot.state(), State::Elsewhere);
-    let keeper = |slot: &Slot| Keeper {
+    let keeper = |slot: &Slot| DaemonRunner {
         daemon: Arc::clone(&slot.daemon),
         service: Arc::clone(&slot.service.name),
         dispatch: Arc::clone(&options.dispatch),

@@ -5,15 +5,15 @@ use tokio::sync::watch;
 /// Signals that the host must stop, because its memory and its disk may have diverged. Clones share
 /// the first reported reason.
 #[derive(Clone)]
-pub struct Fatal(watch::Sender<Option<String>>);
+pub struct FatalSignal(watch::Sender<Option<String>>);
 
-impl Default for Fatal {
+impl Default for FatalSignal {
     fn default() -> Self {
         Self(watch::Sender::new(None))
     }
 }
 
-impl Fatal {
+impl FatalSignal {
     /// Reports a fatal error.
     pub fn report(&self, reason: &str) {
         self.0.send_if_modified(|known| {

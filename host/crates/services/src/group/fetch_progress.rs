@@ -5,7 +5,7 @@ use std::fmt;
 
 /// A snapshot transfer in progress.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fetching {
+pub struct FetchProgress {
     /// The source host.
     pub from: String,
     /// Bytes received so far.
@@ -16,7 +16,7 @@ pub struct Fetching {
     pub problem: Option<String>,
 }
 
-impl Fetching {
+impl FetchProgress {
     /// Returns the progress in percent. The counts are approximate, so it is capped at 99.
     #[must_use]
     pub fn percent(&self) -> Option<u64> {
@@ -27,7 +27,7 @@ impl Fetching {
 }
 
 /// Formats the suffix of a replica's status, such as `fetching, 43 %`.
-impl fmt::Display for Fetching {
+impl fmt::Display for FetchProgress {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("fetching")?;
         match self.percent() {
@@ -44,10 +44,10 @@ mod tests {
     #[test]
     fn it_is_shown_in_percent_as_soon_as_that_is_known_and_is_never_done() {
         let check = |bytes, total_bytes, expected: &str| {
-            let fetching = Fetching {
+            let fetching = FetchProgress {
                 bytes,
                 total_bytes,
-                ..Fetching::default()
+                ..FetchProgress::default()
             };
             assert_eq!(fetching.to_string(), expected);
         };

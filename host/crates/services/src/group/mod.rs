@@ -8,9 +8,9 @@ use bookshop_config::HostName;
 use bookshop_replica::discovery::ReplicaReport;
 use bookshop_replica::keyspace::{MessageId, Meta};
 use bookshop_replica::member::Change;
-use bookshop_replica::published::{Published, Snapshot};
+use bookshop_replica::published::{PublishedState, Snapshot};
+use bookshop_replica::role::{Role, RoleStatus};
 use bookshop_replica::slices::moves::Siblings;
-use bookshop_replica::standing::{Role, Standing};
 use bookshop_storage::state::{Base, Layer};
 use bookshop_types::interface::FunctionName;
 use bookshop_types::slice::Slice;
@@ -20,12 +20,12 @@ use tokio::sync::{mpsc, oneshot, watch};
 use wasmtime::component::Val;
 
 pub mod fatal;
-pub mod fetching;
+pub mod fetch_progress;
 pub mod read_barrier;
 
-use fatal::Fatal;
-use fetching::Fetching;
-use read_barrier::{Door, Readers, readers};
+use fatal::FatalSignal;
+use fetch_progress::FetchProgress;
+use read_barrier::{ReadBarrier, Readers, readers};
 
 /// Capacity of a group task's inbox. Admission bounds the waiting requests, so this only smooths
 /// the handoff.
@@ -45,7 +45,7 @@ pub struct Command {
     pub envelope: Envelope,
     /// The admission permit. It is released after execution, provided there is capacity to hold the
     /// result.
-    pub permit: Option<admission::Shared>,
+    pub permit: Option<admission::SharedPermit>,
     /// Receives the result. A command whose caller has gone before its turn is not executed.
     pub reply: oneshot::Sender<Result<Vec<Val>, CallError>>,
 }
@@ -88,14 +88,14 @@ pub struct Membership {
     /// Whether the reporting replica is the leader, which makes the report authoritative.
     pub leads: bool,
     /// The members, by ID.
-    pub members: Vec<MemberPart>,
+    pub members: Vec<MemberStatus>,
     /// Hosts that were removed and do not rejoin until they are added.
     pub kept_out: Vec<String>,
 }
 
 /// A member of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MemberPart {
+pub struct MemberStatus {
     /// The replica's number.
     pub id: u64,
     /// The replica's host.
@@ -150,7 +150,7 @@ pub struct GroupStatus {
     pub is_disk_full: bool,
     /// The progress of a snapshot fetch from another replica, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fetching: Option<Fetching>,
+    pub fetching: Option<FetchProgress>,
     /// The zero-based index of the thread that runs the group's commands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<usize>,
@@ -161,7 +161,7 @@ pub struct GroupStatus {
 
 /// Health information about a replica's state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Compared {
+pub struct StateHealth {
     /// The newest state hash and its log index.
     pub hash: Option<(u64, String)>,
     /// How the state has diverged, if it has.
@@ -171,7 +171,7 @@ pub struct Compared {
 }
 
 /// A request for an immediate checkpoint of all groups, which receives the result.
-pub type CheckpointAsked = oneshot::Sender<Result<(), String>>;
+pub type CheckpointRequest = oneshot::Sender<Result<(), String>>;
 
 /// A handle to the replica of one service on this host.
 #[derive(Clone)]
@@ -180,28 +180,28 @@ pub struct GroupHandle {
     replicas: u32,
     thread: usize,
     requests: mpsc::Sender<Request>,
-    readers: Door,
-    published: Published,
-    standing: watch::Receiver<Standing>,
-    compared: watch::Receiver<Compared>,
-    fetching: watch::Receiver<Option<Fetching>>,
-    checkpoints: mpsc::Sender<CheckpointAsked>,
-    fatal: Fatal,
+    readers: ReadBarrier,
+    published: PublishedState,
+    standing: watch::Receiver<RoleStatus>,
+    compared: watch::Receiver<StateHealth>,
+    fetching: watch::Receiver<Option<FetchProgress>>,
+    checkpoints: mpsc::Sender<CheckpointRequest>,
+    fatal: FatalSignal,
 }
 
 /// The group task's ends of the channels behind its handles.
-pub struct Ends {
+pub struct TaskChannels {
     /// Incoming requests.
     pub requests: mpsc::Receiver<Request>,
     /// Readers waiting until the published state is at least as new as their arrival. Without a
     /// leader, they wait until there is one.
     pub readers: Readers,
     /// Publishes the replica's role.
-    pub standing: watch::Sender<Standing>,
+    pub standing: watch::Sender<RoleStatus>,
     /// Publishes the state's health.
-    pub compared: watch::Sender<Compared>,
+    pub compared: watch::Sender<StateHealth>,
     /// Publishes the progress of a snapshot fetch.
-    pub fetching: watch::Sender<Option<Fetching>>,
+    pub fetching: watch::Sender<Option<FetchProgress>>,
 }
 
 impl GroupHandle {
@@ -212,14 +212,14 @@ impl GroupHandle {
         service: &str,
         replicas: u32,
         thread: usize,
-        published: Published,
-        checkpoints: mpsc::Sender<CheckpointAsked>,
-        fatal: Fatal,
-    ) -> (Self, Ends) {
+        published: PublishedState,
+        checkpoints: mpsc::Sender<CheckpointRequest>,
+        fatal: FatalSignal,
+    ) -> (Self, TaskChannels) {
         let (requests, inbox) = mpsc::channel(INBOX_MAX);
         let (door, readers) = readers();
-        let (standing, shown) = watch::channel(Standing::default());
-        let (compared, shown_compared) = watch::channel(Compared::default());
+        let (standing, shown) = watch::channel(RoleStatus::default());
+        let (compared, shown_compared) = watch::channel(StateHealth::default());
         let (fetching, shown_fetching) = watch::channel(None);
         let handle = Self {
             service: service.into(),
@@ -234,7 +234,7 @@ impl GroupHandle {
             checkpoints,
             fatal,
         };
-        let ends = Ends {
+        let ends = TaskChannels {
             requests: inbox,
             readers,
             standing,
@@ -278,7 +278,7 @@ impl GroupHandle {
 
     /// Subscribes to the replica's role.
     #[must_use]
-    pub fn standing(&self) -> watch::Receiver<Standing> {
+    pub fn standing(&self) -> watch::Receiver<RoleStatus> {
         self.standing.clone()
     }
 
@@ -390,7 +390,7 @@ impl GroupHandle {
 
     /// Returns the published committed state.
     #[must_use]
-    pub fn published(&self) -> &Published {
+    pub fn published(&self) -> &PublishedState {
         &self.published
     }
 

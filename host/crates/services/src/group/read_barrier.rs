@@ -34,23 +34,23 @@ impl Shared {
 
 /// The readers' end of the barrier.
 #[derive(Clone)]
-pub struct Door(Arc<Shared>);
+pub struct ReadBarrier(Arc<Shared>);
 
 /// The replica's end of the barrier. Dropping it fails all current and future readers.
 pub struct Readers(Arc<Shared>);
 
 /// Creates both ends of a barrier.
 #[must_use]
-pub fn readers() -> (Door, Readers) {
+pub fn readers() -> (ReadBarrier, Readers) {
     let shared = Arc::new(Shared {
         waiting: Mutex::new(Some(Vec::new())),
         is_announced: AtomicBool::new(false),
         came: Notify::new(),
     });
-    (Door(Arc::clone(&shared)), Readers(shared))
+    (ReadBarrier(Arc::clone(&shared)), Readers(shared))
 }
 
-impl Door {
+impl ReadBarrier {
     /// Resolves when the state is recent enough, or fails when that can no longer be confirmed.
     pub async fn enter(&self) -> Result<(), RecvError> {
         let (reader, read) = oneshot::channel();
@@ -122,7 +122,7 @@ mod tests {
     }
 
     /// Returns a waiting reader, which resolves to whether it passed the barrier.
-    fn enter(door: &Door) -> Entered<'_> {
+    fn enter(door: &ReadBarrier) -> Entered<'_> {
         let mut entered = Box::pin(async { door.enter().await.is_ok() });
         assert!(poll(&mut entered).is_pending());
         entered

@@ -10,7 +10,7 @@ use wasmtime_wasi_http::Error;
 
 /// Ends only after the handler's changes so far are committed, so a client that has the complete
 /// response can rely on them.
-pub(super) struct Returned {
+pub(super) struct ReturnedBody {
     body: Body,
     /// A HEAD response declares a length but has no body.
     is_head: bool,
@@ -27,7 +27,7 @@ enum Stage {
     Over,
 }
 
-impl Returned {
+impl ReturnedBody {
     /// `ends` receives the request to commit at the end of `body`, and `sent` is notified once the
     /// body has ended.
     pub(super) fn new(
@@ -54,7 +54,7 @@ impl Returned {
     }
 }
 
-impl http_body::Body for Returned {
+impl http_body::Body for ReturnedBody {
     type Data = Bytes;
     type Error = Error;
 

@@ -1,8 +1,8 @@
 //! Runs a second component of a service alongside the active one.
 
 use super::{Command, Supervisor, SupervisorError, SupervisorTask};
-use crate::canary::{Canary, Sides};
-use bookshop_config::Pinned;
+use crate::canary::{Canary, CanaryStats};
+use bookshop_config::PinnedComponent;
 use std::sync::Arc;
 
 impl Supervisor {
@@ -16,7 +16,7 @@ impl Supervisor {
     pub async fn canary(
         &self,
         service: &str,
-        canary: Option<(Pinned, u32)>,
+        canary: Option<(PinnedComponent, u32)>,
     ) -> Result<(), SupervisorError> {
         self.send(|reply| Command::Canary(service.to_owned(), canary, reply))
             .await
@@ -27,7 +27,7 @@ impl SupervisorTask {
     pub(super) async fn canary(
         &mut self,
         service: &str,
-        canary: Option<(Pinned, u32)>,
+        canary: Option<(PinnedComponent, u32)>,
     ) -> Result<(), SupervisorError> {
         let services = Arc::clone(&self.options.services);
         let slot = services.find(service);
@@ -71,7 +71,7 @@ impl SupervisorTask {
             version: Arc::new(version),
             is_former: false,
             percent,
-            sides: Arc::new(Sides::default()),
+            sides: Arc::new(CanaryStats::default()),
         }));
         Ok(())
     }

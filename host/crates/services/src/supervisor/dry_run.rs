@@ -2,7 +2,7 @@
 
 use super::{Command, Options, Supervisor, SupervisorError, SupervisorTask};
 use bookshop_call::dispatch::ServiceId;
-use bookshop_config::Pinned;
+use bookshop_config::PinnedComponent;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -30,7 +30,11 @@ impl Supervisor {
     ///
     /// # Errors
     /// See [`Supervisor::swap`].
-    pub async fn fits(&self, service: &str, component: Pinned) -> Result<(), SupervisorError> {
+    pub async fn fits(
+        &self,
+        service: &str,
+        component: PinnedComponent,
+    ) -> Result<(), SupervisorError> {
         self.send(|reply| Command::Fits(service.to_owned(), component, reply))
             .await
     }

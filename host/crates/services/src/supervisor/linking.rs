@@ -3,7 +3,7 @@
 use super::{SupervisorTask, chain};
 use crate::version::Version;
 use bookshop_call::dispatch::ServiceId;
-use bookshop_runtime::Loaded;
+use bookshop_runtime::LoadedComponent;
 use bookshop_runtime::imports::StoreData;
 use bookshop_runtime::linker::{Exporter, Exporters};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ impl SupervisorTask {
     pub(super) fn linked(
         &self,
         id: ServiceId,
-    ) -> Result<(&Loaded, InstancePre<StoreData>), String> {
+    ) -> Result<(&LoadedComponent, InstancePre<StoreData>), String> {
         self.linked_to(id, &self.exporters())
     }
 
@@ -23,7 +23,7 @@ impl SupervisorTask {
         &self,
         id: ServiceId,
         exporters: &Exporters,
-    ) -> Result<(&Loaded, InstancePre<StoreData>), String> {
+    ) -> Result<(&LoadedComponent, InstancePre<StoreData>), String> {
         let loaded = self.loaded.get(&id).ok_or("it is not loaded")?;
         let pre = self
             .linker
@@ -59,7 +59,7 @@ impl SupervisorTask {
 
     /// Returns the exports of all loaded components.
     pub(super) fn exporters(&self) -> Exporters {
-        let exporter = |(id, loaded): (&ServiceId, &Loaded)| {
+        let exporter = |(id, loaded): (&ServiceId, &LoadedComponent)| {
             (
                 *id,
                 Exporter {

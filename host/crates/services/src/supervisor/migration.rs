@@ -5,11 +5,11 @@ use crate::Slot;
 use crate::pool;
 use crate::version::{MIGRATION_INTERFACE, Version};
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
-use bookshop_config::Pinned;
+use bookshop_config::PinnedComponent;
 use bookshop_os::clock::timeout;
-use bookshop_replica::work::{Access, Work};
+use bookshop_replica::transaction::{Access, CallTransaction};
 use bookshop_runtime::short_digest;
 use std::sync::Arc;
 
@@ -17,10 +17,10 @@ use std::sync::Arc;
 const CALLER: &str = "host";
 
 /// A dispatcher that fails every call. A command waits for nothing but its own state.
-struct Nobody;
+struct MigrationDispatcher;
 
-impl Dispatch for Nobody {
-    fn dispatch(self: Arc<Self>, invocation: Invocation) -> Answer {
+impl Dispatch for MigrationDispatcher {
+    fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture {
         Box::pin(std::future::ready(Err(CallError::Unavailable {
             service: invocation.function.to_string(),
             message: "other services cannot be called during a migration dry run".into(),
@@ -34,7 +34,7 @@ impl SupervisorTask {
     pub(super) async fn fits(
         &mut self,
         service: &str,
-        component: &Pinned,
+        component: &PinnedComponent,
     ) -> Result<(), SupervisorError> {
         let loaded = self.fitting(service, component).await?;
         let services = Arc::clone(&self.options.services);
@@ -77,7 +77,7 @@ impl SupervisorTask {
             };
             for meta in snapshot.states() {
                 let (view, bytes_max) = (snapshot.view.clone(), limits.storage_bytes);
-                let work = Work::new(view, meta, meta.time_ms, bytes_max, Access::Write);
+                let work = CallTransaction::new(view, meta, meta.time_ms, bytes_max, Access::Write);
                 self.try_migration(slot, &version, work).await?;
             }
         }
@@ -88,7 +88,7 @@ impl SupervisorTask {
         &self,
         slot: &Slot,
         version: &Arc<Version>,
-        work: Work,
+        work: CallTransaction,
     ) -> Result<(), String> {
         let limits = &slot.service.config.limits;
         let (clock, entropy) = (&self.options.os.clock, &self.options.os.entropy);
@@ -110,7 +110,14 @@ impl SupervisorTask {
             deadline,
             self.options.config.cluster.hops_max,
         );
-        let tried = pool::command(version, &name, envelope, &[], work, Arc::new(Nobody));
+        let tried = pool::command(
+            version,
+            &name,
+            envelope,
+            &[],
+            work,
+            Arc::new(MigrationDispatcher),
+        );
         match timeout(clock.as_ref(), limits.time, tried).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(format!(

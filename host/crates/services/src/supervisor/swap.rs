@@ -9,8 +9,8 @@ use crate::canary::Canary;
 use crate::version::Version;
 use crate::{ServiceTypes, State};
 use bookshop_call::dispatch::ServiceId;
-use bookshop_config::Pinned;
-use bookshop_runtime::Loaded;
+use bookshop_config::PinnedComponent;
+use bookshop_runtime::LoadedComponent;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl SupervisorTask {
     pub(super) async fn swap(
         &mut self,
         service: &str,
-        component: Pinned,
+        component: PinnedComponent,
         former_percent: u32,
     ) -> Result<(), SupervisorError> {
         let services = Arc::clone(&self.options.services);
@@ -65,8 +65,8 @@ impl SupervisorTask {
     pub(super) async fn fitting(
         &mut self,
         service: &str,
-        component: &Pinned,
-    ) -> Result<Loaded, SupervisorError> {
+        component: &PinnedComponent,
+    ) -> Result<LoadedComponent, SupervisorError> {
         let refused = |reason: String| SupervisorError::NotSwapped {
             service: service.to_owned(),
             reason,
@@ -97,9 +97,9 @@ impl SupervisorTask {
     pub(super) fn as_if_loaded<T>(
         &mut self,
         id: ServiceId,
-        loaded: Loaded,
+        loaded: LoadedComponent,
         act: impl FnOnce(&mut Self) -> T,
-    ) -> (Option<Loaded>, T) {
+    ) -> (Option<LoadedComponent>, T) {
         let before = self.loaded.insert(id, loaded);
         let done = act(self);
         let loaded = match before {
@@ -109,7 +109,10 @@ impl SupervisorTask {
         (loaded, done)
     }
 
-    pub(super) async fn load_pinned(&self, component: &Pinned) -> Result<Loaded, String> {
+    pub(super) async fn load_pinned(
+        &self,
+        component: &PinnedComponent,
+    ) -> Result<LoadedComponent, String> {
         let loaded = self.load_file(&component.path).await?;
         match loaded.digest == component.digest {
             true => Ok(loaded),

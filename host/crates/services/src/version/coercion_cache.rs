@@ -1,6 +1,6 @@
 //! Caches conversions for callers that use different types for a function.
 
-use bookshop_runtime::compat::{self, Fit, Mismatch};
+use bookshop_runtime::compat::{self, CallCoercion, Mismatch};
 use bookshop_values::codec::{FunctionTypes, TypeHash};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 const FITS_MAX: usize = 64;
 
 /// The cached result for one caller signature.
-type Known = ((TypeHash, TypeHash), Result<Arc<Fit>, Mismatch>);
+type CachedCoercion = ((TypeHash, TypeHash), Result<Arc<CallCoercion>, Mismatch>);
 
 /// The conversion cache of one function in one version.
 #[derive(Default)]
-pub struct Fits(Mutex<Vec<Known>>);
+pub struct CoercionCache(Mutex<Vec<CachedCoercion>>);
 
-impl Fits {
+impl CoercionCache {
     /// Returns the conversion between the `caller` types and the function's `own`, or `None` if
     /// they are identical.
     ///
@@ -25,7 +25,7 @@ impl Fits {
         &self,
         own: &FunctionTypes,
         caller: &FunctionTypes,
-    ) -> Result<Option<Arc<Fit>>, Mismatch> {
+    ) -> Result<Option<Arc<CallCoercion>>, Mismatch> {
         if own.is_same(caller) {
             return Ok(None);
         }

@@ -55,9 +55,9 @@ struct Disk {
 
 /// The synced contents of all replicas' logs.
 #[derive(Default)]
-pub struct Durable(BTreeMap<(GroupId, u64), Disk>);
+pub struct DurableLogs(BTreeMap<(GroupId, u64), Disk>);
 
-impl Durable {
+impl DurableLogs {
     fn disk(&mut self, group: GroupId, replica: u64) -> &mut Disk {
         self.0.entry((group, replica)).or_default()
     }
@@ -170,11 +170,11 @@ mod tests {
 
     #[test]
     fn what_was_synced_must_be_found_and_what_was_not_may_be() {
-        let mut durable = Durable::default();
+        let mut durable = DurableLogs::default();
         let first = change(1, &[(2, 1), (3, 1), (4, 1)]);
         durable.orders(&first);
         durable.synced(&[first]);
-        let lost = |durable: &Durable, start, found: &[(u64, u64)]| {
+        let lost = |durable: &DurableLogs, start, found: &[(u64, u64)]| {
             durable.lost(GROUP, 1, start, &found.iter().copied().collect())
         };
         assert_eq!(lost(&durable, 1, &[(2, 1), (3, 1), (4, 1)]), None);
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_majority_is_more_than_half_of_each_kind() {
-        let mut durable = Durable::default();
+        let mut durable = DurableLogs::default();
         let mut members = bookshop_replica::roster::Roster::empty().members;
         members.voters = vec![1, 2, 3];
         durable.synced(&[change(1, &[(2, 1)])]);

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// An entry in some replica's log.
 #[derive(Debug, Clone)]
-pub struct Known {
+pub struct LoggedEntry {
     /// The entry's kind.
     pub kind: EntryKind,
     /// The payload.
@@ -21,11 +21,11 @@ pub struct Known {
 
 /// All entries that have ever been in a log.
 #[derive(Default)]
-pub struct Entries(BTreeMap<(GroupId, u64, u64), Known>);
+pub struct Entries(BTreeMap<(GroupId, u64, u64), LoggedEntry>);
 
 /// An entry's position in a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place {
+pub struct EntryPosition {
     /// The log index.
     pub index: u64,
     /// The Raft term.
@@ -43,20 +43,23 @@ impl Entries {
         &mut self,
         group: GroupId,
         host: &HostName,
-        place: Place,
+        place: EntryPosition,
         kind: EntryKind,
         data: &Bytes,
     ) -> Result<(), String> {
-        let Place {
+        let EntryPosition {
             index,
             term,
             before,
         } = place;
-        let known = self.0.entry((group, index, term)).or_insert_with(|| Known {
-            kind,
-            data: data.clone(),
-            before,
-        });
+        let known = self
+            .0
+            .entry((group, index, term))
+            .or_insert_with(|| LoggedEntry {
+                kind,
+                data: data.clone(),
+                before,
+            });
         known.before = known.before.or(before);
         if known.kind != kind || known.data != *data {
             return Err(format!(
@@ -76,7 +79,7 @@ impl Entries {
 
     /// Returns the entry with this index and term.
     #[must_use]
-    pub fn get(&self, group: GroupId, index: u64, term: u64) -> Option<&Known> {
+    pub fn get(&self, group: GroupId, index: u64, term: u64) -> Option<&LoggedEntry> {
         self.0.get(&(group, index, term))
     }
 }

@@ -1,12 +1,12 @@
 //! Service-independent invariants that hold for every group at all times, one per file. They see
 //! only the replica actions that are reported to them.
 
+pub mod disk_usage;
 pub mod durable;
 pub mod entries;
 pub mod leaders;
-pub mod promises;
-pub mod proportion;
 pub mod slices;
+pub mod votes;
 
 use bookshop_config::HostName;
 use bookshop_storage::state::GroupId;
@@ -15,13 +15,13 @@ use bookshop_storage::state::GroupId;
 #[derive(Default)]
 pub struct Invariants {
     /// Durability.
-    pub durable: durable::Durable,
+    pub durable: durable::DurableLogs,
     /// Log matching.
     pub entries: entries::Entries,
     /// At most one leader per term.
     pub leaders: leaders::Leaders,
     /// At most one vote per replica and term.
-    pub promises: promises::Promises,
+    pub promises: votes::VoteHistory,
 }
 
 /// Names a group's replica in violation messages.

@@ -6,7 +6,7 @@ use bookshop_replica::keyspace::{
 };
 use bookshop_replica::published::Snapshot;
 use bookshop_replica::slices::Stage;
-use bookshop_replica::work::pair_bytes;
+use bookshop_replica::transaction::pair_bytes;
 use bookshop_types::slice::Slice;
 
 /// Checks a partition's state.

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 
 /// Votes, by group, replica and term.
 #[derive(Default)]
-pub struct Promises(BTreeMap<(GroupId, u64, u64), u64>);
+pub struct VoteHistory(BTreeMap<(GroupId, u64, u64), u64>);
 
-impl Promises {
+impl VoteHistory {
     /// Checks a message that a replica sends.
     ///
     /// # Errors

@@ -86,7 +86,7 @@ fn count(store: &Store, group: Group, problems: &mut Vec<String>) -> GroupReport
 }
 
 /// A callback that receives a group, a key and its value.
-pub type Show<'a> = dyn FnMut(&Group, &[u8], &[u8]) + 'a;
+pub type PairVisitor<'a> = dyn FnMut(&Group, &[u8], &[u8]) + 'a;
 
 /// Passes all pairs of the groups selected by `wants` to `show`, group by group and in order.
 /// Changes nothing.
@@ -97,7 +97,7 @@ pub fn dump(
     disk: &dyn BlockDisk,
     folder: &Path,
     wants: &dyn Fn(&Group) -> bool,
-    show: &mut Show<'_>,
+    show: &mut PairVisitor<'_>,
 ) -> Result<(), OpenError> {
     let path = folder.join(FILE);
     let store = open_file(disk, &path, Access::ReadOnly)?;

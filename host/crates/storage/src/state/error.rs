@@ -137,12 +137,12 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
 /// is a full disk.
 #[derive(Debug, thiserror::Error)]
 #[error("a sync failed")]
-struct NotSynced(#[source] io::Error);
+struct SyncFailure(#[source] io::Error);
 
 /// Syncs a file.
 pub(super) fn sync(file: &dyn BlockFile) -> io::Result<()> {
     let synced = file.sync();
-    synced.map_err(|error| io::Error::other(NotSynced(error)))
+    synced.map_err(|error| io::Error::other(SyncFailure(error)))
 }
 
 impl Fault {

@@ -19,7 +19,7 @@ const SWEPT_PER_DIG: usize = 2;
 /// Non-overlapping empty ranges, by first key.
 #[derive(Clone, Default)]
 pub(super) struct Holes {
-    stretches: OrdMap<Bytes, Stretch>,
+    stretches: OrdMap<Bytes, EmptyRange>,
     /// The number of the layer that receives writes.
     layer: u64,
     /// Layers below this one are in the store, which has no tombstones.
@@ -29,7 +29,7 @@ pub(super) struct Holes {
 }
 
 #[derive(Clone)]
-struct Stretch {
+struct EmptyRange {
     /// The exclusive end.
     end: Bytes,
     /// The newest layer with a tombstone in this range.
@@ -86,7 +86,7 @@ impl Holes {
             end = end.max(high);
         }
         let layer = self.layer;
-        self.stretches.insert(first, Stretch { end, layer });
+        self.stretches.insert(first, EmptyRange { end, layer });
         self.sweep();
     }
 
@@ -96,16 +96,16 @@ impl Holes {
             return;
         };
         let stretch = self.stretches.remove(&first);
-        let Some(Stretch { end, layer }) = stretch.filter(|it| !self.is_stale(it)) else {
+        let Some(EmptyRange { end, layer }) = stretch.filter(|it| !self.is_stale(it)) else {
             return;
         };
         if first.as_ref() < key {
             let end = Bytes::copy_from_slice(key);
-            self.stretches.insert(first, Stretch { end, layer });
+            self.stretches.insert(first, EmptyRange { end, layer });
         }
         let next = successor(key);
         if next < end {
-            self.stretches.insert(next, Stretch { end, layer });
+            self.stretches.insert(next, EmptyRange { end, layer });
         }
     }
 
@@ -120,7 +120,7 @@ impl Holes {
     }
 
     /// Whether none of the range's tombstones is still in memory.
-    fn is_stale(&self, stretch: &Stretch) -> bool {
+    fn is_stale(&self, stretch: &EmptyRange) -> bool {
         stretch.layer < self.folded_below
     }
 

@@ -11,10 +11,10 @@ const INLINE_BYTES_MAX: usize = 54;
 /// A byte string with byte-wise ordering. Short keys are stored inline in the map's nodes, so a
 /// search follows no pointer per key, and copying a node updates no reference counts.
 #[derive(Debug, Clone)]
-pub struct Key(Stored);
+pub struct Key(KeyRepr);
 
 #[derive(Debug, Clone)]
-enum Stored {
+enum KeyRepr {
     Inline(u8, [u8; INLINE_BYTES_MAX]),
     Shared(Bytes),
 }
@@ -22,8 +22,8 @@ enum Stored {
 impl Key {
     pub(super) fn to_bytes(&self) -> Bytes {
         match &self.0 {
-            Stored::Inline(..) => Bytes::copy_from_slice(self),
-            Stored::Shared(bytes) => bytes.clone(),
+            KeyRepr::Inline(..) => Bytes::copy_from_slice(self),
+            KeyRepr::Shared(bytes) => bytes.clone(),
         }
     }
 }
@@ -34,9 +34,9 @@ impl From<Bytes> for Key {
         match (inline.get_mut(..bytes.len()), u8::try_from(bytes.len())) {
             (Some(used), Ok(length)) => {
                 used.copy_from_slice(&bytes);
-                Self(Stored::Inline(length, inline))
+                Self(KeyRepr::Inline(length, inline))
             }
-            _ => Self(Stored::Shared(bytes)),
+            _ => Self(KeyRepr::Shared(bytes)),
         }
     }
 }
@@ -47,8 +47,8 @@ impl Deref for Key {
     #[inline]
     fn deref(&self) -> &[u8] {
         match &self.0 {
-            Stored::Inline(length, bytes) => &bytes[..usize::from(*length)],
-            Stored::Shared(bytes) => bytes,
+            KeyRepr::Inline(length, bytes) => &bytes[..usize::from(*length)],
+            KeyRepr::Shared(bytes) => bytes,
         }
     }
 }

@@ -59,7 +59,7 @@ mod value;
 mod view;
 
 pub use base::Base;
-pub use check::{GroupReport, Report, Show, check, dump};
+pub use check::{GroupReport, PairVisitor, Report, check, dump};
 pub use chunk::Chunk;
 pub use error::{OpenError, ReadError, StoreError};
 pub use hash::ViewHash;

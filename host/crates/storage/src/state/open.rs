@@ -31,7 +31,7 @@
 use super::error::{Fault, OpenError, guarded};
 use super::identity;
 use super::pages::Pages;
-use super::staging::Unused;
+use super::staging::UnusedTables;
 use super::store::{COMMITS, COUNT, GROUPS, Group, Store, read_group, write_count};
 use bookshop_os::BlockDisk;
 use redb::{Database, ReadableDatabase, ReadableTable, TableHandle};
@@ -148,7 +148,7 @@ pub(super) struct Contents {
     /// The number of commits.
     pub(super) count: u64,
     pub(super) groups: Vec<Group>,
-    pub(super) unused: Unused,
+    pub(super) unused: UnusedTables,
 }
 
 /// Reads the metadata of a database that redb has recovered.
@@ -157,7 +157,7 @@ fn read_contents(database: &Database, pages: &Pages, acknowledged: u64) -> Resul
     let open = || -> Result<_, redb::Error> {
         let transaction = database.begin_read()?;
         let names = transaction.list_tables()?;
-        let unused = Unused::of(names.map(|table| table.name().to_owned()));
+        let unused = UnusedTables::of(names.map(|table| table.name().to_owned()));
         Ok((
             transaction.open_table(COMMITS)?,
             transaction.open_table(GROUPS)?,

@@ -19,8 +19,8 @@ pub struct Scan<'a> {
     holes: &'a Holes,
     /// The end of the range that the scan moves towards. Stored only if there are holes.
     far: Option<Box<[u8]>>,
-    recent: Layered<'a>,
-    frozen: Layered<'a>,
+    recent: LayerCursor<'a>,
+    frozen: LayerCursor<'a>,
     base: BaseRange<'a>,
     /// The next pair of `base`, once fetched.
     base_head: Option<Pair<'a>>,
@@ -30,14 +30,14 @@ pub struct Scan<'a> {
 }
 
 /// A peekable iterator over a layer's writes in the range.
-struct Layered<'a> {
+struct LayerCursor<'a> {
     range: Option<
         imbl::ordmap::RangedIter<'a, Key, Option<Bytes>, imbl::shared_ptr::DefaultSharedPtr>,
     >,
     head: Option<(&'a Key, &'a Option<Bytes>)>,
 }
 
-impl<'a> Layered<'a> {
+impl<'a> LayerCursor<'a> {
     fn new(layer: &'a Layer, low: &[u8], high: Option<&[u8]>, reverse: bool) -> Self {
         let bounds = (
             Bound::Included(low),
@@ -82,8 +82,8 @@ impl<'a> Scan<'a> {
             parts,
             holes,
             far: far.filter(|_| !holes.is_empty()).map(Box::from),
-            recent: Layered::new(recent, low, high, reverse),
-            frozen: Layered::new(frozen, low, high, reverse),
+            recent: LayerCursor::new(recent, low, high, reverse),
+            frozen: LayerCursor::new(frozen, low, high, reverse),
             base: base.range(low, high),
             base_head: None,
             is_base_ended: false,
@@ -96,9 +96,9 @@ impl<'a> Scan<'a> {
     pub(super) fn finds_nothing(mut self) -> bool {
         for _ in 0..SHORT {
             match self.pass() {
-                Ok(Passed::End) => return true,
-                Ok(Passed::Hidden(key)) => self.leap(&key),
-                Ok(Passed::Pair(..)) | Err(_) => return false,
+                Ok(ScanStep::End) => return true,
+                Ok(ScanStep::Hidden(key)) => self.leap(&key),
+                Ok(ScanStep::Pair(..)) | Err(_) => return false,
             }
         }
         false
@@ -107,7 +107,7 @@ impl<'a> Scan<'a> {
     #[cfg(test)]
     pub(super) fn passed(mut self) -> usize {
         let mut passed = 0;
-        while let Passed::Hidden(key) = self.pass().unwrap() {
+        while let ScanStep::Hidden(key) = self.pass().unwrap() {
             passed += 1;
             self.leap(&key);
         }
@@ -156,10 +156,10 @@ impl<'a> Scan<'a> {
     }
 
     /// Consumes the next key from all parts that contain it.
-    fn pass(&mut self) -> Result<Passed, ReadError> {
+    fn pass(&mut self) -> Result<ScanStep, ReadError> {
         self.fill()?;
         let Some((_, [in_recent, in_frozen, in_base])) = self.next_key() else {
-            return Ok(Passed::End);
+            return Ok(ScanStep::End);
         };
         let written = if in_recent {
             self.recent.head
@@ -169,13 +169,13 @@ impl<'a> Scan<'a> {
             None
         };
         let passed = match (written, &self.base_head) {
-            (Some((key, Some(value))), _) => Passed::Pair(key.to_bytes(), value.clone()),
-            (Some((key, None)), _) => Passed::Hidden(key.clone()),
-            (None, Some(pair)) => Passed::Pair(
+            (Some((key, Some(value))), _) => ScanStep::Pair(key.to_bytes(), value.clone()),
+            (Some((key, None)), _) => ScanStep::Hidden(key.clone()),
+            (None, Some(pair)) => ScanStep::Pair(
                 Bytes::copy_from_slice(pair.key()),
                 Bytes::copy_from_slice(pair.value()?),
             ),
-            (None, None) => Passed::End,
+            (None, None) => ScanStep::End,
         };
         if in_recent {
             self.recent.advance(self.reverse);
@@ -192,16 +192,16 @@ impl<'a> Scan<'a> {
     fn step(&mut self) -> Result<Option<(Bytes, Bytes)>, ReadError> {
         loop {
             match self.pass()? {
-                Passed::Pair(key, value) => return Ok(Some((key, value))),
-                Passed::Hidden(key) => self.leap(&key),
-                Passed::End => return Ok(None),
+                ScanStep::Pair(key, value) => return Ok(Some((key, value))),
+                ScanStep::Hidden(key) => self.leap(&key),
+                ScanStep::End => return Ok(None),
             }
         }
     }
 }
 
 /// The result of one scan step.
-enum Passed {
+enum ScanStep {
     /// A pair.
     Pair(Bytes, Bytes),
     /// A tombstone.

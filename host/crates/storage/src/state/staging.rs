@@ -44,13 +44,13 @@ enum Progress {
 
 /// Tables that belong to no group.
 #[derive(Debug, Default)]
-pub(super) struct Unused {
+pub(super) struct UnusedTables {
     /// The number for the next table name.
     next: u64,
     tables: Vec<String>,
 }
 
-impl Unused {
+impl UnusedTables {
     /// Finds the unused tables in a newly opened store.
     pub(super) fn of(names: impl Iterator<Item = String>) -> Self {
         let tables = names.filter(|name| name.starts_with(STAGED) || name.starts_with(REPLACED));
@@ -241,7 +241,7 @@ impl Drop for Staging {
 }
 
 impl Inner {
-    fn unused(&self) -> MutexGuard<'_, Unused> {
+    fn unused(&self) -> MutexGuard<'_, UnusedTables> {
         self.unused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -3,7 +3,7 @@
 use super::error::{Fault, OpenError, ReadError, StoreError, guarded};
 use super::open::{Access, Contents, FILE, make_if_missing, open_file};
 use super::pages::Pages;
-use super::staging::Unused;
+use super::staging::UnusedTables;
 use super::value::{SEAL_BYTES, seal, unseal};
 use super::{Base, GroupId, Layer, identity};
 use bookshop_os::{BlockDisk, BlockFile};
@@ -61,7 +61,7 @@ pub(super) struct Inner {
     /// The groups as of the last durable commit.
     groups: Mutex<Vec<Group>>,
     writer: Mutex<Writer>,
-    pub(super) unused: Mutex<Unused>,
+    pub(super) unused: Mutex<UnusedTables>,
 }
 
 pub(super) struct Writer {

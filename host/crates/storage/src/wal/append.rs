@@ -1,13 +1,13 @@
 //! Adds records to a batch and reserves space for them.
 
 use super::groups::{Location, POSITIONS_BYTES};
-use super::record::{HEADER_BYTES, Stored};
+use super::record::{HEADER_BYTES, StoredRecord};
 use super::sector::BODY_BYTES;
 use super::{AppendError, Log, Mutant, Part, STATE_BYTES_MAX, batch};
 
 /// The purpose of a reservation.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum For {
+pub(super) enum ReservationKind {
     /// An entry, which is refused unless a spare segment follows the one that it goes to.
     Entry,
     /// A maintenance record, which may also use that spare segment.
@@ -29,7 +29,7 @@ pub(super) fn entry(
     );
     let more = known.map_or(POSITIONS_BYTES, |_| 0);
     check(log, log.carried_bytes + more, log.carried_bytes_max)?;
-    reserve(log, HEADER_BYTES + payload.len(), For::Entry)?;
+    reserve(log, HEADER_BYTES + payload.len(), ReservationKind::Entry)?;
     log.carried_bytes += more;
     put(log, group, index, payload);
     Ok(())
@@ -51,7 +51,7 @@ pub(super) fn put(log: &mut Log, group: u32, index: u64, payload: &[u8]) {
         .batch
         .last_mut()
         .expect("space was reserved in the batch");
-    let start = Stored::Entry {
+    let start = StoredRecord::Entry {
         group,
         index,
         payload,
@@ -76,12 +76,12 @@ pub(super) fn state(log: &mut Log, group: u32, bytes: &[u8]) -> Result<(), Appen
     let after = POSITIONS_BYTES + HEADER_BYTES + bytes.len();
     let carried_bytes = log.carried_bytes - before + after;
     check(log, carried_bytes, log.carried_bytes_max)?;
-    reserve(log, HEADER_BYTES + bytes.len(), For::Upkeep)?;
+    reserve(log, HEADER_BYTES + bytes.len(), ReservationKind::Upkeep)?;
     let part = log
         .batch
         .last_mut()
         .expect("space was reserved in the batch");
-    Stored::State { group, bytes }.encode(&mut part.bytes);
+    StoredRecord::State { group, bytes }.encode(&mut part.bytes);
     log.carried_bytes = carried_bytes;
     log.groups.0.entry(group).or_default().state = Some(bytes.to_vec());
     Ok(())
@@ -121,7 +121,7 @@ pub(super) fn note_compaction(log: &mut Log) {
     // Without space, this is retried at the next sync. If the batch moves to another segment, that
     // segment starts with the same information.
     let bytes = HEADER_BYTES * log.groups.0.len();
-    if reserve(log, bytes, For::Upkeep).is_err() || !frees(log) {
+    if reserve(log, bytes, ReservationKind::Upkeep).is_err() || !frees(log) {
         return;
     }
     let part = log
@@ -130,7 +130,7 @@ pub(super) fn note_compaction(log: &mut Log) {
         .expect("space was reserved in the batch");
     for (id, group) in &mut log.groups.0 {
         if group.logged < group.compacted {
-            Stored::Compacted {
+            StoredRecord::Compacted {
                 group: *id,
                 through: group.compacted,
             }
@@ -144,12 +144,12 @@ pub(super) fn restart(log: &mut Log, group: u32, through: u64) -> Result<(), App
     let known = log.groups.0.get(&group);
     let more = known.map_or(POSITIONS_BYTES, |_| 0);
     check(log, log.carried_bytes + more, log.carried_bytes_max)?;
-    reserve(log, HEADER_BYTES, For::Upkeep)?;
+    reserve(log, HEADER_BYTES, ReservationKind::Upkeep)?;
     let part = log
         .batch
         .last_mut()
         .expect("space was reserved in the batch");
-    Stored::Restarted { group, through }.encode(&mut part.bytes);
+    StoredRecord::Restarted { group, through }.encode(&mut part.bytes);
     for segment in &mut log.segments {
         segment.lasts.remove(&group);
     }
@@ -162,7 +162,11 @@ pub(super) fn restart(log: &mut Log, group: u32, through: u64) -> Result<(), App
 }
 
 /// Ensures that the batch has a part with space for `bytes` of records.
-pub(super) fn reserve(log: &mut Log, bytes: usize, purpose: For) -> Result<(), AppendError> {
+pub(super) fn reserve(
+    log: &mut Log,
+    bytes: usize,
+    purpose: ReservationKind,
+) -> Result<(), AppendError> {
     let segment = log
         .segments
         .back()
@@ -174,7 +178,11 @@ pub(super) fn reserve(log: &mut Log, bytes: usize, purpose: For) -> Result<(), A
     let taken = current.map_or(batch::HEADER_BYTES, |part| part.bytes.len());
     let room = (segment.sectors - segment.used) as usize * BODY_BYTES;
     if taken + bytes <= room {
-        if purpose == For::Entry && log.spares.ready() == 0 && !will_free(log) && !make(log)? {
+        if purpose == ReservationKind::Entry
+            && log.spares.ready() == 0
+            && !will_free(log)
+            && !make(log)?
+        {
             return Err(AppendError::Full);
         }
         if log.batch.is_empty() {
@@ -192,11 +200,15 @@ pub(super) fn reserve(log: &mut Log, bytes: usize, purpose: For) -> Result<(), A
 }
 
 /// Moves on to the next segment.
-fn cross(log: &mut Log, purpose: For) -> Result<(), AppendError> {
+fn cross(log: &mut Log, purpose: ReservationKind) -> Result<(), AppendError> {
     if log.spares.ready() == 0 && !make(log)? {
         return Err(AppendError::Full);
     }
-    if purpose == For::Entry && log.spares.ready() < 2 && !frees_by_crossing(log) && !make(log)? {
+    if purpose == ReservationKind::Entry
+        && log.spares.ready() < 2
+        && !frees_by_crossing(log)
+        && !make(log)?
+    {
         return Err(AppendError::Full);
     }
     let segment = log.spares.take().expect("a spare segment is ready");

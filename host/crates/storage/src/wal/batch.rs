@@ -90,7 +90,7 @@ impl Header {
 
 /// The content found at a possible batch start.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum BatchRead {
     /// A complete batch. The buffer holds its bytes, including the header.
     Batch(Header),
     /// A batch with some sectors that were never written.
@@ -111,8 +111,8 @@ pub(super) fn read(
     position: u32,
     mutant: Option<Mutant>,
     batch: &mut Vec<u8>,
-) -> Found {
-    let damaged = |position, what| Found::Damaged { position, what };
+) -> BatchRead {
+    let damaged = |position, what| BatchRead::Damaged { position, what };
     let sector = |position: u32| {
         let start = position as usize * SECTOR_BYTES;
         let bytes = sectors.get(start..start + SECTOR_BYTES)?;
@@ -123,7 +123,7 @@ pub(super) fn read(
         Some(Sector::Own { .. }) => {
             return damaged(position, "the middle of a batch without its beginning");
         }
-        Some(Sector::Older) | None => return Found::Nothing,
+        Some(Sector::Older) | None => return BatchRead::Nothing,
         Some(Sector::Misplaced) => return damaged(position, MISPLACED),
         Some(Sector::Damaged) => return damaged(position, "a wrong checksum"),
     };
@@ -156,10 +156,10 @@ pub(super) fn read(
     }
     if mutant == Some(Mutant::AcceptTornTail) && wrong.is_none() {
         batch.truncate(HEADER_BYTES + header.bytes);
-        return Found::Batch(header);
+        return BatchRead::Batch(header);
     }
     if older {
-        return Found::Torn;
+        return BatchRead::Torn;
     }
     if let Some((position, what)) = wrong {
         return damaged(position, what);
@@ -168,7 +168,7 @@ pub(super) fn read(
     if crc(batch) != header.crc {
         return damaged(position, "a wrong checksum of the whole batch");
     }
-    Found::Batch(header)
+    BatchRead::Batch(header)
 }
 
 #[cfg(test)]
@@ -190,13 +190,13 @@ mod tests {
         change(&mut file);
         let mut bytes = Vec::new();
         let found = match read(&file, 9, 1, None, &mut bytes) {
-            Found::Batch(header) => {
+            BatchRead::Batch(header) => {
                 assert_eq!(bytes, batch);
                 format!("batch {} in {} sectors", header.sequence, header.sectors())
             }
-            Found::Torn => "torn".to_owned(),
-            Found::Nothing => "nothing".to_owned(),
-            Found::Damaged { position, what } => format!("sector {position}: {what}"),
+            BatchRead::Torn => "torn".to_owned(),
+            BatchRead::Nothing => "nothing".to_owned(),
+            BatchRead::Damaged { position, what } => format!("sector {position}: {what}"),
         };
         expected.assert_eq(&found);
     }

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::groups::Groups;
-use super::record::Stored;
+use super::record::StoredRecord;
 use super::sector::SECTOR_BYTES;
 use super::walk::{Problem, Visit, walk};
-use super::{Cut, OpenError};
+use super::{OpenError, TornTail};
 use bookshop_os::BlockDisk;
 
 /// A log's contents and problems.
@@ -21,7 +21,7 @@ pub struct Report {
     pub batches: u64,
     /// The torn tail that is truncated when the log is opened. A crash left it, and it was never
     /// acknowledged as durable.
-    pub torn: Option<Cut>,
+    pub torn: Option<TornTail>,
     /// The problems found. Any problem prevents the log from being opened.
     pub problems: Vec<Problem>,
 }
@@ -54,7 +54,7 @@ pub struct GroupReport {
 
 /// An item of a log dump, in write order.
 #[derive(Debug)]
-pub enum Dumped<'a> {
+pub enum DumpItem<'a> {
     /// A batch, followed by its records.
     Batch {
         /// The file.
@@ -65,7 +65,7 @@ pub enum Dumped<'a> {
         sequence: u64,
     },
     /// A record.
-    Record(Stored<'a>),
+    Record(StoredRecord<'a>),
 }
 
 /// Reads the whole log in `folder`, and reports its contents and problems.
@@ -80,7 +80,7 @@ pub fn check(disk: &Arc<dyn BlockDisk>, folder: &Path) -> Result<Report, OpenErr
         match visit {
             Visit::Batch { .. } => report.batches += 1,
             Visit::Record { record, location } => {
-                if let Stored::Entry { group, payload, .. } = record {
+                if let StoredRecord::Entry { group, payload, .. } = record {
                     *sizes.entry(group).or_default() += payload.len() as u64;
                 }
                 groups.replay(record, location)?;
@@ -129,7 +129,7 @@ pub fn check(disk: &Arc<dyn BlockDisk>, folder: &Path) -> Result<Report, OpenErr
 pub fn dump(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,
-    show: &mut dyn FnMut(Dumped<'_>),
+    show: &mut dyn FnMut(DumpItem<'_>),
 ) -> Result<Vec<Problem>, OpenError> {
     let walked = walk(disk, folder, None, true, &mut |visit| {
         show(match visit {
@@ -137,12 +137,12 @@ pub fn dump(
                 segment,
                 position,
                 sequence,
-            } => Dumped::Batch {
+            } => DumpItem::Batch {
                 file: segment,
                 offset: u64::from(position) * SECTOR_BYTES as u64,
                 sequence,
             },
-            Visit::Record { record, .. } => Dumped::Record(record),
+            Visit::Record { record, .. } => DumpItem::Record(record),
         });
         Ok(())
     })?;

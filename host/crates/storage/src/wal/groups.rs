@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::record::{HEADER_BYTES, Stored};
+use super::record::{HEADER_BYTES, StoredRecord};
 use super::sector::SECTOR_BYTES;
 
 /// The location of an entry.
@@ -127,9 +127,13 @@ impl Groups {
     ///
     /// # Errors
     /// A description of how the record contradicts the earlier ones.
-    pub(super) fn replay(&mut self, record: Stored<'_>, location: Location) -> Result<(), String> {
+    pub(super) fn replay(
+        &mut self,
+        record: StoredRecord<'_>,
+        location: Location,
+    ) -> Result<(), String> {
         match record {
-            Stored::Entry { group, index, .. } => {
+            StoredRecord::Entry { group, index, .. } => {
                 let known = self.0.entry(group).or_default();
                 if known.last > 0 && (index > known.last + 1 || index <= known.logged) {
                     return Err(format!(
@@ -139,10 +143,10 @@ impl Groups {
                 }
                 known.push(index, location);
             }
-            Stored::State { group, bytes } => {
+            StoredRecord::State { group, bytes } => {
                 self.0.entry(group).or_default().state = Some(bytes.to_vec());
             }
-            Stored::Compacted { group, through } => {
+            StoredRecord::Compacted { group, through } => {
                 let known = self.0.entry(group).or_default();
                 if through > known.last {
                     return Err(format!("group {group} is compacted beyond its last entry"));
@@ -150,10 +154,10 @@ impl Groups {
                 known.compact(through);
                 known.logged = known.compacted;
             }
-            Stored::Restarted { group, through } => {
+            StoredRecord::Restarted { group, through } => {
                 self.0.entry(group).or_default().restart(through);
             }
-            Stored::Positions {
+            StoredRecord::Positions {
                 group,
                 last,
                 compacted,
@@ -189,14 +193,14 @@ impl Groups {
     /// segments.
     pub(super) fn carry(&mut self, batch: &mut Vec<u8>) {
         for (id, group) in &mut self.0 {
-            Stored::Positions {
+            StoredRecord::Positions {
                 group: *id,
                 last: group.last,
                 compacted: group.compacted,
             }
             .encode(batch);
             if let Some(bytes) = &group.state {
-                Stored::State { group: *id, bytes }.encode(batch);
+                StoredRecord::State { group: *id, bytes }.encode(batch);
             }
             group.logged = group.compacted;
         }

@@ -70,11 +70,11 @@ mod walk;
 #[cfg(test)]
 mod tests;
 
-pub use check::{Dumped, GroupReport, Report, SegmentReport, check, dump};
+pub use check::{DumpItem, GroupReport, Report, SegmentReport, check, dump};
 pub use error::{AppendError, OpenError, ReadError, SyncError};
 use groups::{Group, Groups};
-pub use open::{Cut, Recovery};
-pub use record::Stored;
+pub use open::{Recovery, TornTail};
+pub use record::StoredRecord;
 use segment::{Segment, Spares};
 pub use walk::Problem;
 

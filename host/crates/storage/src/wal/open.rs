@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::groups::{Group, Groups};
-use super::record::{HEADER_BYTES, Stored};
+use super::record::{HEADER_BYTES, StoredRecord};
 use super::sector::{BODY_BYTES, SECTOR_BYTES};
 use super::segment::{CUTTING, Segment, Spares};
-use super::walk::{Visit, Walked, walk};
+use super::walk::{Visit, WalkResult, walk};
 use super::{Log, Mutant, OpenError, Options, Record, batch};
 use super::{SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN};
 use bookshop_os::BlockDisk;
@@ -25,12 +25,12 @@ pub struct Recovery {
     /// Number of entries read.
     pub entries: u64,
     /// The torn tail that was truncated, if a crash left one.
-    pub cut: Option<Cut>,
+    pub cut: Option<TornTail>,
 }
 
 /// The torn tail of a log. It was never acknowledged as durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct TornTail {
     /// The segment file.
     pub file: PathBuf,
     /// Byte offset in the file.
@@ -68,7 +68,7 @@ pub(super) fn open(
             Visit::Record { record, location } => {
                 groups.replay(record, location)?;
                 match record {
-                    Stored::Entry {
+                    StoredRecord::Entry {
                         group,
                         index,
                         payload,
@@ -80,10 +80,10 @@ pub(super) fn open(
                             payload,
                         });
                     }
-                    Stored::State { group, bytes } => replay(Record::State { group, bytes }),
-                    Stored::Compacted { .. }
-                    | Stored::Restarted { .. }
-                    | Stored::Positions { .. } => {}
+                    StoredRecord::State { group, bytes } => replay(Record::State { group, bytes }),
+                    StoredRecord::Compacted { .. }
+                    | StoredRecord::Restarted { .. }
+                    | StoredRecord::Positions { .. } => {}
                 }
             }
         }
@@ -137,7 +137,7 @@ pub(super) fn open(
 /// Checks that no required entry is missing.
 fn complete(
     groups: &Groups,
-    walked: &Walked,
+    walked: &WalkResult,
     folder: &Path,
     options: &Options,
     must_have: &[(u32, u64)],
@@ -168,9 +168,9 @@ fn complete(
     Ok(())
 }
 
-pub(super) fn cut(walked: &Walked) -> Option<Cut> {
+pub(super) fn cut(walked: &WalkResult) -> Option<TornTail> {
     let (index, sectors) = walked.torn.as_ref()?;
-    Some(Cut {
+    Some(TornTail {
         file: walked.segments[*index].path.clone(),
         offset: u64::from(sectors.start) * SECTOR_BYTES as u64,
         bytes: sectors.len() as u64 * SECTOR_BYTES as u64,
@@ -187,7 +187,7 @@ pub(super) fn cut(walked: &Walked) -> Option<Cut> {
 fn repair(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,
-    walked: &Walked,
+    walked: &WalkResult,
     mutant: Option<Mutant>,
 ) -> io::Result<()> {
     let cutting = folder.join(CUTTING);
@@ -247,7 +247,7 @@ fn ready(
     disk: &Arc<dyn BlockDisk>,
     folder: &Path,
     options: &Options,
-    walked: &mut Walked,
+    walked: &mut WalkResult,
 ) -> Result<(VecDeque<Segment>, Spares), OpenError> {
     let io_error = |source| OpenError::Io {
         file: folder.to_path_buf(),

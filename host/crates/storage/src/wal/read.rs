@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::batch;
 use super::groups::Location;
-use super::record::{HEADER_BYTES, Stored};
+use super::record::{HEADER_BYTES, StoredRecord};
 use super::sector::{BODY_BYTES, SECTOR_BYTES, Sector, classify};
 use super::segment::Segment;
 use super::{Log, ReadError};
@@ -56,12 +56,12 @@ fn entry(
     let segment = segment.expect("a segment is retained while it has a live entry");
     let record = start - HEADER_BYTES..start + length;
     let bytes = read_part(segment, location.batch, record, sectors)?;
-    let expected = Stored::Entry {
+    let expected = StoredRecord::Entry {
         group,
         index,
         payload: &bytes[HEADER_BYTES..],
     };
-    if Stored::decode(&bytes) != Some((expected, bytes.len())) {
+    if StoredRecord::decode(&bytes) != Some((expected, bytes.len())) {
         return Err(damaged(segment, location.batch));
     }
     Ok(Bytes::from(bytes).slice(HEADER_BYTES..))

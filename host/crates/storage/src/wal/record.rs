@@ -12,7 +12,7 @@ pub(super) const HEADER_BYTES: usize = 17;
 
 /// A log record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stored<'a> {
+pub enum StoredRecord<'a> {
     /// A group's entry. It replaces the group's entries at and after its index.
     Entry {
         /// The group ID.
@@ -54,7 +54,7 @@ pub enum Stored<'a> {
     },
 }
 
-impl<'a> Stored<'a> {
+impl<'a> StoredRecord<'a> {
     /// Appends the record to `batch` and returns the offset of its payload.
     pub(super) fn encode(&self, batch: &mut Vec<u8>) -> usize {
         let positions;
@@ -131,25 +131,25 @@ mod tests {
     #[test]
     fn records_are_read_as_they_were_written() {
         let records = [
-            Stored::Entry {
+            StoredRecord::Entry {
                 group: 3,
                 index: 9,
                 payload: b"abc",
             },
-            Stored::State {
+            StoredRecord::State {
                 group: 4,
                 bytes: b"",
             },
-            Stored::Compacted {
+            StoredRecord::Compacted {
                 group: 5,
                 through: 7,
             },
-            Stored::Positions {
+            StoredRecord::Positions {
                 group: 6,
                 last: 8,
                 compacted: 2,
             },
-            Stored::Restarted {
+            StoredRecord::Restarted {
                 group: 7,
                 through: 1 << 40,
             },
@@ -160,7 +160,7 @@ mod tests {
         }
         let mut rest = &batch[..];
         for record in records {
-            let (found, bytes) = Stored::decode(rest).unwrap();
+            let (found, bytes) = StoredRecord::decode(rest).unwrap();
             assert_eq!(found, record);
             rest = &rest[bytes..];
         }
@@ -170,16 +170,16 @@ mod tests {
     #[test]
     fn what_is_cut_short_or_unknown_is_no_record() {
         let mut batch = Vec::new();
-        Stored::Positions {
+        StoredRecord::Positions {
             group: 6,
             last: 8,
             compacted: 2,
         }
         .encode(&mut batch);
         for length in 0..batch.len() {
-            assert_eq!(Stored::decode(&batch[..length]), None);
+            assert_eq!(StoredRecord::decode(&batch[..length]), None);
         }
         batch[0] = 9;
-        assert_eq!(Stored::decode(&batch), None);
+        assert_eq!(StoredRecord::decode(&batch), None);
     }
 }

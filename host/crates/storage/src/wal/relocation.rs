@@ -5,7 +5,7 @@
 //! replacing itself. They all go into one part of a batch, so a crash leaves either the old copies
 //! or the new ones.
 
-use super::append::{For, put, reserve};
+use super::append::{ReservationKind, put, reserve};
 use super::record::HEADER_BYTES;
 use super::{AppendError, Log, Mutant, SyncError, read};
 
@@ -35,7 +35,7 @@ pub(super) fn relocate(log: &mut Log) -> Result<(), SyncError> {
     let entries = read::read(log, id, first, last + 1, usize::MAX);
     let entries = entries.inspect_err(|_| log.failed = true)?;
     let lengths = entries.iter().map(|(_, entry)| HEADER_BYTES + entry.len());
-    match reserve(log, lengths.sum(), For::Entry) {
+    match reserve(log, lengths.sum(), ReservationKind::Entry) {
         Ok(()) => {}
         Err(AppendError::Failed) => return Err(SyncError::Failed),
         // Retry later.

@@ -115,7 +115,7 @@ pub(super) struct Spares {
     folder: PathBuf,
     segment_bytes: u64,
     ready: VecDeque<Segment>,
-    making: Option<Making>,
+    making: Option<PartialSegment>,
     next_number: u32,
     /// Bytes of preallocation that are due: four for each byte written.
     due_bytes: u64,
@@ -124,7 +124,7 @@ pub(super) struct Spares {
 }
 
 /// A partly allocated segment.
-struct Making {
+struct PartialSegment {
     file: Arc<dyn BlockFile>,
     bytes: u64,
 }
@@ -237,7 +237,7 @@ impl Spares {
     fn prepare(&mut self, path: &Path, step: u64) -> io::Result<bool> {
         if self.making.is_none() {
             let file = self.disk.create(path)?;
-            self.making = Some(Making { file, bytes: 0 });
+            self.making = Some(PartialSegment { file, bytes: 0 });
         }
         let making = self.making.as_mut().expect("`making` was just set");
         let bytes = (making.bytes + step).min(self.segment_bytes);

@@ -18,9 +18,9 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::batch::{self, Found, HEADER_BYTES};
+use super::batch::{self, BatchRead, HEADER_BYTES};
 use super::groups::Location;
-use super::record::{self, Stored};
+use super::record::{self, StoredRecord};
 use super::sector::{SECTOR_BYTES, Sector, classify};
 use super::segment::{self, Header, Segment};
 use super::{Mutant, OpenError};
@@ -36,7 +36,7 @@ pub(super) enum Visit<'a> {
     },
     /// A record.
     Record {
-        record: Stored<'a>,
+        record: StoredRecord<'a>,
         location: Location,
     },
 }
@@ -54,7 +54,7 @@ pub struct Problem {
 
 /// The result of a walk.
 #[derive(Default)]
-pub(super) struct Walked {
+pub(super) struct WalkResult {
     /// The segments with batches, oldest first, followed by the spares. `used` is the end of a
     /// segment's last batch.
     pub(super) segments: Vec<Segment>,
@@ -75,7 +75,7 @@ pub(super) struct Walked {
 /// The end of a segment's batches.
 struct End {
     position: u32,
-    found: Found,
+    found: BatchRead,
     /// Sectors past the end that were written for this segment.
     remains: Option<Range<u32>>,
     /// The start of a batch in `remains` that was written after the missing one.
@@ -90,7 +90,7 @@ struct Walk<'a> {
     /// Whether to continue after a problem.
     lenient: bool,
     visit: &'a mut dyn FnMut(Visit<'_>) -> Result<(), String>,
-    walked: Walked,
+    walked: WalkResult,
     /// The next batch's sequence number. Unknown at the start of a log whose first segments were
     /// retired.
     expected: Option<u64>,
@@ -105,13 +105,13 @@ pub(super) fn walk(
     mutant: Option<Mutant>,
     lenient: bool,
     visit: &mut dyn FnMut(Visit<'_>) -> Result<(), String>,
-) -> Result<Walked, OpenError> {
+) -> Result<WalkResult, OpenError> {
     let mut walk = Walk {
         disk,
         mutant,
         lenient,
         visit,
-        walked: Walked::default(),
+        walked: WalkResult::default(),
         expected: None,
         sectors: Vec::new(),
         batch: Vec::new(),
@@ -215,7 +215,7 @@ impl Walk<'_> {
         let mut position = 1;
         loop {
             let found = self.read(&segment, position);
-            if let Found::Batch(header) = found {
+            if let BatchRead::Batch(header) = found {
                 self.check_sequence(&segment, position, header.sequence, previous)?;
                 self.records(&mut segment, position, header.sequence)?;
                 let next = position + header.sectors();
@@ -235,9 +235,9 @@ impl Walk<'_> {
             // follow here are enough to decide.
             if let Some(proof) = end.proof {
                 let what = match end.found {
-                    Found::Damaged { what, .. } => what,
-                    Found::Torn => "a batch with missing sectors",
-                    Found::Nothing | Found::Batch(_) => "a missing batch",
+                    BatchRead::Damaged { what, .. } => what,
+                    BatchRead::Torn => "a batch with missing sectors",
+                    BatchRead::Nothing | BatchRead::Batch(_) => "a missing batch",
                 };
                 let what = format!("{what}, although sector {proof} was written later");
                 self.problem(&segment.path, end.problem_position(), what)?;
@@ -256,12 +256,12 @@ impl Walk<'_> {
         }
     }
 
-    fn read(&mut self, segment: &Segment, position: u32) -> Found {
+    fn read(&mut self, segment: &Segment, position: u32) -> BatchRead {
         let batch = &mut self.batch;
         batch::read(&self.sectors, segment.number, position, self.mutant, batch)
     }
 
-    fn end(&self, segment: &Segment, position: u32, found: Found) -> End {
+    fn end(&self, segment: &Segment, position: u32, found: BatchRead) -> End {
         let mut end = End {
             position,
             found,
@@ -334,7 +334,7 @@ impl Walk<'_> {
     /// Detects a last batch that starts its segment and consists only of one damaged sector.
     fn check_next(&mut self, end: &End, previous: Option<&End>) -> Result<(), OpenError> {
         let segments = &self.walked.segments;
-        let (Found::Damaged { position, what }, Some(segment)) = (&end.found, segments.last())
+        let (BatchRead::Damaged { position, what }, Some(segment)) = (&end.found, segments.last())
         else {
             return Ok(());
         };
@@ -375,8 +375,9 @@ impl Walk<'_> {
         })?;
         let mut start = HEADER_BYTES;
         while start < batch.len() {
-            let (record, bytes) = Stored::decode(&batch[start..]).ok_or("an unreadable record")?;
-            if let Stored::Entry { group, index, .. } = record {
+            let (record, bytes) =
+                StoredRecord::decode(&batch[start..]).ok_or("an unreadable record")?;
+            if let StoredRecord::Entry { group, index, .. } = record {
                 segment.lasts.insert(group, index);
             }
             // A batch is smaller than a segment, whose sector count fits in 32 bits. Its bytes are
@@ -407,7 +408,7 @@ impl Walk<'_> {
             return Ok(());
         };
         let index = self.walked.begun.saturating_sub(1);
-        if let (Found::Damaged { what, .. }, Some(segment)) =
+        if let (BatchRead::Damaged { what, .. }, Some(segment)) =
             (&end.found, self.walked.segments.get(index))
         {
             let (path, what) = (segment.path.clone(), (*what).to_owned());
@@ -434,8 +435,8 @@ impl Walk<'_> {
 impl End {
     fn problem_position(&self) -> u32 {
         match self.found {
-            Found::Damaged { position, .. } => position,
-            Found::Batch(_) | Found::Torn | Found::Nothing => self.position,
+            BatchRead::Damaged { position, .. } => position,
+            BatchRead::Batch(_) | BatchRead::Torn | BatchRead::Nothing => self.position,
         }
     }
 }

@@ -8,7 +8,7 @@ const WAITING_MAX: usize = 16_384;
 
 /// The export queue and its counters.
 #[derive(Default)]
-pub struct Unsent {
+pub struct ExportQueue {
     /// Whether a collector is configured.
     is_wanted: bool,
     spans: VecDeque<Span>,
@@ -16,7 +16,7 @@ pub struct Unsent {
     dropped: u64,
 }
 
-impl Unsent {
+impl ExportQueue {
     /// Creates an empty queue. It stays empty unless `is_wanted`.
     #[must_use]
     pub fn new(is_wanted: bool) -> Self {
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn what_has_no_room_is_dropped_and_counted() {
-        let mut unsent = Unsent::new(true);
+        let mut unsent = ExportQueue::new(true);
         let spans: Vec<Span> = (0..1_000).map(|it| span(it, "a", 0, 1)).collect();
         for _ in 0..20 {
             unsent.add(&spans);
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn without_a_collector_nothing_waits() {
-        let mut unsent = Unsent::new(false);
+        let mut unsent = ExportQueue::new(false);
         unsent.add(&[span(1, "a", 0, 1)]);
         assert!(unsent.take(10).is_empty());
         assert_eq!(unsent.dropped(), 0);

@@ -14,21 +14,21 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 mod budget;
+mod export_queue;
 mod identity;
-mod kept;
 mod notes;
 mod parts;
+mod retention;
 mod span;
 mod store;
-mod unsent;
 
 pub use budget::Budget;
+pub use export_queue::ExportQueue;
 pub use identity::{IDENTITIES_MAX, Identities, identity};
 pub use notes::{Notes, microseconds};
-pub use parts::{Part, Parts, Timed};
+pub use parts::{Part, Parts, TimedPart};
 pub use span::{Entry, Name, Span, SpanId, TraceId, request_name};
 pub use store::Lists;
-pub use unsent::Unsent;
 
 use store::Store;
 
@@ -64,7 +64,7 @@ pub struct Traces {
     failed: Vec<Budget>,
     buffers: Mutex<Vec<Weak<Buffer>>>,
     store: Mutex<Store>,
-    unsent: Mutex<Unsent>,
+    unsent: Mutex<ExportQueue>,
     stopping: watch::Sender<bool>,
     clock: Arc<dyn Clock>,
 }
@@ -95,7 +95,7 @@ impl Traces {
             failed: budgets(failures),
             buffers: Mutex::default(),
             store: Mutex::new(Store::new(options.memory_bytes)),
-            unsent: Mutex::new(Unsent::new(options.is_exported)),
+            unsent: Mutex::new(ExportQueue::new(options.is_exported)),
             stopping: watch::Sender::new(false),
             clock,
         }
@@ -132,11 +132,11 @@ impl Traces {
     }
 
     /// Returns the export queue, which is filled at least once a second.
-    pub fn unsent(&self) -> MutexGuard<'_, Unsent> {
+    pub fn unsent(&self) -> MutexGuard<'_, ExportQueue> {
         lock(&self.unsent)
     }
 
-    /// Moves the spans that threads still buffer into [`unsent`](Self::unsent).
+    /// Moves the spans that threads still buffer into [`export_queue`](Self::unsent).
     pub fn gather(&self) {
         drop(self.gathered());
     }

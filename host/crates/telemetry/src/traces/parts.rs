@@ -12,18 +12,18 @@ const NAME_BYTES_MAX: usize = 64;
 
 /// The parts of one recorded call.
 #[derive(Debug, Default)]
-pub struct Parts(Mutex<Known>);
+pub struct Parts(Mutex<PartList>);
 
 #[derive(Debug, Default)]
-struct Known {
-    all: Vec<Timed>,
+struct PartList {
+    all: Vec<TimedPart>,
     /// Whether the call and its parts have already been recorded.
     is_over: bool,
 }
 
 /// A part of a call. Times are on the monotonic clock.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Timed {
+pub struct TimedPart {
     /// The name given by the service, masked like a log line.
     pub name: Box<str>,
     /// The index of the enclosing part.
@@ -41,7 +41,7 @@ pub struct Part {
     place: usize,
 }
 
-impl Known {
+impl PartList {
     fn innermost(&self) -> Option<u32> {
         let place = self.all.iter().rposition(|part| part.ended.is_none());
         place.and_then(|place| u32::try_from(place).ok())
@@ -56,13 +56,13 @@ impl Parts {
         self.lock().innermost()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
+    fn lock(&self) -> MutexGuard<'_, PartList> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Takes all parts. No more can be added afterwards.
     #[must_use]
-    pub fn take(&self) -> Vec<Timed> {
+    pub fn take(&self) -> Vec<TimedPart> {
         let mut known = self.lock();
         known.is_over = true;
         std::mem::take(&mut known.all)
@@ -78,7 +78,7 @@ impl Part {
             return None;
         }
         let within = known.innermost();
-        known.all.push(Timed {
+        known.all.push(TimedPart {
             name: clean(name, NAME_BYTES_MAX).into(),
             within,
             began: now,

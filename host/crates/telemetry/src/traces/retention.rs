@@ -21,25 +21,25 @@ const FUNCTIONS_MAX: usize = 256;
 const TRACE_SPANS_MAX: usize = 1_000;
 
 /// The retained traces.
-pub struct Kept {
+pub struct RetainedTraces {
     traces: VecDeque<(TraceId, Vec<Span>)>,
     spans: usize,
     spans_max: usize,
     window: u64,
     /// The selections in this window, per function. `held` counts the selections of each trace.
-    functions: BTreeMap<(Arc<str>, Name), Chosen>,
+    functions: BTreeMap<(Arc<str>, Name), SelectedTraces>,
     held: BTreeMap<TraceId, usize>,
 }
 
 /// The traces selected for one function in this window.
 #[derive(Default)]
-struct Chosen {
+struct SelectedTraces {
     failed: usize,
     /// Duration and ID of the slowest traces.
     slow: Vec<(u32, TraceId)>,
 }
 
-impl Kept {
+impl RetainedTraces {
     pub fn new(spans_max: usize) -> Self {
         Self {
             traces: VecDeque::new(),

@@ -22,7 +22,7 @@ pub struct SpanId(pub u64);
 /// The string is not a valid trace or span ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid trace ID: expected 32 hexadecimal digits")]
-pub struct NoIdentity;
+pub struct InvalidId;
 
 impl fmt::Display for TraceId {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -36,30 +36,30 @@ impl fmt::Display for SpanId {
     }
 }
 
-fn has_digits(text: &str, count: usize) -> Result<&str, NoIdentity> {
+fn has_digits(text: &str, count: usize) -> Result<&str, InvalidId> {
     let is_one = text.len() == count && text.bytes().all(|it| it.is_ascii_hexdigit());
-    is_one.then_some(text).ok_or(NoIdentity)
+    is_one.then_some(text).ok_or(InvalidId)
 }
 
 impl FromStr for TraceId {
-    type Err = NoIdentity;
+    type Err = InvalidId;
 
-    fn from_str(text: &str) -> Result<Self, NoIdentity> {
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
         let digits = has_digits(text, 32)?;
         u128::from_str_radix(digits, 16)
             .map(Self)
-            .map_err(|_| NoIdentity)
+            .map_err(|_| InvalidId)
     }
 }
 
 impl FromStr for SpanId {
-    type Err = NoIdentity;
+    type Err = InvalidId;
 
-    fn from_str(text: &str) -> Result<Self, NoIdentity> {
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
         let digits = has_digits(text, 16)?;
         u64::from_str_radix(digits, 16)
             .map(Self)
-            .map_err(|_| NoIdentity)
+            .map_err(|_| InvalidId)
     }
 }
 
@@ -220,7 +220,7 @@ mod tests {
         assert_eq!(trace.to_string().parse(), Ok(trace));
         assert_eq!(span.to_string().parse(), Ok(span));
         for text in ["", "7f", "+000000000000000000000000000007f"] {
-            assert_eq!(text.parse::<TraceId>(), Err(NoIdentity), "{text}");
+            assert_eq!(text.parse::<TraceId>(), Err(InvalidId), "{text}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Span storage: recent spans, oldest first, and the traces that are retained longer.
 
-use super::kept::Kept;
+use super::retention::RetainedTraces;
 use super::{Entry, Span, TraceId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -31,7 +31,7 @@ pub struct Store {
     recent_max: usize,
     /// Number of recent spans that [`Store::choose`] has already examined.
     chosen_from: usize,
-    pub(super) kept: Kept,
+    pub(super) kept: RetainedTraces,
     /// Retained traces that started on this host and have only local spans so far.
     parts: BTreeSet<TraceId>,
 }
@@ -44,7 +44,7 @@ impl Store {
             recent: VecDeque::new(),
             recent_max: spans,
             chosen_from: 0,
-            kept: Kept::new(spans),
+            kept: RetainedTraces::new(spans),
             parts: BTreeSet::new(),
         }
     }

@@ -1,6 +1,6 @@
 //! The faults on one link, and their effect on each message.
 
-use super::{ChaosError, DELAY_MAX, Fate, LASTS_MAX, Percent};
+use super::{ChaosError, DELAY_MAX, LASTS_MAX, MessageAction, Percent};
 use bookshop_config::duration;
 use bookshop_os::Entropy;
 use std::fmt;
@@ -24,7 +24,7 @@ pub struct Fault {
 
 /// A value with an optional expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Timed<T> {
+pub struct ExpiringValue<T> {
     /// The value.
     pub value: T,
     /// The expiry time on the host's monotonic clock, or `None` to last until healed.
@@ -35,9 +35,9 @@ pub struct Timed<T> {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rule {
     /// The percentage of messages to drop.
-    pub drop: Option<Timed<Percent>>,
+    pub drop: Option<ExpiringValue<Percent>>,
     /// The delay for the remaining messages.
-    pub delay: Option<Timed<Delay>>,
+    pub delay: Option<ExpiringValue<Delay>>,
 }
 
 impl Delay {
@@ -138,17 +138,17 @@ impl Rule {
     }
 
     /// Decides the fate of one message at `now`.
-    pub(super) fn fate(&self, now: Duration, entropy: &dyn Entropy) -> Fate {
+    pub(super) fn fate(&self, now: Duration, entropy: &dyn Entropy) -> MessageAction {
         let is_dropped = |share: Percent| share == Percent::ALL || share.contains(entropy.next());
         if self
             .drop
             .is_some_and(|drop| drop.is_valid(now) && is_dropped(drop.value))
         {
-            return Fate::Drop;
+            return MessageAction::Drop;
         }
         match self.delay {
-            Some(delay) if delay.is_valid(now) => Fate::Delay(delay.value.draw(entropy)),
-            Some(_) | None => Fate::Deliver,
+            Some(delay) if delay.is_valid(now) => MessageAction::Delay(delay.value.draw(entropy)),
+            Some(_) | None => MessageAction::Deliver,
         }
     }
 
@@ -156,10 +156,10 @@ impl Rule {
     pub(super) fn apply(&mut self, fault: Fault, now: Duration) {
         let expires = fault.lasts.map(|lasts| now.saturating_add(lasts));
         if let Some(value) = fault.drop {
-            self.drop = (value != Percent::NONE).then_some(Timed { value, expires });
+            self.drop = (value != Percent::NONE).then_some(ExpiringValue { value, expires });
         }
         if let Some(value) = fault.delay {
-            self.delay = (!value.mean.is_zero()).then_some(Timed { value, expires });
+            self.delay = (!value.mean.is_zero()).then_some(ExpiringValue { value, expires });
         }
     }
 
@@ -201,7 +201,7 @@ pub fn milliseconds(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
 }
 
-impl<T> Timed<T> {
+impl<T> ExpiringValue<T> {
     fn is_valid(&self, now: Duration) -> bool {
         self.expires.is_none_or(|expires| now < expires)
     }

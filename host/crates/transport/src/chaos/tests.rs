@@ -64,7 +64,7 @@ const fn seconds(number: u64) -> Duration {
 }
 
 impl Fixture {
-    fn fates(&self, to: usize) -> Vec<Fate> {
+    fn fates(&self, to: usize) -> Vec<MessageAction> {
         (0..MESSAGES).map(|_| self.chaos.fate(to)).collect()
     }
 
@@ -87,7 +87,7 @@ fn check_share(share: &str, least: usize, greatest: usize) {
     let dropped = fixture
         .fates(BETA)
         .iter()
-        .filter(|fate| **fate == Fate::Drop)
+        .filter(|fate| **fate == MessageAction::Drop)
         .count();
     assert!(
         (least..=greatest).contains(&dropped),
@@ -126,8 +126,8 @@ fn delays_are_spread_evenly_around_their_mean() {
         .fates(BETA)
         .into_iter()
         .map(|fate| match fate {
-            Fate::Delay(wait) => wait,
-            Fate::Deliver | Fate::Drop => panic!("{fate:?}"),
+            MessageAction::Delay(wait) => wait,
+            MessageAction::Deliver | MessageAction::Drop => panic!("{fate:?}"),
         })
         .collect();
     let ms = Duration::from_millis;
@@ -138,19 +138,19 @@ fn delays_are_spread_evenly_around_their_mean() {
     assert!((2_350..=2_650).contains(&short), "{short}");
 
     fixture.chaos.set(BETA, delay(50, 0, None)).expect("set");
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Delay(ms(50)));
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Delay(ms(50)));
 }
 
 #[test]
 fn other_links_are_not_touched() {
     let fixture = enabled(7);
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Deliver);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Deliver);
     fixture
         .chaos
         .set(BETA, drop_share("100%", None))
         .expect("set");
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Drop);
-    assert_eq!(fixture.chaos.fate(GAMMA), Fate::Deliver);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Drop);
+    assert_eq!(fixture.chaos.fate(GAMMA), MessageAction::Deliver);
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_drop_and_a_delay_combine_and_each_replaces_its_own_kind() {
     expect!["delayed by 5ms"].assert_eq(&rule(drop_share("0%", None)));
     expect!["delivered"].assert_eq(&rule(delay(0, 0, None)));
     assert_eq!(fixture.chaos.rules(), []);
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Deliver);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Deliver);
 }
 
 #[test]
@@ -185,9 +185,9 @@ fn each_fault_ends_at_its_own_time() {
         .expect("set");
     fixture.chaos.set(BETA, delay(50, 0, None)).expect("set");
     fixture.clock.advance(seconds(10) - Duration::from_nanos(1));
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Drop);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Drop);
     fixture.clock.advance(Duration::from_nanos(1));
-    let fate = Fate::Delay(Duration::from_millis(50));
+    let fate = MessageAction::Delay(Duration::from_millis(50));
     assert_eq!(fixture.chaos.fate(BETA), fate);
     let rules = fixture.chaos.rules();
     assert_eq!(rules.len(), 1);
@@ -208,9 +208,9 @@ fn a_fault_that_is_set_again_lasts_from_then_on() {
         .set(BETA, drop_share("100%", ten))
         .expect("set");
     fixture.clock.advance(seconds(9));
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Drop);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Drop);
     fixture.clock.advance(seconds(1));
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Deliver);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Deliver);
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn healing_ends_everything_on_a_link_and_says_whether_there_was_something() {
     fixture.chaos.set(GAMMA, delay(50, 0, None)).expect("set");
     assert_eq!(fixture.chaos.heal(BETA), Ok(true));
     assert_eq!(fixture.chaos.heal(BETA), Ok(false));
-    assert_eq!(fixture.chaos.fate(BETA), Fate::Deliver);
+    assert_eq!(fixture.chaos.fate(BETA), MessageAction::Deliver);
     let left: Vec<usize> = fixture.chaos.rules().iter().map(|(to, _)| *to).collect();
     assert_eq!(left, [GAMMA]);
 }
@@ -293,7 +293,7 @@ fn nothing_is_injected_unless_the_configuration_allows_it() {
         expect!["faults can be injected only with `[chaos] enabled = true` in config/cluster.toml (two lines: the header, then the key); add them and start the hosts again"]
             .assert_eq(&refused.to_string());
         assert_eq!(chaos.heal(BETA), Err(refused));
-        assert_eq!(chaos.fate(BETA), Fate::Deliver);
+        assert_eq!(chaos.fate(BETA), MessageAction::Deliver);
     }
 }
 

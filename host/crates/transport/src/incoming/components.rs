@@ -1,9 +1,9 @@
 //! Serves component downloads and uploads for other hosts.
 
 use super::{Incoming, malformed};
+use crate::backpressure::UnreadBytes;
 use crate::components::{CARRY_TIMEOUT, COMPONENT_PATH};
 use crate::message;
-use crate::unread::Unread;
 use bookshop_call::call_error::CallError;
 use bookshop_os::clock::{Elapsed, timeout};
 use bookshop_runtime::depot::{COMPONENT_BYTES_MAX, DepotError, SharedDepot, is_digest};
@@ -20,7 +20,7 @@ impl Incoming {
     pub(super) async fn component(
         &self,
         request: Request<Arriving>,
-        unread: &Unread,
+        unread: &UnreadBytes,
     ) -> Result<Response<Body>, CallError> {
         // A cluster without control state does not store components.
         let Some(depot) = &self.components else {
@@ -72,7 +72,7 @@ impl Incoming {
 async fn read(
     depot: &SharedDepot,
     digest: &str,
-    unread: &Unread,
+    unread: &UnreadBytes,
 ) -> Result<Response<Body>, CallError> {
     unread.check(HOST)?;
     let _room = depot.room().await.map_err(|error| unavailable(&error))?;

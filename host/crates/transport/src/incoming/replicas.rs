@@ -1,9 +1,9 @@
 //! Serves other hosts' requests about this host's replicas.
 
 use super::{FIRST_MESSAGE_TIMEOUT, Incoming, malformed};
+use crate::backpressure::UnreadBytes;
 use crate::message;
 use crate::replicas::{REQUEST_BYTES_MAX, SNAPSHOT_PATH, seal};
-use crate::unread::Unread;
 use bookshop_call::call_error::CallError;
 use bookshop_os::clock::{Elapsed, timeout};
 use bookshop_replica::network::{ChunkError, ChunkRequest};
@@ -18,7 +18,7 @@ impl Incoming {
     pub(super) async fn chunk(
         &self,
         request: Request<Arriving>,
-        unread: &Unread,
+        unread: &UnreadBytes,
     ) -> Result<Response<Body>, CallError> {
         let Some(sources) = &self.replicas else {
             return Ok(refusal(ChunkError::NotServing));
@@ -39,7 +39,7 @@ impl Incoming {
         &self,
         peer: usize,
         request: Request<Arriving>,
-        unread: &Unread,
+        unread: &UnreadBytes,
     ) -> Result<Response<Body>, CallError> {
         let Some(sources) = &self.replicas else {
             return Ok(refusal(ChunkError::NotServing));
@@ -60,7 +60,7 @@ impl Incoming {
     }
 }
 
-fn answer(unread: &Unread, bytes: Bytes, service: &str) -> Result<Response<Body>, CallError> {
+fn answer(unread: &UnreadBytes, bytes: Bytes, service: &str) -> Result<Response<Body>, CallError> {
     let answer = unread.answer(bytes, service)?;
     let answer = answer.map_err(|never| match never {}).boxed_unsync();
     Ok(Response::new(answer))

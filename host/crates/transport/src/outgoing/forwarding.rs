@@ -1,14 +1,14 @@
 //! Forwards HTTP requests to handlers on other hosts. Requests and responses are streamed.
 
 use super::Outgoing;
-use crate::head;
+use crate::coalesce::CoalescedBody;
+use crate::envelope_headers;
 use crate::lane::Lane;
 use crate::message::{self, ERROR};
-use crate::pieces::Pieces;
 use crate::wire::ExchangeError;
 use bookshop_call::call_error::CallError;
 use bookshop_call::envelope::Envelope;
-use bookshop_call::pace::{Over, Pace};
+use bookshop_call::handler_deadline::{HandlerDeadline, HandlerTimeout};
 use bookshop_os::clock::{Elapsed, timeout_at};
 use bookshop_services::Slot;
 use bookshop_values::payload::Body;
@@ -19,9 +19,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A copy of a bodyless HTTP request, for one retry.
-struct Again(Request<()>);
+struct RetryRequest(Request<()>);
 
-impl Again {
+impl RetryRequest {
     /// Returns `None` if the request has a body, because a streamed body cannot be replayed.
     fn of(request: &Request<Body>) -> Option<Self> {
         if !http_body::Body::is_end_stream(request.body()) {
@@ -63,17 +63,17 @@ impl Outgoing {
         mut request: Request<Body>,
         started: Duration,
     ) -> Result<Response<Body>, CallError> {
-        let pace = Pace::of(&request);
+        let pace = HandlerDeadline::of(&request);
         message::prepare_forward(&mut request, &slot.service.name);
-        head::write(envelope, self.os.clock.monotonic(), request.headers_mut());
+        envelope_headers::write(envelope, self.os.clock.monotonic(), request.headers_mut());
         if message::header_bytes(request.headers()) > message::REQUEST_HEADER_BYTES_MAX as usize {
             let mut refused = Response::new(message::full(Bytes::new()));
             *refused.status_mut() = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
             return Ok(refused);
         }
-        let mut again = Again::of(&request);
+        let mut again = RetryRequest::of(&request);
         let mut request =
-            request.map(|body| Pieces::new(body, Arc::clone(&self.os.clock)).boxed_unsync());
+            request.map(|body| CoalescedBody::new(body, Arc::clone(&self.os.clock)).boxed_unsync());
         let (mut tried, mut last) = (Vec::new(), None);
         while let Some(index) = self.host((slot, 0), envelope, &mut tried).await {
             envelope.sent(index);
@@ -85,8 +85,8 @@ impl Outgoing {
                     exchanged = exchange => exchanged,
                     // The remote host manages its own admission slots.
                     over = pace.over(|| false) => return Err(match over {
-                        Over::RequestStalled => CallError::Cancelled,
-                        Over::Late | Over::AnswerStalled | Over::Unfinished => late(),
+                        HandlerTimeout::RequestStalled => CallError::Cancelled,
+                        HandlerTimeout::Late | HandlerTimeout::AnswerStalled | HandlerTimeout::Unfinished => late(),
                     }),
                 },
                 None => timeout_at(self.os.clock.as_ref(), envelope.deadline, exchange)
@@ -139,7 +139,7 @@ mod tests {
         let is_repeated = [refused, lost].map(|error| {
             let request = Request::builder().method(method).header("x", "1");
             let request = request.body(message::full(body.into())).expect("a request");
-            let again = Again::of(&request).and_then(|again| again.after(&error));
+            let again = RetryRequest::of(&request).and_then(|again| again.after(&error));
             again.is_some_and(|again| again.method() == method && again.headers().len() == 1)
         });
         assert_eq!(is_repeated, expected, "{method} {body}: refused, lost");

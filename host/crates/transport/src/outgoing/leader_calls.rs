@@ -3,14 +3,14 @@
 //! This module makes one attempt on one host and reports whether a retry is possible. The router
 //! picks the host.
 
-use super::{Failed, Outgoing};
+use super::{FailedAttempt, Outgoing};
 use crate::peers::Peers;
-use crate::peers::leads::Lead;
+use crate::peers::leaders::KnownLeader;
 use bookshop_call::call_error::CallError;
 use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::Signature;
 use bookshop_os::clock::{Elapsed, sleep, timeout_at};
-use bookshop_replica::standing::{Role, Standing};
+use bookshop_replica::role::{Role, RoleStatus};
 use bookshop_services::Slot;
 use bookshop_services::group::GroupHandle;
 use bytes::Bytes;
@@ -28,12 +28,12 @@ const LAST_WORDS: Duration = Duration::from_millis(50);
 const LAST_WORDS_UNKEYED: Duration = Duration::from_millis(500);
 
 /// An encoded command, reusable across attempts.
-pub struct Prepared {
+pub struct EncodedCommand {
     function: Arc<Signature>,
     body: Bytes,
 }
 
-impl Prepared {
+impl EncodedCommand {
     /// Encodes the arguments for a function of `slot`.
     ///
     /// # Errors
@@ -71,7 +71,7 @@ fn incompatible(slot: &Slot, message: String) -> CallError {
 }
 
 /// The outcome of one attempt.
-pub enum Attempted {
+pub enum AttemptOutcome {
     /// The command was executed.
     Done(Vec<Val>),
     /// The command failed and must not be retried.
@@ -85,7 +85,7 @@ pub enum Attempted {
     },
 }
 
-impl Attempted {
+impl AttemptOutcome {
     /// Classifies a failed attempt. `is_leader` is true if the host reported that it leads, in
     /// which case no other host can do better.
     #[must_use]
@@ -125,17 +125,17 @@ impl Attempted {
 
 /// Tracks one group's leader, using the local replica, if any, and reports from peers.
 #[derive(Clone)]
-pub struct Watching<'a> {
+pub struct LeaderWatch<'a> {
     slot: &'a Slot,
     partition: u32,
     peers: &'a Peers,
-    standing: Option<watch::Receiver<Standing>>,
-    lead: watch::Receiver<Lead>,
+    standing: Option<watch::Receiver<RoleStatus>>,
+    lead: watch::Receiver<KnownLeader>,
 }
 
-impl Watching<'_> {
+impl LeaderWatch<'_> {
     /// Returns the current leader information and marks it as seen.
-    pub fn lead(&mut self) -> Lead {
+    pub fn lead(&mut self) -> KnownLeader {
         if let Some(standing) = &mut self.standing {
             let standing = standing.borrow_and_update();
             let leader = standing
@@ -182,8 +182,8 @@ impl Watching<'_> {
 impl Outgoing {
     /// Starts tracking the leader of a partition of `slot`.
     #[must_use]
-    pub fn watch<'a>(&'a self, slot: &'a Slot, partition: u32) -> Watching<'a> {
-        Watching {
+    pub fn watch<'a>(&'a self, slot: &'a Slot, partition: u32) -> LeaderWatch<'a> {
+        LeaderWatch {
             slot,
             partition,
             peers: &self.peers,
@@ -201,7 +201,7 @@ impl Outgoing {
     /// Returns the leader's index if it is a usable peer: it responds to probes and, where
     /// heartbeats are expected, has sent one recently.
     #[must_use]
-    pub fn reachable(&self, watching: &mut Watching<'_>) -> Option<usize> {
+    pub fn reachable(&self, watching: &mut LeaderWatch<'_>) -> Option<usize> {
         let lead = watching.lead();
         // A local replica in the leader's term should be receiving messages directly from that
         // leader.
@@ -228,11 +228,11 @@ impl Outgoing {
         &self,
         index: usize,
         slot: &Slot,
-        prepared: &Prepared,
+        prepared: &EncodedCommand,
         envelope: &Envelope,
         started: Duration,
-        watching: &Watching<'_>,
-    ) -> Attempted {
+        watching: &LeaderWatch<'_>,
+    ) -> AttemptOutcome {
         let attempt = self.attempt(
             index,
             (slot, watching.partition),
@@ -248,7 +248,7 @@ impl Outgoing {
             tokio::select! {
                 biased;
                 attempted = attempt => attempted,
-                () = self.replaced(index, watching.clone(), patience) => Err(Failed {
+                () = self.replaced(index, watching.clone(), patience) => Err(FailedAttempt {
                     error: self.unavailable(index, slot, "was replaced as the leader and did not respond", true),
                     did_nothing: false,
                     led: None,
@@ -257,21 +257,21 @@ impl Outgoing {
         };
         let attempted = timeout_at(self.os.clock.as_ref(), envelope.deadline, attempt).await;
         match attempted {
-            Ok(Ok(values)) => Attempted::Done(values),
+            Ok(Ok(values)) => AttemptOutcome::Done(values),
             Ok(Err(failed)) => {
                 let name = self.peers.get(index).name.as_str();
                 let is_leader = failed
                     .led
                     .is_some_and(|led| led.leader.as_deref() == Some(name));
                 let has_key = envelope.idempotency_key.is_some();
-                Attempted::failed(failed.error, is_leader, has_key)
+                AttemptOutcome::failed(failed.error, is_leader, has_key)
             }
-            Err(Elapsed) => Attempted::Failed(self.late(index, slot, envelope, started)),
+            Err(Elapsed) => AttemptOutcome::Failed(self.late(index, slot, envelope, started)),
         }
     }
 
     /// Resolves when another leader has been known for `patience`.
-    async fn replaced(&self, index: usize, mut watching: Watching<'_>, patience: Duration) {
+    async fn replaced(&self, index: usize, mut watching: LeaderWatch<'_>, patience: Duration) {
         let before = watching.lead().term;
         loop {
             watching.changed().await;
@@ -318,9 +318,9 @@ mod tests {
     #[track_caller]
     fn check(error: CallError, is_leader: bool, expected: [Option<bool>; 2]) {
         let attempted = [false, true].map(|has_key| {
-            match Attempted::failed(error.clone(), is_leader, has_key) {
-                Attempted::Again { maybe_executed, .. } => Some(maybe_executed),
-                Attempted::Done(_) | Attempted::Failed(_) => None,
+            match AttemptOutcome::failed(error.clone(), is_leader, has_key) {
+                AttemptOutcome::Again { maybe_executed, .. } => Some(maybe_executed),
+                AttemptOutcome::Done(_) | AttemptOutcome::Failed(_) => None,
             }
         });
         assert_eq!(attempted, expected, "{error}");

@@ -2,13 +2,13 @@
 
 use super::Outgoing;
 use crate::lane::Lane;
-use crate::message::{self, WAIT_PATH, Waited, Waiting};
+use crate::message::{self, WAIT_PATH, WaitRequestBody, WaitResponseBody};
 use crate::wire::ExchangeError;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::Wait;
+use bookshop_call::dispatch::WaitRequest;
 use bookshop_os::clock::{Elapsed, timeout_at};
 use bookshop_services::Slot;
-use bookshop_services::waits::{Place, RETRY_AFTER};
+use bookshop_services::waits::{RETRY_AFTER, WaiterSlot};
 use http::{HeaderValue, Request, Response, header};
 use hyper::body::Incoming;
 use serde_json::json;
@@ -26,11 +26,12 @@ impl Outgoing {
     ///
     /// # Errors
     /// Same as for a call. A wait has no effects, so it is always safe to retry.
-    pub async fn wait(&self, slot: &Slot, wait: &Wait) -> Result<u64, CallError> {
-        let _place = Place::take(&self.waits, WAITS_MAX).ok_or_else(|| CallError::Overloaded {
-            service: wait.service.clone(),
-            retry_after: RETRY_AFTER,
-        })?;
+    pub async fn wait(&self, slot: &Slot, wait: &WaitRequest) -> Result<u64, CallError> {
+        let _place =
+            WaiterSlot::take(&self.waits, WAITS_MAX).ok_or_else(|| CallError::Overloaded {
+                service: wait.service.clone(),
+                retry_after: RETRY_AFTER,
+            })?;
         let clock = self.os.clock.as_ref();
         let started = clock.monotonic();
         let until = started.saturating_add(wait.timeout);
@@ -52,7 +53,7 @@ impl Outgoing {
         &self,
         index: usize,
         slot: &Slot,
-        wait: &Wait,
+        wait: &WaitRequest,
         left: Duration,
     ) -> Result<u64, CallError> {
         let mut sent = self.send_wait(index, wait, left).await;
@@ -70,7 +71,7 @@ impl Outgoing {
             let reason = format!("aborted its response: {error}");
             self.unavailable(index, slot, &reason, false)
         })?;
-        let answer = serde_json::from_slice::<Waited>(&answer);
+        let answer = serde_json::from_slice::<WaitResponseBody>(&answer);
         let answer = answer.map_err(|error| CallError::Incompatible {
             service: wait.service.clone(),
             message: format!(
@@ -84,10 +85,10 @@ impl Outgoing {
     async fn send_wait(
         &self,
         index: usize,
-        wait: &Wait,
+        wait: &WaitRequest,
         left: Duration,
     ) -> Result<Response<Incoming>, ExchangeError> {
-        let waiting = Waiting {
+        let waiting = WaitRequestBody {
             after: wait.after,
             timeout_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
         };
@@ -103,7 +104,7 @@ impl Outgoing {
             header::CONTENT_TYPE,
             HeaderValue::from_static("application/json"),
         );
-        crate::head::write(&wait.envelope, self.os.clock.monotonic(), headers);
+        crate::envelope_headers::write(&wait.envelope, self.os.clock.monotonic(), headers);
         self.wire.exchange(index, Lane::Call, request).await
     }
 }

@@ -2,22 +2,22 @@
 //! non-leaders that refused a command.
 
 use bookshop_call::dispatch::ServiceId;
-use bookshop_replica::standing::Standing;
+use bookshop_replica::role::RoleStatus;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::sync::watch;
 
 /// A replica's report of its group's leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Led {
+pub struct LeaderReport {
     /// The newest term that the replica knows.
     pub term: u64,
     /// The leader in that term, if known.
     pub leader: Option<String>,
 }
 
-impl From<&Standing> for Led {
-    fn from(standing: &Standing) -> Self {
+impl From<&RoleStatus> for LeaderReport {
+    fn from(standing: &RoleStatus) -> Self {
         Self {
             term: standing.term,
             leader: standing.leader.as_ref().map(ToString::to_string),
@@ -27,7 +27,7 @@ impl From<&Standing> for Led {
 
 /// The latest known leader of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Lead {
+pub struct KnownLeader {
     /// The newest reported term.
     pub term: u64,
     /// The leader's index in the configuration, which may be this host's. `None` until a leader is
@@ -37,7 +37,7 @@ pub struct Lead {
     pub since: Duration,
 }
 
-impl Lead {
+impl KnownLeader {
     /// Returns whether a report has new information: a newer term, or the current term's leader.
     fn is_older_than(&self, term: u64, leader: Option<usize>) -> bool {
         term > self.term || (term == self.term && self.leader.is_none() && leader.is_some())
@@ -58,9 +58,9 @@ impl Lead {
 }
 
 /// The known leaders of all partitions of all services.
-pub struct Leads(Vec<Vec<watch::Sender<Lead>>>);
+pub struct LeaderTable(Vec<Vec<watch::Sender<KnownLeader>>>);
 
-impl Leads {
+impl LeaderTable {
     /// Creates the table with no known leaders. `services` yields each service's number of groups.
     pub(super) fn new(services: impl Iterator<Item = usize>) -> Self {
         let unknown = |groups| (0..groups).map(|_| watch::Sender::default()).collect();
@@ -86,7 +86,7 @@ impl Leads {
     }
 
     /// Subscribes to a partition's leader.
-    pub(super) fn watch(&self, service: ServiceId, partition: u32) -> watch::Receiver<Lead> {
+    pub(super) fn watch(&self, service: ServiceId, partition: u32) -> watch::Receiver<KnownLeader> {
         self.0[service.0 as usize][partition as usize].subscribe()
     }
 }
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn only_a_newer_term_or_its_leader_is_news() {
-        let mut lead = Lead::default();
+        let mut lead = KnownLeader::default();
         let mut check = |term, leader, expected, now: (u64, Option<usize>)| {
             let is_news = lead.learn(term, leader, Duration::from_secs(term));
             assert_eq!(is_news, expected, "{term} {leader:?}");

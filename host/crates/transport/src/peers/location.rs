@@ -3,7 +3,7 @@
 use bookshop_config::Host;
 use bookshop_os::Os;
 use bookshop_os::clock::{Elapsed, timeout};
-use bookshop_os::network::{Resolving, TcpStream};
+use bookshop_os::network::{ResolveFuture, TcpStream};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +15,7 @@ use std::time::Duration;
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 
 /// A host's network location.
-pub struct Place {
+pub struct PeerLocation {
     /// The DNS name, or `None` if the configuration gives an address.
     machine: Option<String>,
     /// The address. For a DNS name, the address of the last successful connection.
@@ -23,10 +23,10 @@ pub struct Place {
     /// Whether a connection by name has ever succeeded.
     was_reached: AtomicBool,
     /// The lookup in flight.
-    lookup: tokio::sync::Mutex<Option<Resolving>>,
+    lookup: tokio::sync::Mutex<Option<ResolveFuture>>,
 }
 
-impl Place {
+impl PeerLocation {
     /// Creates the location from the configuration.
     #[must_use]
     pub fn new(host: &Host) -> Self {
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
     use bookshop_config::Config;
     use bookshop_os::Network;
-    use bookshop_os::network::{Connecting, TcpListener};
+    use bookshop_os::network::{ConnectFuture, TcpListener};
     use std::path::Path;
     use std::sync::Arc;
 
@@ -133,11 +133,11 @@ mod tests {
 
         fn close_inherited(&self) {}
 
-        fn connect(&self, address: SocketAddr) -> Connecting {
+        fn connect(&self, address: SocketAddr) -> ConnectFuture {
             self.0.connect(address)
         }
 
-        fn resolve(&self, _name: &str) -> Resolving {
+        fn resolve(&self, _name: &str) -> ResolveFuture {
             let found = self.1.clone();
             match found.is_empty() {
                 true => Box::pin(std::future::pending()),
@@ -160,7 +160,7 @@ mod tests {
             "[cluster]\nname = \"c\"\n[[host]]\nname = \"a\"\nhttp = \"127.0.0.1:1\"\npeer = \"machine.test:{port}\"\napi = \"127.0.0.1:3\"\nadmin = \"127.0.0.1:4\"\n"
         );
         let config = Config::parse(Path::new("c"), &text).expect("a file");
-        let place = Place::new(&config.hosts[0]);
+        let place = PeerLocation::new(&config.hosts[0]);
         let moving = |ips: &[&str]| {
             let ips = ips.iter().map(|ip| ip.parse().expect("one")).collect();
             let network = Arc::new(Named(Arc::clone(&os.network), ips));

@@ -1,7 +1,7 @@
 //! One peer's routing state: whether it may receive calls, and when it is readmitted after a
 //! failure.
 
-use super::place::Place;
+use super::location::PeerLocation;
 use super::view::{Health, View};
 use arc_swap::ArcSwap;
 use bookshop_call::dispatch::ServiceId;
@@ -16,7 +16,7 @@ pub struct Peer {
     /// The host's name.
     pub name: HostName,
     /// The host's network location.
-    pub place: Place,
+    pub place: PeerLocation,
     pub(super) view: ArcSwap<View>,
     pub(super) record: Mutex<Record>,
     pub(super) breaks: watch::Sender<u64>,
@@ -46,7 +46,7 @@ impl Peer {
     pub(super) fn new(host: &Host) -> Self {
         Self {
             name: host.name.clone(),
-            place: Place::new(host),
+            place: PeerLocation::new(host),
             view: ArcSwap::from_pointee(View {
                 health: Health::Unknown,
                 services: Vec::new(),

@@ -41,8 +41,8 @@ fn peers() -> Peers {
     Peers::new(&config, &own, log, os)
 }
 
-fn said(state: &str) -> Said {
-    Said {
+fn said(state: &str) -> ProbeReport {
+    ProbeReport {
         services: BTreeMap::from([("everywhere".to_owned(), state.to_owned())]),
         round_trip: Duration::from_micros(50),
         skew_ms: 0,

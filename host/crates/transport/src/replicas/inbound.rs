@@ -1,13 +1,13 @@
 //! Incoming replica connections. After the welcome frame, they are only read.
 
 use super::frame::{self, FrameError};
-use super::presence::Way;
+use super::presence::Direction;
 use super::stream::{Frames, StreamError};
 use super::{Inner, frame::BODY_BYTES_MAX, frame::GREETING_BYTES_MAX};
 use crate::handshake;
 use bookshop_certificates::{self as certificates, Credentials};
 use bookshop_os::clock::timeout;
-use bookshop_os::network::{Accepted, TcpStream, end_if_silent};
+use bookshop_os::network::{AcceptedStream, TcpStream, end_if_silent};
 use bookshop_os::task::{self, Task};
 use bookshop_replica::network::{Incoming, ReplicaLane};
 use rustls::pki_types::CertificateDer;
@@ -42,7 +42,7 @@ pub struct Reader {
 }
 
 /// Serves the accepted connections until the future is dropped.
-pub async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<Accepted>) {
+pub async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<AcceptedStream>) {
     let mut open: Vec<Task<()>> = Vec::new();
     while let Some(stream) = accepted.recv().await {
         open.retain(|task| !task.is_finished());
@@ -112,16 +112,16 @@ impl Inner {
         };
         let ended = match said.await {
             Ok(()) => self.read(peer, lane, &reader, &mut frames, &chain).await,
-            Err(error) => Ended::Gone(error.to_string()),
+            Err(error) => InboundClose::Gone(error.to_string()),
         };
         drop(frames);
         match ended {
-            Ended::Superseded => Ok(()),
-            Ended::Gone(reason) => {
+            InboundClose::Superseded => Ok(()),
+            InboundClose::Gone(reason) => {
                 self.leave(peer, lane, &reader, &reason);
                 Ok(())
             }
-            Ended::Refused(reason) => {
+            InboundClose::Refused(reason) => {
                 self.leave(peer, lane, &reader, &reason);
                 Err(reason)
             }
@@ -135,7 +135,7 @@ impl Inner {
         reader: &Reader,
         frames: &mut Frames<Connection>,
         chain: &[CertificateDer<'static>],
-    ) -> Ended {
+    ) -> InboundClose {
         let (bytes_max, room) = (
             BODY_BYTES_MAX[lane.index()],
             &self.rooms[peer][lane.index()],
@@ -145,12 +145,12 @@ impl Inner {
         loop {
             let body = tokio::select! {
                 biased;
-                () = reader.superseded.notified() => return Ended::Superseded,
+                () = reader.superseded.notified() => return InboundClose::Superseded,
                 changed = changes.changed() => {
                     drop(changed);
                     match still_trusted(&self.credentials, chain) {
                         Ok(()) => continue,
-                        Err(reason) => return Ended::Refused(reason),
+                        Err(reason) => return InboundClose::Refused(reason),
                     }
                 }
                 body = frames.next(bytes_max, Some(room)) => body,
@@ -169,18 +169,18 @@ impl Inner {
                     Err(error) => return refused(&error),
                 },
                 Err(StreamError::Frame(error)) => return refused(&error),
-                Err(StreamError::Ended(reason)) => return Ended::Gone(reason),
+                Err(StreamError::Ended(reason)) => return InboundClose::Gone(reason),
             }
         }
     }
 
     /// Waits for an announced reconnect. The peer does not count as lost during the wait.
-    async fn returning(&self, reader: &Reader) -> Ended {
+    async fn returning(&self, reader: &Reader) -> InboundClose {
         reader.is_leaving.store(true, Ordering::Relaxed);
         let returned = reader.superseded.notified();
         match timeout(self.os.clock.as_ref(), RETURN_TIMEOUT, returned).await {
-            Ok(()) => Ended::Superseded,
-            Err(_elapsed) => Ended::Gone("it did not reconnect".into()),
+            Ok(()) => InboundClose::Superseded,
+            Err(_elapsed) => InboundClose::Gone("it did not reconnect".into()),
         }
     }
 
@@ -192,11 +192,11 @@ impl Inner {
             before.superseded.notify_one();
             if lane == ReplicaLane::Control && !before.is_leaving.load(Ordering::Relaxed) {
                 let reason = "it reconnected, so its end of the previous connection is gone";
-                self.note(peer, Way::In, false, reason);
+                self.note(peer, Direction::In, false, reason);
             }
         }
         if lane == ReplicaLane::Control {
-            self.note(peer, Way::In, true, "");
+            self.note(peer, Direction::In, true, "");
         }
         if let Some(link) = &self.links[peer] {
             link.retry.notify_waiters();
@@ -218,7 +218,7 @@ impl Inner {
             *place = None;
         }
         if lane == ReplicaLane::Control {
-            self.note(peer, Way::In, false, reason);
+            self.note(peer, Direction::In, false, reason);
         }
     }
 
@@ -228,7 +228,7 @@ impl Inner {
 }
 
 /// The reason a connection ended.
-enum Ended {
+enum InboundClose {
     /// Another connection replaced it.
     Superseded,
     /// The peer disconnected.
@@ -237,8 +237,8 @@ enum Ended {
     Refused(String),
 }
 
-fn refused(error: &FrameError) -> Ended {
-    Ended::Refused(error.to_string())
+fn refused(error: &FrameError) -> InboundClose {
+    InboundClose::Refused(error.to_string())
 }
 
 /// Checks that a previously presented `chain` is still trusted under the current CAs and revocation

@@ -2,10 +2,10 @@
 
 use super::frame::{self, GREETING_BYTES_MAX};
 use super::inbound::SILENCE_MAX;
-use super::presence::Way;
+use super::presence::Direction;
 use super::stream::{Frames, StreamError};
 use super::{Inner, Link};
-use crate::chaos::Fate;
+use crate::chaos::MessageAction;
 use bookshop_certificates as certificates;
 use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::network::{TcpStream, end_if_silent};
@@ -31,13 +31,13 @@ const START_PATIENCE: Duration = Duration::from_secs(2);
 const SEND_BYTES: usize = 256 << 10;
 
 /// An established connection.
-struct Open {
+struct OutboundConnection {
     tls: TlsStream<TcpStream>,
     changes: watch::Receiver<u64>,
 }
 
 /// The reason a connection ended.
-enum Ended {
+enum OutboundClose {
     /// This host's certificates changed, so it reconnects with the new ones.
     Replaced,
     /// The peer disconnected, or now rejects this host.
@@ -60,7 +60,7 @@ pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
                 reported = None;
                 queue.open();
                 if lane == ReplicaLane::Control {
-                    inner.note(peer, Way::Out, true, "");
+                    inner.note(peer, Direction::Out, true, "");
                 }
                 let ended = inner.carry(link, lane, open).await;
                 let now = clock.monotonic();
@@ -70,19 +70,19 @@ pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
                 }
                 failing_since = now;
                 match ended {
-                    Ended::Replaced => continue,
-                    Ended::Gone(reason) => reason,
+                    OutboundClose::Replaced => continue,
+                    OutboundClose::Gone(reason) => reason,
                 }
             }
             Err(reason) => reason,
         };
         queue.close();
         if lane == ReplicaLane::Control {
-            inner.note(peer, Way::Out, false, &reason);
+            inner.note(peer, Direction::Out, false, &reason);
         }
         let is_old = clock.monotonic().saturating_sub(failing_since) >= START_PATIENCE;
         // Log one line for both lanes when both are down.
-        let is_telling = lane == ReplicaLane::Control || inner.is_up(peer, Way::Out);
+        let is_telling = lane == ReplicaLane::Control || inner.is_up(peer, Direction::Out);
         if is_old && is_telling && reported.as_ref() != Some(&reason) {
             let (lane, name) = (lane.name(), &inner.peers.get(peer).name);
             let message = format!("no {lane} lane to replicas on {name}: it {reason}");
@@ -98,10 +98,10 @@ pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
 }
 
 impl Inner {
-    async fn connect(&self, peer: usize, lane: ReplicaLane) -> Result<Open, String> {
+    async fn connect(&self, peer: usize, lane: ReplicaLane) -> Result<OutboundConnection, String> {
         // A link with injected drops must not connect, because a real partition would deliver no
         // response.
-        if self.chaos.fate(peer) == Fate::Drop {
+        if self.chaos.fate(peer) == MessageAction::Drop {
             return Err("does not respond".into());
         }
         let connected = timeout(
@@ -117,7 +117,11 @@ impl Inner {
         })
     }
 
-    async fn shake_hands(&self, peer: usize, lane: ReplicaLane) -> Result<Open, String> {
+    async fn shake_hands(
+        &self,
+        peer: usize,
+        lane: ReplicaLane,
+    ) -> Result<OutboundConnection, String> {
         let peer = self.peers.get(peer);
         // Subscribe before reading the certificates, so that no change is missed.
         let changes = self.credentials.changes();
@@ -144,7 +148,7 @@ impl Inner {
         said.await
             .map_err(|error| format!("closed the connection: {error}"))?;
         match frames.next(GREETING_BYTES_MAX, None).await {
-            Ok(body) if body[..] == [frame::VERSION] => Ok(Open {
+            Ok(body) if body[..] == [frame::VERSION] => Ok(OutboundConnection {
                 tls: frames.into_stream(),
                 changes,
             }),
@@ -157,8 +161,13 @@ impl Inner {
     }
 
     /// Sends queued messages until the connection ends.
-    async fn carry(&self, link: &Link, lane: ReplicaLane, open: Open) -> Ended {
-        let Open {
+    async fn carry(
+        &self,
+        link: &Link,
+        lane: ReplicaLane,
+        open: OutboundConnection,
+    ) -> OutboundClose {
+        let OutboundConnection {
             mut tls,
             mut changes,
         } = open;
@@ -169,7 +178,9 @@ impl Inner {
             spare = batch.bytes;
             if !spare.is_empty() {
                 if let Err(error) = write(&mut tls, &spare).await {
-                    return Ended::Gone(format!("its end of the connection is gone: {error}"));
+                    return OutboundClose::Gone(format!(
+                        "its end of the connection is gone: {error}"
+                    ));
                 }
                 // A queue that never empties must not delay a certificate change.
                 if !changes.has_changed().unwrap_or(false) {
@@ -184,11 +195,11 @@ impl Inner {
             };
             tokio::select! {
                 biased;
-                reason = silence(&mut tls) => return Ended::Gone(reason),
+                reason = silence(&mut tls) => return OutboundClose::Gone(reason),
                 changed = changes.changed() => {
                     drop(changed);
                     let _ = write(&mut tls, &frame::farewell()).await;
-                    return Ended::Replaced;
+                    return OutboundClose::Replaced;
                 }
                 () = queue.more() => {}
                 () = due => {}

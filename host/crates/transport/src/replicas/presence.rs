@@ -2,7 +2,7 @@
 
 /// The direction of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Direction {
     /// From this host to the peer.
     Out,
     /// From the peer to this host.
@@ -28,10 +28,10 @@ pub struct Presence {
 
 impl Presence {
     /// Records the state of one direction's connection.
-    pub fn note(&mut self, way: Way, is_up: bool) -> Option<Change> {
+    pub fn note(&mut self, way: Direction, is_up: bool) -> Option<Change> {
         match way {
-            Way::Out => self.is_out_up = is_up,
-            Way::In => self.is_in_up = is_up,
+            Direction::Out => self.is_out_up = is_up,
+            Direction::In => self.is_in_up = is_up,
         }
         let is_present = self.is_out_up && self.is_in_up;
         let was_present = std::mem::replace(&mut self.is_present, is_present);
@@ -43,10 +43,10 @@ impl Presence {
     }
 
     /// Returns whether one direction's connection is up.
-    pub fn is_up(&self, way: Way) -> bool {
+    pub fn is_up(&self, way: Direction) -> bool {
         match way {
-            Way::Out => self.is_out_up,
-            Way::In => self.is_in_up,
+            Direction::Out => self.is_out_up,
+            Direction::In => self.is_in_up,
         }
     }
 
@@ -64,22 +64,22 @@ mod tests {
     fn a_peer_is_lost_once_and_there_again_when_both_ways_are() {
         let mut presence = Presence::default();
         for (way, is_up, expected) in [
-            (Way::Out, true, None),
-            (Way::Out, false, None),
-            (Way::In, true, None),
-            (Way::Out, true, Some(Change::Connected)),
-            (Way::In, false, Some(Change::Lost)),
-            (Way::Out, false, None),
-            (Way::Out, true, None),
-            (Way::In, true, Some(Change::Connected)),
-            (Way::In, true, None),
-            (Way::Out, false, Some(Change::Lost)),
-            (Way::Out, true, Some(Change::Connected)),
+            (Direction::Out, true, None),
+            (Direction::Out, false, None),
+            (Direction::In, true, None),
+            (Direction::Out, true, Some(Change::Connected)),
+            (Direction::In, false, Some(Change::Lost)),
+            (Direction::Out, false, None),
+            (Direction::Out, true, None),
+            (Direction::In, true, Some(Change::Connected)),
+            (Direction::In, true, None),
+            (Direction::Out, false, Some(Change::Lost)),
+            (Direction::Out, true, Some(Change::Connected)),
         ] {
             assert_eq!(presence.note(way, is_up), expected, "{way:?} {is_up}");
             assert_eq!(
                 presence.is_present(),
-                presence.is_up(Way::In) && presence.is_up(Way::Out)
+                presence.is_up(Direction::In) && presence.is_up(Direction::Out)
             );
         }
     }

@@ -17,12 +17,12 @@ const SPARE_BYTES_MAX: usize = 1 << 20;
 /// The queued frames of one lane to one peer.
 pub struct Queue {
     lane: ReplicaLane,
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<QueueState>,
     more: Notify,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct QueueState {
     /// Whether a connection exists. Without one, messages are dropped.
     is_open: bool,
     /// The next batch.
@@ -37,7 +37,7 @@ struct Waiting {
 
 /// A frame was rejected because the queue is full.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Full {
+pub struct QueueFull {
     /// Whether this is the first rejection since the queue was last empty.
     pub is_news: bool,
 }
@@ -61,7 +61,12 @@ impl Queue {
     }
 
     /// Queues a message to be sent immediately, or at `due`. Drops it if there is no connection.
-    pub fn push(&self, service: &str, message: &[u8], due: Option<Duration>) -> Result<(), Full> {
+    pub fn push(
+        &self,
+        service: &str,
+        message: &[u8],
+        due: Option<Duration>,
+    ) -> Result<(), QueueFull> {
         let mut waiting = self.lock();
         if !waiting.is_open {
             return Ok(());
@@ -69,7 +74,7 @@ impl Queue {
         let bytes = frame::message_bytes(service, message);
         if waiting.bytes() + bytes > WAITING_BYTES_MAX[self.lane.index()] {
             let is_news = !std::mem::replace(&mut waiting.is_full_reported, true);
-            return Err(Full { is_news });
+            return Err(QueueFull { is_news });
         }
         let Some(due) = due else {
             // Drop a message that the receiver would reject as too long. Raft's own size limits
@@ -129,15 +134,15 @@ impl Queue {
     /// Closes the queue and drops its frames, because it is unknown which messages the peer has
     /// missed.
     pub fn close(&self) {
-        *self.lock() = Waiting::default();
+        *self.lock() = QueueState::default();
     }
 
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
+    fn lock(&self) -> MutexGuard<'_, QueueState> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Waiting {
+impl QueueState {
     fn bytes(&self) -> usize {
         self.ready.len() + self.under_way_bytes + self.delayed_bytes
     }
@@ -216,13 +221,13 @@ mod tests {
             }
         };
         let taking = WAITING_BYTES_MAX[LANE.index()] / frame::message_bytes("orders", &message);
-        assert_eq!((count, full), (taking, Full { is_news: true }));
+        assert_eq!((count, full), (taking, QueueFull { is_news: true }));
         let again = queue.push("orders", &message, None);
-        assert_eq!(again, Err(Full { is_news: false }));
+        assert_eq!(again, Err(QueueFull { is_news: false }));
         // Bytes in flight still count.
         let batch = queue.take(Duration::ZERO, Vec::new());
         let again = queue.push("orders", &message, None);
-        assert_eq!(again, Err(Full { is_news: false }));
+        assert_eq!(again, Err(QueueFull { is_news: false }));
         assert!(queue.take(Duration::ZERO, batch.bytes).bytes.is_empty());
         assert_eq!(queue.push("orders", &message, None), Ok(()));
     }

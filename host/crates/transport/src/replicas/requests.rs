@@ -12,7 +12,7 @@ use crate::wire::ExchangeError;
 use bookshop_config::HostName;
 use bookshop_os::clock::timeout;
 use bookshop_replica::network::{
-    CHUNK_BYTES_MAX, ChunkRequest, FetchError, Fetching, HELLO_BYTES_MAX, HelloSource,
+    CHUNK_BYTES_MAX, ChunkRequest, FetchError, FetchFuture, HELLO_BYTES_MAX, HelloSource,
     ReplicaRequests, SnapshotSource,
 };
 use bytes::{BufMut, Bytes, BytesMut};
@@ -50,7 +50,7 @@ impl ReplicaRequests for Replicas {
         from: &'a HostName,
         service: &'a str,
         request: ChunkRequest,
-    ) -> Fetching<'a> {
+    ) -> FetchFuture<'a> {
         Box::pin(async move {
             let path = format!("{SNAPSHOT_PATH}{service}");
             let asked = self.ask(
@@ -66,7 +66,7 @@ impl ReplicaRequests for Replicas {
         })
     }
 
-    fn hello<'a>(&'a self, of: &'a HostName, question: Bytes) -> Fetching<'a> {
+    fn hello<'a>(&'a self, of: &'a HostName, question: Bytes) -> FetchFuture<'a> {
         Box::pin(self.ask(of, HELLO_PATH, question, HELLO_BYTES_MAX, HELLO_TIMEOUT))
     }
 }

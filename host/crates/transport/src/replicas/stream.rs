@@ -29,24 +29,24 @@ pub enum StreamError {
 pub struct Frames<S> {
     stream: S,
     buffer: BytesMut,
-    begun: Option<Begun>,
+    begun: Option<PartialFrame>,
     reads: usize,
 }
 
 /// A partly read frame.
-struct Begun {
+struct PartialFrame {
     header: Header,
     body: Vec<u8>,
     permit: Option<OwnedSemaphorePermit>,
 }
 
 /// A body and its memory permit, which is released when the last slice is dropped.
-struct Held {
+struct BudgetedBody {
     body: Vec<u8>,
     _permit: OwnedSemaphorePermit,
 }
 
-impl AsRef<[u8]> for Held {
+impl AsRef<[u8]> for BudgetedBody {
     fn as_ref(&self) -> &[u8] {
         &self.body
     }
@@ -122,7 +122,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
                 Some(_) | None => None,
             };
             self.buffer.advance(HEADER_BYTES);
-            self.begun = Some(Begun {
+            self.begun = Some(PartialFrame {
                 body: Vec::with_capacity(header.length),
                 header,
                 permit,
@@ -137,7 +137,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
     }
 }
 
-impl Begun {
+impl PartialFrame {
     fn finish(self) -> Result<Bytes, FrameError> {
         let Self {
             header,
@@ -147,7 +147,7 @@ impl Begun {
         header.check(&body)?;
         Ok(match permit {
             None => body.into(),
-            Some(permit) => Bytes::from_owner(Held {
+            Some(permit) => Bytes::from_owner(BudgetedBody {
                 body,
                 _permit: permit,
             }),

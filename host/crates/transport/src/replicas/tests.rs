@@ -4,7 +4,7 @@
 use super::*;
 use crate::chaos::{Delay, Fault, Percent};
 use bookshop_replica::network::{
-    Answering, Chunk, ChunkError, ChunkRequest, FetchError, HelloSource, ReplicaRequests,
+    ChunkError, ChunkFuture, ChunkRequest, FetchError, HelloFuture, HelloSource, ReplicaRequests,
     SnapshotSource,
 };
 use bytes::Bytes;
@@ -177,7 +177,7 @@ async fn whoever_takes_nothing_in_is_sent_no_more() {
 struct Source;
 
 impl SnapshotSource for Source {
-    fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> Chunk<'a> {
+    fn chunk<'a>(&'a self, service: &'a str, request: ChunkRequest) -> ChunkFuture<'a> {
         Box::pin(async move {
             match (service, request.index) {
                 ("orders", 7) => {
@@ -194,7 +194,7 @@ impl SnapshotSource for Source {
 }
 
 impl HelloSource for Source {
-    fn hello(&self, from: HostName, question: Bytes) -> Answering<'_> {
+    fn hello(&self, from: HostName, question: Bytes) -> HelloFuture<'_> {
         Box::pin(async move {
             [from.as_str().as_bytes(), b" asks: ", &question]
                 .concat()

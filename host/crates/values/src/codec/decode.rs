@@ -1,10 +1,10 @@
 //! Decodes untrusted bytes into values. Every bound is checked before memory is allocated for a
 //! declared length.
 
-use super::input::{Fault, Input, Reason, Taken, malformed};
+use super::input::{DecodeResult, Fault, Input, Reason, malformed};
+use super::location::Step;
 use super::number::{NAN_32, NAN_64};
-use super::place::Step;
-use super::plan::{Least, Plan, Record};
+use super::plan::{MinSize, Plan, Record};
 use wasmtime::component::Val;
 
 /// Invalid input, with its location in the message and its byte offset.
@@ -93,7 +93,7 @@ impl<'bytes> Decoder<'bytes> {
     }
 
     /// Decodes a value of the type of `plan`.
-    pub fn value<'plan>(&mut self, plan: &'plan Plan) -> Taken<'plan, Val> {
+    pub fn value<'plan>(&mut self, plan: &'plan Plan) -> DecodeResult<'plan, Val> {
         Ok(match plan {
             Plan::Bool => Val::Bool(self.choice("bool")?),
             Plan::U8 => {
@@ -144,7 +144,7 @@ impl<'bytes> Decoder<'bytes> {
             Plan::String => Val::String(self.text()?),
             Plan::Bytes => {
                 self.input.spend(8)?;
-                let count = self.input.count(Least {
+                let count = self.input.count(MinSize {
                     encoded: 1,
                     counted: 1,
                 })?;
@@ -224,7 +224,11 @@ impl<'bytes> Decoder<'bytes> {
         })
     }
 
-    fn elements<'plan>(&mut self, plan: &'plan Plan, count: usize) -> Taken<'plan, Vec<Val>> {
+    fn elements<'plan>(
+        &mut self,
+        plan: &'plan Plan,
+        count: usize,
+    ) -> DecodeResult<'plan, Vec<Val>> {
         self.input
             .allocate(size_of::<Val>().saturating_mul(count))?;
         let mut items = Vec::with_capacity(count);
@@ -235,7 +239,7 @@ impl<'bytes> Decoder<'bytes> {
         Ok(items)
     }
 
-    fn fields<'plan>(&mut self, record: &'plan Record) -> Taken<'plan, Vec<(String, Val)>> {
+    fn fields<'plan>(&mut self, record: &'plan Record) -> DecodeResult<'plan, Vec<(String, Val)>> {
         self.input.allocate(record.memory_bytes)?;
         let mut fields = Vec::with_capacity(record.fields.len());
         for (name, plan) in &record.fields {
@@ -250,7 +254,7 @@ impl<'bytes> Decoder<'bytes> {
         &mut self,
         plan: Option<&'plan Plan>,
         step: Step<'plan>,
-    ) -> Taken<'plan, Option<Box<Val>>> {
+    ) -> DecodeResult<'plan, Option<Box<Val>>> {
         let Some(plan) = plan else { return Ok(None) };
         let boxed = self
             .input
@@ -260,7 +264,7 @@ impl<'bytes> Decoder<'bytes> {
         Ok(Some(Box::new(value)))
     }
 
-    fn character<'plan>(&mut self) -> Taken<'plan, char> {
+    fn character<'plan>(&mut self) -> DecodeResult<'plan, char> {
         self.input.spend(4)?;
         let start = self.input.offset();
         let lead = self.input.byte()?;
@@ -279,9 +283,9 @@ impl<'bytes> Decoder<'bytes> {
         character.ok_or_else(|| malformed(start, "not a valid UTF-8 character".to_owned()))
     }
 
-    fn text<'plan>(&mut self) -> Taken<'plan, String> {
+    fn text<'plan>(&mut self) -> DecodeResult<'plan, String> {
         self.input.spend(8)?;
-        let length = self.input.count(Least {
+        let length = self.input.count(MinSize {
             encoded: 1,
             counted: 1,
         })?;
@@ -298,7 +302,7 @@ impl<'bytes> Decoder<'bytes> {
     }
 
     /// Decodes a case index and returns that case.
-    fn case<'plan, C>(&mut self, cases: &'plan [C]) -> Taken<'plan, &'plan C> {
+    fn case<'plan, C>(&mut self, cases: &'plan [C]) -> DecodeResult<'plan, &'plan C> {
         let start = self.input.offset();
         let index = self.input.unsigned(32)?;
         cases.get(index as usize).ok_or_else(|| {
@@ -311,7 +315,7 @@ impl<'bytes> Decoder<'bytes> {
     }
 
     /// Decodes a byte that must be 0 or 1, and counts it as one byte.
-    fn choice<'plan>(&mut self, kind: &str) -> Taken<'plan, bool> {
+    fn choice<'plan>(&mut self, kind: &str) -> DecodeResult<'plan, bool> {
         self.input.spend(1)?;
         match self.input.byte()? {
             0 => Ok(false),
@@ -323,7 +327,7 @@ impl<'bytes> Decoder<'bytes> {
         }
     }
 
-    fn flags<'plan>(&mut self, names: &'plan [String]) -> Taken<'plan, Vec<String>> {
+    fn flags<'plan>(&mut self, names: &'plan [String]) -> DecodeResult<'plan, Vec<String>> {
         self.input.spend(4)?;
         let start = self.input.offset();
         let bytes = self.input.take(names.len().div_ceil(8))?;
@@ -353,7 +357,12 @@ impl<'bytes> Decoder<'bytes> {
     }
 
     /// Rejects a non-canonical NaN in the last `bytes` bytes read.
-    fn canonical<'plan>(&self, is_nan: bool, is_canonical: bool, bytes: usize) -> Taken<'plan, ()> {
+    fn canonical<'plan>(
+        &self,
+        is_nan: bool,
+        is_canonical: bool,
+        bytes: usize,
+    ) -> DecodeResult<'plan, ()> {
         if is_nan && !is_canonical {
             let what = "a non-canonical NaN".to_owned();
             return Err(malformed(self.input.offset() - bytes, what));

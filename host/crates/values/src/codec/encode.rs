@@ -1,7 +1,7 @@
 //! Encodes values as bytes.
 
+use super::location::{LocatedError, Step};
 use super::number::{NAN_32, NAN_64, write_signed, write_unsigned};
-use super::place::{At, Step};
 use super::plan::Plan;
 use wasmtime::component::Val;
 
@@ -16,7 +16,7 @@ pub struct EncodeError {
 }
 
 impl EncodeError {
-    pub(super) fn new(misfit: Misfit<'_>, part: &str) -> Self {
+    pub(super) fn new(misfit: TypeMismatch<'_>, part: &str) -> Self {
         Self {
             place: misfit.place(part),
             what: misfit.what,
@@ -32,9 +32,9 @@ impl EncodeError {
 }
 
 /// A type mismatch and its location.
-pub(super) type Misfit<'plan> = At<'plan, String>;
+pub(super) type TypeMismatch<'plan> = LocatedError<'plan, String>;
 
-type Encoded<'plan> = Result<(), Box<Misfit<'plan>>>;
+type EncodeResult<'plan> = Result<(), Box<TypeMismatch<'plan>>>;
 
 /// The initial buffer size, enough for most calls: a bookshop order takes 450 bytes. The buffer
 /// doubles as needed.
@@ -54,7 +54,7 @@ impl Default for Encoder {
 
 impl Encoder {
     /// Appends `value`, which must have the type of `plan`.
-    pub fn value<'plan>(&mut self, plan: &'plan Plan, value: &Val) -> Encoded<'plan> {
+    pub fn value<'plan>(&mut self, plan: &'plan Plan, value: &Val) -> EncodeResult<'plan> {
         match (plan, value) {
             (Plan::Bool, Val::Bool(value)) => self.bytes.push(u8::from(*value)),
             (Plan::U8, Val::U8(value)) => self.bytes.push(*value),
@@ -168,14 +168,14 @@ impl Encoder {
     }
 
     /// Encodes the length of a list or string.
-    fn count<'plan>(&mut self, count: usize) -> Encoded<'plan> {
+    fn count<'plan>(&mut self, count: usize) -> EncodeResult<'plan> {
         let count = u32::try_from(count)
             .map_err(|_| misfit(format!("{count} elements; a list has at most {}", u32::MAX)))?;
         write_unsigned(&mut self.bytes, u64::from(count));
         Ok(())
     }
 
-    fn byte_list<'plan>(&mut self, items: &[Val]) -> Encoded<'plan> {
+    fn byte_list<'plan>(&mut self, items: &[Val]) -> EncodeResult<'plan> {
         self.count(items.len())?;
         self.bytes.reserve(items.len());
         for (index, item) in items.iter().enumerate() {
@@ -190,7 +190,7 @@ impl Encoder {
         Ok(())
     }
 
-    fn elements<'plan>(&mut self, plan: &'plan Plan, items: &[Val]) -> Encoded<'plan> {
+    fn elements<'plan>(&mut self, plan: &'plan Plan, items: &[Val]) -> EncodeResult<'plan> {
         for (index, item) in items.iter().enumerate() {
             self.value(plan, item)
                 .map_err(|misfit| misfit.within(Step::Element(index)))?;
@@ -202,7 +202,7 @@ impl Encoder {
         &mut self,
         fields: &'plan [(String, Plan)],
         values: &[(String, Val)],
-    ) -> Encoded<'plan> {
+    ) -> EncodeResult<'plan> {
         if fields.len() != values.len() {
             return Err(misfit(format!(
                 "found {} fields, expected {}",
@@ -225,7 +225,7 @@ impl Encoder {
         plan: Option<&'plan Plan>,
         value: Option<&Val>,
         step: Step<'plan>,
-    ) -> Encoded<'plan> {
+    ) -> EncodeResult<'plan> {
         let written = match (plan, value) {
             (None, None) => return Ok(()),
             (Some(plan), Some(value)) => self.value(plan, value),
@@ -241,7 +241,7 @@ impl Encoder {
         written.map_err(|misfit| misfit.within(step))
     }
 
-    fn flags<'plan>(&mut self, names: &'plan [String], set: &[String]) -> Encoded<'plan> {
+    fn flags<'plan>(&mut self, names: &'plan [String], set: &[String]) -> EncodeResult<'plan> {
         let start = self.bytes.len();
         self.bytes.resize(start + names.len().div_ceil(8), 0);
         for name in set {
@@ -255,8 +255,8 @@ impl Encoder {
 }
 
 #[cold]
-fn misfit<'plan>(what: String) -> Box<Misfit<'plan>> {
-    At::here(what)
+fn misfit<'plan>(what: String) -> Box<TypeMismatch<'plan>> {
+    LocatedError::here(what)
 }
 
 /// Returns the WIT name of a value's kind.

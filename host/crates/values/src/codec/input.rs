@@ -1,8 +1,8 @@
 //! The decoder's input and its three budgets: remaining bytes, the size limit and memory.
 
-use super::number::{NotANumber, read_signed, read_unsigned};
-use super::place::At;
-use super::plan::{Least, allocation};
+use super::location::LocatedError;
+use super::number::{IntegerError, read_signed, read_unsigned};
+use super::plan::{MinSize, allocation};
 use wasmtime::component::Val;
 
 /// The memory budget for one message's values under ordinary limits. A byte list at the default
@@ -14,7 +14,7 @@ const MEMORY_BYTES_BASE: usize = 1 << 20;
 
 /// The offset and reason of a decoding failure.
 #[derive(Debug)]
-pub(super) struct Stop {
+pub(super) struct DecodeFailure {
     pub offset: usize,
     pub reason: Reason,
 }
@@ -27,9 +27,9 @@ pub(super) enum Reason {
 }
 
 /// A decoding failure and its location.
-pub(super) type Fault<'plan> = At<'plan, Stop>;
+pub(super) type Fault<'plan> = LocatedError<'plan, DecodeFailure>;
 
-pub(super) type Taken<'plan, T> = Result<T, Box<Fault<'plan>>>;
+pub(super) type DecodeResult<'plan, T> = Result<T, Box<Fault<'plan>>>;
 
 /// The unread input and the remaining budgets.
 pub(super) struct Input<'bytes> {
@@ -74,7 +74,7 @@ impl<'bytes> Input<'bytes> {
     }
 
     /// Reads an element count, and checks that this many elements of size `least` can still follow.
-    pub fn count<'plan>(&mut self, least: Least) -> Taken<'plan, usize> {
+    pub fn count<'plan>(&mut self, least: MinSize) -> DecodeResult<'plan, usize> {
         let start = self.offset();
         let count = self.unsigned(32)? as usize;
         self.demand(count, least, start)?;
@@ -82,7 +82,12 @@ impl<'bytes> Input<'bytes> {
     }
 
     /// Checks that the input and the size limit have space for `count` times `least`.
-    pub fn demand<'plan>(&self, count: usize, least: Least, offset: usize) -> Taken<'plan, ()> {
+    pub fn demand<'plan>(
+        &self,
+        count: usize,
+        least: MinSize,
+        offset: usize,
+    ) -> DecodeResult<'plan, ()> {
         let left = self.rest.len();
         if least.encoded.saturating_mul(count) > left {
             let what = format!("too few bytes left for {count} elements: {left}");
@@ -90,12 +95,12 @@ impl<'bytes> Input<'bytes> {
         }
         if least.counted.saturating_mul(count) > self.counted_left {
             let reason = Reason::TooLarge;
-            return Err(At::here(Stop { offset, reason }));
+            return Err(LocatedError::here(DecodeFailure { offset, reason }));
         }
         Ok(())
     }
 
-    pub fn unsigned<'plan>(&mut self, bits: u32) -> Taken<'plan, u64> {
+    pub fn unsigned<'plan>(&mut self, bits: u32) -> DecodeResult<'plan, u64> {
         if let [byte @ 0..0x80, rest @ ..] = self.rest {
             self.rest = rest;
             return Ok(u64::from(*byte));
@@ -106,7 +111,7 @@ impl<'bytes> Input<'bytes> {
         Ok(value)
     }
 
-    pub fn signed<'plan>(&mut self, bits: u32) -> Taken<'plan, i64> {
+    pub fn signed<'plan>(&mut self, bits: u32) -> DecodeResult<'plan, i64> {
         let (value, length) =
             read_signed(self.rest, bits).map_err(|error| self.not_a_number(error, bits))?;
         self.rest = &self.rest[length..];
@@ -114,36 +119,36 @@ impl<'bytes> Input<'bytes> {
     }
 
     #[cold]
-    fn not_a_number<'plan>(&self, error: NotANumber, bits: u32) -> Box<Fault<'plan>> {
+    fn not_a_number<'plan>(&self, error: IntegerError, bits: u32) -> Box<Fault<'plan>> {
         match error {
-            NotANumber::Ended => self.ended(),
-            NotANumber::TooLong => {
+            IntegerError::Ended => self.ended(),
+            IntegerError::TooLong => {
                 let bytes = bits.div_ceil(7);
                 malformed(
                     self.offset(),
                     format!("a {bits}-bit integer is longer than {bytes} bytes"),
                 )
             }
-            NotANumber::TooBig => malformed(
+            IntegerError::TooBig => malformed(
                 self.offset(),
                 format!("an integer does not fit in {bits} bits"),
             ),
         }
     }
 
-    pub fn byte<'plan>(&mut self) -> Taken<'plan, u8> {
+    pub fn byte<'plan>(&mut self) -> DecodeResult<'plan, u8> {
         let (byte, rest) = self.rest.split_first().ok_or_else(|| self.ended())?;
         self.rest = rest;
         Ok(*byte)
     }
 
-    pub fn array<'plan, const N: usize>(&mut self) -> Taken<'plan, [u8; N]> {
+    pub fn array<'plan, const N: usize>(&mut self) -> DecodeResult<'plan, [u8; N]> {
         let (array, rest) = self.rest.split_first_chunk().ok_or_else(|| self.ended())?;
         self.rest = rest;
         Ok(*array)
     }
 
-    pub fn take<'plan>(&mut self, length: usize) -> Taken<'plan, &'bytes [u8]> {
+    pub fn take<'plan>(&mut self, length: usize) -> DecodeResult<'plan, &'bytes [u8]> {
         let (taken, rest) = self
             .rest
             .split_at_checked(length)
@@ -153,14 +158,14 @@ impl<'bytes> Input<'bytes> {
     }
 
     /// Counts `bytes` against the limit, in the units of `payload::value_bytes`.
-    pub fn spend<'plan>(&mut self, bytes: usize) -> Taken<'plan, ()> {
+    pub fn spend<'plan>(&mut self, bytes: usize) -> DecodeResult<'plan, ()> {
         let left = self.counted_left.checked_sub(bytes);
         self.counted_left = left.ok_or_else(|| self.stop(Reason::TooLarge))?;
         Ok(())
     }
 
     /// Charges an upcoming allocation to the memory budget.
-    pub fn allocate<'plan>(&mut self, bytes: usize) -> Taken<'plan, ()> {
+    pub fn allocate<'plan>(&mut self, bytes: usize) -> DecodeResult<'plan, ()> {
         let left = self.memory_left.checked_sub(allocation(bytes));
         self.memory_left = left.ok_or_else(|| self.stop(Reason::TooMuchMemory))?;
         Ok(())
@@ -169,7 +174,7 @@ impl<'bytes> Input<'bytes> {
     #[cold]
     fn stop<'plan>(&self, reason: Reason) -> Box<Fault<'plan>> {
         let offset = self.offset();
-        At::here(Stop { offset, reason })
+        LocatedError::here(DecodeFailure { offset, reason })
     }
 
     #[cold]
@@ -182,5 +187,5 @@ impl<'bytes> Input<'bytes> {
 #[cold]
 pub(super) fn malformed<'plan>(offset: usize, what: String) -> Box<Fault<'plan>> {
     let reason = Reason::Malformed(what);
-    At::here(Stop { offset, reason })
+    LocatedError::here(DecodeFailure { offset, reason })
 }

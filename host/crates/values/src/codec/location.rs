@@ -36,13 +36,13 @@ impl fmt::Display for Step<'_> {
 
 /// An error and the path to it.
 #[derive(Debug)]
-pub(super) struct At<'plan, W> {
+pub(super) struct LocatedError<'plan, W> {
     pub what: W,
     /// Innermost first.
     steps: Vec<Step<'plan>>,
 }
 
-impl<'plan, W> At<'plan, W> {
+impl<'plan, W> LocatedError<'plan, W> {
     /// Creates an error at the current value. It is boxed to keep the results of rarely failing
     /// functions small.
     #[cold]

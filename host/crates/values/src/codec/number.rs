@@ -8,7 +8,7 @@ pub(super) const NAN_64: u64 = 0x7ff8_0000_0000_0000;
 
 /// The reason that an integer cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum NotANumber {
+pub(super) enum IntegerError {
     /// The input ended.
     Ended,
     /// The encoding is longer than the width allows.
@@ -37,7 +37,7 @@ pub(super) fn write_signed(bytes: &mut Vec<u8>, mut value: i64) {
 }
 
 /// Reads a `uN` of `bits` (16, 32 or 64) and returns the value and its encoded length.
-pub(super) fn read_unsigned(bytes: &[u8], bits: u32) -> Result<(u64, usize), NotANumber> {
+pub(super) fn read_unsigned(bytes: &[u8], bits: u32) -> Result<(u64, usize), IntegerError> {
     let (mut value, mut shift) = (0_u64, 0);
     for (index, &byte) in bytes.iter().enumerate() {
         let payload = u64::from(byte & 0x7f);
@@ -50,11 +50,11 @@ pub(super) fn read_unsigned(bytes: &[u8], bits: u32) -> Result<(u64, usize), Not
         }
         shift += 7;
     }
-    Err(NotANumber::Ended)
+    Err(IntegerError::Ended)
 }
 
 /// Reads an `sN` of `bits` (16, 32 or 64) and returns the value and its encoded length.
-pub(super) fn read_signed(bytes: &[u8], bits: u32) -> Result<(i64, usize), NotANumber> {
+pub(super) fn read_signed(bytes: &[u8], bits: u32) -> Result<(i64, usize), IntegerError> {
     let (mut value, mut shift) = (0_i64, 0);
     for (index, &byte) in bytes.iter().enumerate() {
         // Sign-extend the seven payload bits.
@@ -68,17 +68,17 @@ pub(super) fn read_signed(bytes: &[u8], bits: u32) -> Result<(i64, usize), NotAN
         value |= (payload & 0x7f) << shift;
         shift += 7;
     }
-    Err(NotANumber::Ended)
+    Err(IntegerError::Ended)
 }
 
 /// Checks the last byte that the width allows: it must end the number and must not overflow.
-fn end_of_last(byte: u8, is_fitting: bool) -> Result<(), NotANumber> {
+fn end_of_last(byte: u8, is_fitting: bool) -> Result<(), IntegerError> {
     if byte >= 0x80 {
-        Err(NotANumber::TooLong)
+        Err(IntegerError::TooLong)
     } else if is_fitting {
         Ok(())
     } else {
-        Err(NotANumber::TooBig)
+        Err(IntegerError::TooBig)
     }
 }
 
@@ -137,7 +137,7 @@ mod tests {
             for value in [least - 1, greatest + 1] {
                 let mut bytes = Vec::new();
                 write_signed(&mut bytes, value);
-                assert_eq!(read_signed(&bytes, bits), Err(NotANumber::TooBig));
+                assert_eq!(read_signed(&bytes, bits), Err(IntegerError::TooBig));
             }
             let greatest = (1 << bits) - 1;
             let mut bytes = Vec::new();
@@ -145,7 +145,7 @@ mod tests {
             assert_eq!(read_unsigned(&bytes, bits), Ok((greatest, bytes.len())));
             bytes.clear();
             write_unsigned(&mut bytes, greatest + 1);
-            assert_eq!(read_unsigned(&bytes, bits), Err(NotANumber::TooBig));
+            assert_eq!(read_unsigned(&bytes, bits), Err(IntegerError::TooBig));
         }
     }
 
@@ -154,15 +154,15 @@ mod tests {
         assert_eq!(read_unsigned(&[0x83, 0x80, 0x00], 16), Ok((3, 3)));
         assert_eq!(read_signed(&[0xfe, 0xff, 0x7f], 16), Ok((-2, 3)));
         let too_long = [0x83, 0x80, 0x80, 0x00];
-        assert_eq!(read_unsigned(&too_long, 16), Err(NotANumber::TooLong));
-        assert_eq!(read_signed(&too_long, 16), Err(NotANumber::TooLong));
+        assert_eq!(read_unsigned(&too_long, 16), Err(IntegerError::TooLong));
+        assert_eq!(read_signed(&too_long, 16), Err(IntegerError::TooLong));
         assert_eq!(read_unsigned(&too_long, 32), Ok((3, 4)));
     }
 
     #[test]
     fn a_number_that_does_not_end_is_none() {
-        assert_eq!(read_unsigned(&[], 32), Err(NotANumber::Ended));
-        assert_eq!(read_unsigned(&[0x80, 0x80], 32), Err(NotANumber::Ended));
-        assert_eq!(read_signed(&[0xff], 32), Err(NotANumber::Ended));
+        assert_eq!(read_unsigned(&[], 32), Err(IntegerError::Ended));
+        assert_eq!(read_unsigned(&[0x80, 0x80], 32), Err(IntegerError::Ended));
+        assert_eq!(read_signed(&[0xff], 32), Err(IntegerError::Ended));
     }
 }

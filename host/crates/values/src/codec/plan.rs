@@ -38,7 +38,7 @@ pub(super) enum Plan {
 #[derive(Debug, Clone)]
 pub(super) struct Element {
     pub plan: Plan,
-    pub least: Least,
+    pub least: MinSize,
 }
 
 /// The plans and minimum size of a map entry.
@@ -46,7 +46,7 @@ pub(super) struct Element {
 pub(super) struct Entry {
     pub key: Plan,
     pub value: Plan,
-    pub least: Least,
+    pub least: MinSize,
 }
 
 /// A record's fields, and the memory that they use per value, including their names.
@@ -58,14 +58,14 @@ pub(super) struct Record {
 
 /// The minimum size of a value of a type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Least {
+pub(super) struct MinSize {
     /// Encoded bytes.
     pub encoded: usize,
     /// Bytes as counted by `payload::value_bytes`.
     pub counted: usize,
 }
 
-impl Least {
+impl MinSize {
     const NOTHING: Self = Self::of(0, 0);
 
     const fn of(encoded: usize, counted: usize) -> Self {
@@ -136,23 +136,23 @@ impl Plan {
 }
 
 /// Returns the plan for a shape and the minimum size of its values.
-fn plan(shape: &Shape) -> (Plan, Least) {
+fn plan(shape: &Shape) -> (Plan, MinSize) {
     match shape {
-        Shape::Bool => (Plan::Bool, Least::of(1, 1)),
-        Shape::S8 => (Plan::S8, Least::of(1, 1)),
-        Shape::U8 => (Plan::U8, Least::of(1, 1)),
-        Shape::S16 => (Plan::S16, Least::of(1, 2)),
-        Shape::U16 => (Plan::U16, Least::of(1, 2)),
-        Shape::S32 => (Plan::S32, Least::of(1, 4)),
-        Shape::U32 => (Plan::U32, Least::of(1, 4)),
-        Shape::S64 => (Plan::S64, Least::of(1, 8)),
-        Shape::U64 => (Plan::U64, Least::of(1, 8)),
-        Shape::F32 => (Plan::F32, Least::of(4, 4)),
-        Shape::F64 => (Plan::F64, Least::of(8, 8)),
-        Shape::Char => (Plan::Char, Least::of(1, 4)),
-        Shape::String => (Plan::String, Least::of(1, 8)),
-        Shape::List(shape) if **shape == Shape::U8 => (Plan::Bytes, Least::of(1, 8)),
-        Shape::List(shape) => (Plan::List(Box::new(element(shape))), Least::of(1, 8)),
+        Shape::Bool => (Plan::Bool, MinSize::of(1, 1)),
+        Shape::S8 => (Plan::S8, MinSize::of(1, 1)),
+        Shape::U8 => (Plan::U8, MinSize::of(1, 1)),
+        Shape::S16 => (Plan::S16, MinSize::of(1, 2)),
+        Shape::U16 => (Plan::U16, MinSize::of(1, 2)),
+        Shape::S32 => (Plan::S32, MinSize::of(1, 4)),
+        Shape::U32 => (Plan::U32, MinSize::of(1, 4)),
+        Shape::S64 => (Plan::S64, MinSize::of(1, 8)),
+        Shape::U64 => (Plan::U64, MinSize::of(1, 8)),
+        Shape::F32 => (Plan::F32, MinSize::of(4, 4)),
+        Shape::F64 => (Plan::F64, MinSize::of(8, 8)),
+        Shape::Char => (Plan::Char, MinSize::of(1, 4)),
+        Shape::String => (Plan::String, MinSize::of(1, 8)),
+        Shape::List(shape) if **shape == Shape::U8 => (Plan::Bytes, MinSize::of(1, 8)),
+        Shape::List(shape) => (Plan::List(Box::new(element(shape))), MinSize::of(1, 8)),
         Shape::FixedList(shape, count) => {
             let element = element(shape);
             let least = element.least.times(*count);
@@ -162,7 +162,7 @@ fn plan(shape: &Shape) -> (Plan, Least) {
             let ((key, of_key), (value, of_value)) = (plan(key), plan(value));
             let least = of_key.and(of_value);
             let entry = Entry { key, value, least };
-            (Plan::Map(Box::new(entry)), Least::of(1, 8))
+            (Plan::Map(Box::new(entry)), MinSize::of(1, 8))
         }
         Shape::Record(fields) => record(fields),
         Shape::Tuple(elements) => {
@@ -175,20 +175,20 @@ fn plan(shape: &Shape) -> (Plan, Least) {
                 ((name.clone(), plan), least)
             };
             let (cases, least): (Vec<_>, Vec<_>) = cases.iter().map(case).unzip();
-            let least = least.into_iter().reduce(Least::or);
-            let least = Least::of(1, 1).and(least.unwrap_or(Least::NOTHING));
+            let least = least.into_iter().reduce(MinSize::or);
+            let least = MinSize::of(1, 1).and(least.unwrap_or(MinSize::NOTHING));
             (Plan::Variant(cases), least)
         }
-        Shape::Enum(names) => (Plan::Enum(names.clone()), Least::of(1, 4)),
-        Shape::Option(some) => (Plan::Option(Box::new(plan(some).0)), Least::of(1, 1)),
+        Shape::Enum(names) => (Plan::Enum(names.clone()), MinSize::of(1, 4)),
+        Shape::Option(some) => (Plan::Option(Box::new(plan(some).0)), MinSize::of(1, 1)),
         Shape::Result(ok, error) => {
             let (ok, of_ok) = optional(ok.as_deref());
             let (error, of_error) = optional(error.as_deref());
-            let least = Least::of(1, 1).and(of_ok.or(of_error));
+            let least = MinSize::of(1, 1).and(of_ok.or(of_error));
             (Plan::Result(ok.map(Box::new), error.map(Box::new)), least)
         }
         Shape::Flags(names) => {
-            let least = Least::of(names.len().div_ceil(8), 4);
+            let least = MinSize::of(names.len().div_ceil(8), 4);
             (Plan::Flags(names.clone()), least)
         }
     }
@@ -199,7 +199,7 @@ fn element(shape: &Shape) -> Element {
     Element { plan, least }
 }
 
-fn record(fields: &[(String, Shape)]) -> (Plan, Least) {
+fn record(fields: &[(String, Shape)]) -> (Plan, MinSize) {
     let names = fields.iter().map(|(name, _)| allocation(name.len()));
     let memory_bytes = allocation(size_of::<(String, Val)>() * fields.len()) + names.sum::<usize>();
     let field = |(name, shape): &(String, Shape)| {
@@ -214,13 +214,13 @@ fn record(fields: &[(String, Shape)]) -> (Plan, Least) {
     (Plan::Record(record), sum(least))
 }
 
-fn optional(shape: Option<&Shape>) -> (Option<Plan>, Least) {
-    shape.map_or((None, Least::NOTHING), |shape| {
+fn optional(shape: Option<&Shape>) -> (Option<Plan>, MinSize) {
+    shape.map_or((None, MinSize::NOTHING), |shape| {
         let (plan, least) = plan(shape);
         (Some(plan), least)
     })
 }
 
-fn sum(least: Vec<Least>) -> Least {
-    least.into_iter().fold(Least::NOTHING, Least::and)
+fn sum(least: Vec<MinSize>) -> MinSize {
+    least.into_iter().fold(MinSize::NOTHING, MinSize::and)
 }

@@ -1,6 +1,6 @@
 //! A type's structure without wasmtime handles, so that it can be compared, sent and stored.
 
-use super::place::name_of;
+use super::location::name_of;
 use serde::{Deserialize, Serialize};
 use wasmtime::component::types::Type;
 

@@ -4,8 +4,8 @@
 //! therefore reported as such, before any memory is allocated for values.
 
 use super::JsonError;
+use super::deserialize::{Name, ParseState, ValueSeed};
 use super::read::Path;
-use super::reading::{Name, Place, Reading};
 use crate::codec::Shape;
 use serde::de::{
     Deserialize, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
@@ -50,7 +50,7 @@ pub fn arguments(
         };
     }
     let mut json = serde_json::Deserializer::from_slice(text);
-    let outline = Outlined(parameters).deserialize(&mut json);
+    let outline = OutlineVisitor(parameters).deserialize(&mut json);
     let outline = outline.and_then(|outline| json.end().map(|()| outline));
     match outline.map_err(ArgumentsError::NotJson)? {
         Outline::Scalar => return Err(ArgumentsError::NoArguments),
@@ -60,7 +60,7 @@ pub fn arguments(
         Outline::Object(Some(unknown)) => return Err(ArgumentsError::Unknown(unknown)),
         Outline::Array(_) | Outline::Object(None) => {}
     }
-    let reading = Reading::new(bytes_max);
+    let reading = ParseState::new(bytes_max);
     let mut arguments = Arguments {
         parameters,
         reading: &reading,
@@ -94,9 +94,9 @@ enum Outline {
     Scalar,
 }
 
-struct Outlined<'a>(&'a [(String, Shape)]);
+struct OutlineVisitor<'a>(&'a [(String, Shape)]);
 
-impl<'de> DeserializeSeed<'de> for Outlined<'_> {
+impl<'de> DeserializeSeed<'de> for OutlineVisitor<'_> {
     type Value = Outline;
 
     fn deserialize<D: Deserializer<'de>>(self, json: D) -> Result<Outline, D::Error> {
@@ -128,7 +128,7 @@ macro_rules! scalars {
     };
 }
 
-impl<'de> Visitor<'de> for Outlined<'_> {
+impl<'de> Visitor<'de> for OutlineVisitor<'_> {
     type Value = Outline;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -139,7 +139,7 @@ impl<'de> Visitor<'de> for Outlined<'_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Outline, A::Error> {
         let mut count = 0;
-        while items.next_element::<Skipped>()?.is_some() {
+        while items.next_element::<SkippedValue>()?.is_some() {
             count += 1;
         }
         Ok(Outline::Array(count))
@@ -149,22 +149,22 @@ impl<'de> Visitor<'de> for Outlined<'_> {
         let mut unknown = None;
         while let Some(found) = members.next_key_seed(Name(self.0))? {
             unknown = unknown.or(found.err());
-            members.next_value::<Skipped>()?;
+            members.next_value::<SkippedValue>()?;
         }
         Ok(Outline::Object(unknown))
     }
 }
 
 /// Any JSON value, parsed up to the parser's depth limit and discarded.
-struct Skipped;
+struct SkippedValue;
 
-impl<'de> Deserialize<'de> for Skipped {
+impl<'de> Deserialize<'de> for SkippedValue {
     fn deserialize<D: Deserializer<'de>>(json: D) -> Result<Self, D::Error> {
         json.deserialize_any(Self)
     }
 }
 
-impl<'de> Visitor<'de> for Skipped {
+impl<'de> Visitor<'de> for SkippedValue {
     type Value = Self;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -187,7 +187,7 @@ impl<'de> Visitor<'de> for Skipped {
 /// Reads the arguments from input with a valid outline.
 struct Arguments<'a> {
     parameters: &'a [(String, Shape)],
-    reading: &'a Reading,
+    reading: &'a ParseState,
     /// The index of the argument being read.
     place: usize,
 }
@@ -211,7 +211,11 @@ impl<'de> Visitor<'de> for &mut Arguments<'_> {
         let mut values = Vec::with_capacity(self.parameters.len());
         for (place, (_, shape)) in self.parameters.iter().enumerate() {
             self.place = place;
-            values.push(items.next_element_seed(Place::new(shape, &Path::Root, self.reading))?);
+            values.push(items.next_element_seed(ValueSeed::new(
+                shape,
+                &Path::Root,
+                self.reading,
+            ))?);
         }
         Ok(values)
     }
@@ -222,7 +226,8 @@ impl<'de> Visitor<'de> for &mut Arguments<'_> {
             let Ok(place) = found else { continue };
             self.place = place;
             let shape = &self.parameters[place].1;
-            let value = members.next_value_seed(Place::new(shape, &Path::Root, self.reading))?;
+            let value =
+                members.next_value_seed(ValueSeed::new(shape, &Path::Root, self.reading))?;
             values[place] = Some(value);
         }
         Ok(values)

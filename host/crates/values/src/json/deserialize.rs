@@ -2,7 +2,7 @@
 
 use super::JsonError;
 use super::read::Path;
-use super::wording::{BASE64, Found, expectation, names};
+use super::wording::{BASE64, JsonInput, expectation, names};
 use super::{EXACT_MAX, INFINITY, NEGATIVE_INFINITY, NOT_A_NUMBER};
 use crate::codec::Shape;
 use crate::payload::value_bytes;
@@ -16,13 +16,13 @@ use wasmtime::component::Val;
 const ENTRY_FORM: &str = "[key, value]";
 
 /// State shared across one parse: the total size and the first error.
-pub(super) struct Reading {
+pub(super) struct ParseState {
     bytes: Cell<usize>,
     bytes_max: usize,
     wrong: RefCell<Option<JsonError>>,
 }
 
-impl Reading {
+impl ParseState {
     /// Creates a parse that stores at most `bytes_max` bytes of values, as counted by
     /// [`value_bytes`].
     pub fn new(bytes_max: usize) -> Self {
@@ -55,16 +55,16 @@ impl Reading {
 
 /// The expected shape and location of the next value.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(super) struct ValueSeed<'a> {
     shape: &'a Shape,
     path: &'a Path<'a>,
-    reading: &'a Reading,
+    reading: &'a ParseState,
     /// Overrides the description of the expected form that the shape would give.
     form: Option<&'static str>,
 }
 
-impl<'a> Place<'a> {
-    pub fn new(shape: &'a Shape, path: &'a Path<'a>, reading: &'a Reading) -> Self {
+impl<'a> ValueSeed<'a> {
+    pub fn new(shape: &'a Shape, path: &'a Path<'a>, reading: &'a ParseState) -> Self {
         Self {
             shape,
             path,
@@ -73,11 +73,11 @@ impl<'a> Place<'a> {
         }
     }
 
-    fn of<'b>(&self, shape: &'b Shape, path: &'b Path<'b>) -> Place<'b>
+    fn of<'b>(&self, shape: &'b Shape, path: &'b Path<'b>) -> ValueSeed<'b>
     where
         'a: 'b,
     {
-        Place::new(shape, path, self.reading)
+        ValueSeed::new(shape, path, self.reading)
     }
 
     fn wrong<T, E: Error>(&self, message: String) -> Result<T, E> {
@@ -89,7 +89,7 @@ impl<'a> Place<'a> {
         Err(E::custom("a value of the wrong type"))
     }
 
-    fn expected<T, E: Error>(&self, found: &Found<'_>) -> Result<T, E> {
+    fn expected<T, E: Error>(&self, found: &JsonInput<'_>) -> Result<T, E> {
         let form = self
             .form
             .map_or_else(|| expectation(self.shape), str::to_owned);
@@ -97,32 +97,32 @@ impl<'a> Place<'a> {
     }
 
     /// Converts a JSON scalar.
-    fn whole<E: Error>(&self, found: &Found<'_>) -> Result<Val, E> {
+    fn whole<E: Error>(&self, found: &JsonInput<'_>) -> Result<Val, E> {
         let value = match (self.shape, found) {
-            (Shape::Bool, Found::Bool(value)) => Some(Val::Bool(*value)),
-            (Shape::S8, Found::Number(number)) => whole(number).map(Val::S8),
-            (Shape::U8, Found::Number(number)) => whole(number).map(Val::U8),
-            (Shape::S16, Found::Number(number)) => whole(number).map(Val::S16),
-            (Shape::U16, Found::Number(number)) => whole(number).map(Val::U16),
-            (Shape::S32, Found::Number(number)) => whole(number).map(Val::S32),
-            (Shape::U32, Found::Number(number)) => whole(number).map(Val::U32),
-            (Shape::S64, Found::Number(number)) => whole(number).map(Val::S64),
-            (Shape::U64, Found::Number(number)) => whole(number).map(Val::U64),
-            (Shape::S64, Found::Text(text)) => digits(text).map(Val::S64),
-            (Shape::U64, Found::Text(text)) => digits(text).map(Val::U64),
+            (Shape::Bool, JsonInput::Bool(value)) => Some(Val::Bool(*value)),
+            (Shape::S8, JsonInput::Number(number)) => whole(number).map(Val::S8),
+            (Shape::U8, JsonInput::Number(number)) => whole(number).map(Val::U8),
+            (Shape::S16, JsonInput::Number(number)) => whole(number).map(Val::S16),
+            (Shape::U16, JsonInput::Number(number)) => whole(number).map(Val::U16),
+            (Shape::S32, JsonInput::Number(number)) => whole(number).map(Val::S32),
+            (Shape::U32, JsonInput::Number(number)) => whole(number).map(Val::U32),
+            (Shape::S64, JsonInput::Number(number)) => whole(number).map(Val::S64),
+            (Shape::U64, JsonInput::Number(number)) => whole(number).map(Val::U64),
+            (Shape::S64, JsonInput::Text(text)) => digits(text).map(Val::S64),
+            (Shape::U64, JsonInput::Text(text)) => digits(text).map(Val::U64),
             // Rounding to the nearest f32 is intended.
             (Shape::F32, found) => float(found).map(|value| Val::Float32(value as f32)),
             (Shape::F64, found) => float(found).map(Val::Float64),
-            (Shape::Char, Found::Text(text)) => one_character(text).map(Val::Char),
-            (Shape::String, Found::Text(text)) => Some(Val::String((*text).to_owned())),
-            (Shape::List(item), Found::Text(text)) if **item == Shape::U8 => {
+            (Shape::Char, JsonInput::Text(text)) => one_character(text).map(Val::Char),
+            (Shape::String, JsonInput::Text(text)) => Some(Val::String((*text).to_owned())),
+            (Shape::List(item), JsonInput::Text(text)) if **item == Shape::U8 => {
                 return Ok(self.bytes(text.as_bytes()));
             }
-            (Shape::Enum(names), Found::Text(text)) => {
+            (Shape::Enum(names), JsonInput::Text(text)) => {
                 let name = names.iter().find(|name| name == text);
                 name.cloned().map(Val::Enum)
             }
-            (Shape::Variant(cases), Found::Text(text)) => {
+            (Shape::Variant(cases), JsonInput::Text(text)) => {
                 return match cases.iter().find(|(name, _)| name == text) {
                     Some((name, None)) => {
                         self.reading.count(1);
@@ -134,7 +134,7 @@ impl<'a> Place<'a> {
                     None => self.expected(found),
                 };
             }
-            (Shape::Option(_), Found::Null) => Some(Val::Option(None)),
+            (Shape::Option(_), JsonInput::Null) => Some(Val::Option(None)),
             _ => None,
         };
         match value {
@@ -236,7 +236,7 @@ impl<'a> Place<'a> {
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Place<'_> {
+impl<'de> DeserializeSeed<'de> for ValueSeed<'_> {
     type Value = Val;
 
     fn deserialize<D: Deserializer<'de>>(self, json: D) -> Result<Val, D::Error> {
@@ -247,7 +247,7 @@ impl<'de> DeserializeSeed<'de> for Place<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Place<'_> {
+impl<'de> Visitor<'de> for ValueSeed<'_> {
     type Value = Val;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -255,7 +255,7 @@ impl<'de> Visitor<'de> for Place<'_> {
     }
 
     fn visit_none<E: Error>(self) -> Result<Val, E> {
-        self.whole(&Found::Null)
+        self.whole(&JsonInput::Null)
     }
 
     fn visit_some<D: Deserializer<'de>>(self, json: D) -> Result<Val, D::Error> {
@@ -272,31 +272,31 @@ impl<'de> Visitor<'de> for Place<'_> {
     }
 
     fn visit_unit<E: Error>(self) -> Result<Val, E> {
-        self.whole(&Found::Null)
+        self.whole(&JsonInput::Null)
     }
 
     fn visit_bool<E: Error>(self, value: bool) -> Result<Val, E> {
-        self.whole(&Found::Bool(value))
+        self.whole(&JsonInput::Bool(value))
     }
 
     fn visit_i64<E: Error>(self, value: i64) -> Result<Val, E> {
-        self.whole(&Found::Number(value.into()))
+        self.whole(&JsonInput::Number(value.into()))
     }
 
     fn visit_u64<E: Error>(self, value: u64) -> Result<Val, E> {
-        self.whole(&Found::Number(value.into()))
+        self.whole(&JsonInput::Number(value.into()))
     }
 
     fn visit_f64<E: Error>(self, value: f64) -> Result<Val, E> {
         match Number::from_f64(value) {
-            Some(number) => self.whole(&Found::Number(number)),
+            Some(number) => self.whole(&JsonInput::Number(number)),
             // JSON has no non-finite numbers.
-            None => self.whole(&Found::Null),
+            None => self.whole(&JsonInput::Null),
         }
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Val, E> {
-        self.whole(&Found::Text(text))
+        self.whole(&JsonInput::Text(text))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Val, A::Error> {
@@ -312,7 +312,7 @@ impl<'de> Visitor<'de> for Place<'_> {
                 if count == length {
                     Ok(Val::FixedLengthList(values))
                 } else {
-                    self.expected(&Found::Array(count))
+                    self.expected(&JsonInput::Array(count))
                 }
             }
             Shape::Tuple(shapes) => {
@@ -321,12 +321,12 @@ impl<'de> Visitor<'de> for Place<'_> {
                     let path = Path::Index(self.path, index);
                     match items.next_element_seed(self.of(shape, &path))? {
                         Some(value) => values.push(value),
-                        None => return self.expected(&Found::Array(index)),
+                        None => return self.expected(&JsonInput::Array(index)),
                     }
                 }
                 match rest(&mut items)? {
                     0 => Ok(Val::Tuple(values)),
-                    more => self.expected(&Found::Array(shapes.len() + more)),
+                    more => self.expected(&JsonInput::Array(shapes.len() + more)),
                 }
             }
             Shape::Map(key, value) if **key != Shape::String => {
@@ -335,7 +335,7 @@ impl<'de> Visitor<'de> for Place<'_> {
                 let (mut entries, mut count) = (Vec::new(), 0);
                 loop {
                     let path = Path::Index(self.path, count);
-                    let entry = Place {
+                    let entry = ValueSeed {
                         form: Some(ENTRY_FORM),
                         ..self.of(&pair, &path)
                     };
@@ -365,7 +365,7 @@ impl<'de> Visitor<'de> for Place<'_> {
                 self.reading.count(value_bytes(&flags));
                 Ok(flags)
             }
-            _ => self.expected(&Found::Array(rest(&mut items)?)),
+            _ => self.expected(&JsonInput::Array(rest(&mut items)?)),
         }
     }
 
@@ -393,22 +393,22 @@ impl<'de> Visitor<'de> for Place<'_> {
                     let payload = self.payload(name, shape.as_ref(), &mut members)?;
                     Val::Variant(name.clone(), payload)
                 }
-                Some(Err(_)) | None => return self.expected(&Found::Object),
+                Some(Err(_)) | None => return self.expected(&JsonInput::Object),
             },
             Shape::Result(ok, error) => match members.next_key::<String>()?.as_deref() {
                 Some("ok") => Val::Result(Ok(self.payload("ok", ok.as_deref(), &mut members)?)),
                 Some("err") => {
                     Val::Result(Err(self.payload("err", error.as_deref(), &mut members)?))
                 }
-                Some(_) | None => return self.expected(&Found::Object),
+                Some(_) | None => return self.expected(&JsonInput::Object),
             },
             Shape::Option(inner) => match members.next_key::<String>()?.as_deref() {
                 Some("some") => Val::Option(self.payload("some", Some(inner), &mut members)?),
-                Some(_) | None => return self.expected(&Found::Object),
+                Some(_) | None => return self.expected(&JsonInput::Object),
             },
             Shape::List(item) if **item == Shape::U8 => {
                 if members.next_key::<String>()?.as_deref() != Some(BASE64) {
-                    return self.expected(&Found::Object);
+                    return self.expected(&JsonInput::Object);
                 }
                 let text = members.next_value::<Value>()?;
                 let bytes = text.as_str().map(str::as_bytes);
@@ -422,12 +422,12 @@ impl<'de> Visitor<'de> for Place<'_> {
                     }
                 }
             }
-            _ => return self.expected(&Found::Object),
+            _ => return self.expected(&JsonInput::Object),
         };
         // A single member selects the case. A second one would be ambiguous.
         match members.next_key::<IgnoredAny>()? {
             None => Ok(value),
-            Some(_) => self.expected(&Found::Object),
+            Some(_) => self.expected(&JsonInput::Object),
         }
     }
 }
@@ -481,12 +481,12 @@ fn digits<T: TryFrom<i128>>(text: &str) -> Option<T> {
     T::try_from(text.parse().ok()?).ok()
 }
 
-fn float(found: &Found<'_>) -> Option<f64> {
+fn float(found: &JsonInput<'_>) -> Option<f64> {
     match found {
-        Found::Number(number) => number.as_f64(),
-        Found::Text(text) if *text == NOT_A_NUMBER => Some(f64::NAN),
-        Found::Text(text) if *text == INFINITY => Some(f64::INFINITY),
-        Found::Text(text) if *text == NEGATIVE_INFINITY => Some(f64::NEG_INFINITY),
+        JsonInput::Number(number) => number.as_f64(),
+        JsonInput::Text(text) if *text == NOT_A_NUMBER => Some(f64::NAN),
+        JsonInput::Text(text) if *text == INFINITY => Some(f64::INFINITY),
+        JsonInput::Text(text) if *text == NEGATIVE_INFINITY => Some(f64::NEG_INFINITY),
         _ => None,
     }
 }

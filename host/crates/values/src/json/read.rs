@@ -1,7 +1,7 @@
 //! Converts JSON to values, guided by their shape. The JSON itself is not retained, so only the
 //! values use memory. Every error gives the location and the expected type.
 
-use super::reading::{Place, Reading};
+use super::deserialize::{ParseState, ValueSeed};
 use crate::codec::Shape;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
@@ -28,8 +28,8 @@ pub fn from_json(json: &Value, ty: &Type) -> Result<Val, JsonError> {
         message,
     };
     let shape = Shape::of(ty).map_err(|error| whole(error.to_string()))?;
-    let reading = Reading::new(usize::MAX);
-    let place = Place::new(&shape, &Path::Root, &reading);
+    let reading = ParseState::new(usize::MAX);
+    let place = ValueSeed::new(&shape, &Path::Root, &reading);
     let read = place.deserialize(json);
     read.map_err(|error| reading.wrong().unwrap_or_else(|| whole(error.to_string())))
 }

@@ -11,7 +11,7 @@ const WRAPPED_FORM: &str = r#"null or {"some": …}"#;
 pub(super) const BASE64: &str = "base64";
 
 /// A JSON value to convert, or to describe in an error.
-pub(super) enum Found<'a> {
+pub(super) enum JsonInput<'a> {
     Null,
     Bool(bool),
     Number(Number),
@@ -20,7 +20,7 @@ pub(super) enum Found<'a> {
     Object,
 }
 
-impl fmt::Display for Found<'_> {
+impl fmt::Display for JsonInput<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Null => formatter.write_str("null"),

@@ -15,17 +15,17 @@ pub fn to_json(value: &Val, ty: &Type) -> Value {
     // Components whose functions use resources or streams are rejected at load time, so no such
     // value can occur.
     let shape = Shape::of(ty).ok();
-    let written = shape.map(|shape| serde_json::to_value(Written::new(value, &shape)));
+    let written = shape.map(|shape| serde_json::to_value(ShapedValue::new(value, &shape)));
     written.and_then(Result::ok).unwrap_or_default()
 }
 
 /// A serializable value with its shape.
-pub struct Written<'a> {
+pub struct ShapedValue<'a> {
     value: &'a Val,
     shape: &'a Shape,
 }
 
-impl<'a> Written<'a> {
+impl<'a> ShapedValue<'a> {
     /// Pairs `value` with `shape`, which must be its shape.
     #[must_use]
     pub fn new(value: &'a Val, shape: &'a Shape) -> Self {
@@ -36,7 +36,7 @@ impl<'a> Written<'a> {
 /// Wasmtime derives both the value and the type from the same declaration.
 const MATCHES: &str = "a value matches the type that it was created with";
 
-impl Serialize for Written<'_> {
+impl Serialize for ShapedValue<'_> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         match (self.value, self.shape) {
             (Val::Bool(value), _) => to.serialize_bool(*value),
@@ -61,28 +61,28 @@ impl Serialize for Written<'_> {
             (Val::String(value), _) => to.serialize_str(value),
             (Val::List(items), Shape::List(item))
             | (Val::FixedLengthList(items), Shape::FixedList(item, _)) => {
-                to.collect_seq(items.iter().map(|value| Written::new(value, item)))
+                to.collect_seq(items.iter().map(|value| ShapedValue::new(value, item)))
             }
             (Val::Map(entries), Shape::Map(key, value)) if **key == Shape::String => {
                 let mut members = BTreeMap::new();
                 for (name, part) in entries {
                     match name {
-                        Val::String(name) => members.insert(name, Written::new(part, value)),
+                        Val::String(name) => members.insert(name, ShapedValue::new(part, value)),
                         _ => unreachable!("{MATCHES}"),
                     };
                 }
                 to.collect_map(members)
             }
-            (Val::Map(entries), Shape::Map(key, value)) => to.collect_seq(
-                entries
-                    .iter()
-                    .map(|(name, part)| (Written::new(name, key), Written::new(part, value))),
-            ),
+            (Val::Map(entries), Shape::Map(key, value)) => {
+                to.collect_seq(entries.iter().map(|(name, part)| {
+                    (ShapedValue::new(name, key), ShapedValue::new(part, value))
+                }))
+            }
             (Val::Record(fields), Shape::Record(shapes)) => {
                 let mut fields: Vec<_> = fields
                     .iter()
                     .zip(shapes)
-                    .map(|((name, value), (_, shape))| (name, Written::new(value, shape)))
+                    .map(|((name, value), (_, shape))| (name, ShapedValue::new(value, shape)))
                     .collect();
                 // Sort by name, to match the member order of a JSON tree.
                 fields.sort_unstable_by_key(|(name, _)| *name);
@@ -90,13 +90,13 @@ impl Serialize for Written<'_> {
             }
             (Val::Tuple(items), Shape::Tuple(shapes)) => {
                 let items = items.iter().zip(shapes);
-                to.collect_seq(items.map(|(value, shape)| Written::new(value, shape)))
+                to.collect_seq(items.map(|(value, shape)| ShapedValue::new(value, shape)))
             }
             (Val::Variant(case, payload), Shape::Variant(cases)) => {
                 let shape = cases.iter().find(|(name, _)| name == case);
                 match (payload, shape.and_then(|(_, shape)| shape.as_ref())) {
                     (Some(payload), Some(shape)) => {
-                        to.collect_map([(case, Written::new(payload, shape))])
+                        to.collect_map([(case, ShapedValue::new(payload, shape))])
                     }
                     (Some(_), None) | (None, _) => to.serialize_str(case),
                 }
@@ -104,7 +104,7 @@ impl Serialize for Written<'_> {
             (Val::Enum(case), _) => to.serialize_str(case),
             (Val::Option(None), _) => to.serialize_unit(),
             (Val::Option(Some(value)), Shape::Option(inner)) => {
-                let value = Written::new(value, inner);
+                let value = ShapedValue::new(value, inner);
                 // Without the wrapper `some(none)` and `none` would both be null.
                 match **inner {
                     Shape::Option(_) => to.collect_map([("some", value)]),
@@ -117,7 +117,7 @@ impl Serialize for Written<'_> {
                     Err(payload) => ("err", payload, error),
                 };
                 let payload = payload.as_deref().zip(shape.as_deref());
-                let payload = payload.map(|(payload, shape)| Written::new(payload, shape));
+                let payload = payload.map(|(payload, shape)| ShapedValue::new(payload, shape));
                 to.collect_map([(name, payload)])
             }
             (Val::Flags(names), _) => to.collect_seq(names),

@@ -1,6 +1,6 @@
 //! Formats a dump as text.
 
-use super::{Dump, EntryDump, Listed, ServiceDump};
+use super::{Dump, EntryDump, ServiceDump, TruncatedList};
 use crate::cli::output::{self, Style};
 
 /// Maximum number of characters printed for a key, a value or arguments. `--json` prints them in
@@ -55,7 +55,7 @@ fn add(service: &ServiceDump, style: Style, lines: &mut Vec<String>) {
         vec![format!("{} {key}, payload {payload}", timer.due)]
     });
     section("messages", &service.messages, lines, |message| {
-        let arguments = super::Readable::from(message.arguments.as_bytes());
+        let arguments = super::DisplayBytes::from(message.arguments.as_bytes());
         vec![format!(
             "{} to {} {} {}, tag {:?}",
             message.id,
@@ -104,7 +104,7 @@ fn entry(entry: &EntryDump) -> Vec<String> {
 
 fn section<T>(
     heading: &str,
-    listed: &Listed<T>,
+    listed: &TruncatedList<T>,
     lines: &mut Vec<String>,
     show: impl Fn(&T) -> Vec<String>,
 ) {

@@ -1,7 +1,7 @@
 //! Tracks each order through the services' commits. No order is charged before it is decided or
 //! shipped before it is paid, and nothing happens twice.
 
-use bookshop_simulator::{Committed, Look, Request};
+use bookshop_simulator::{CommittedEntry, Inspector, Request};
 use order_execution::{KEY_PREFIX, Order, Record, State};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -85,7 +85,7 @@ impl Ledger {
     ///
     /// # Errors
     /// The commit happened out of order.
-    pub fn committed(&mut self, committed: &Committed<'_>) -> Result<(), String> {
+    pub fn committed(&mut self, committed: &CommittedEntry<'_>) -> Result<(), String> {
         let Some((
             _,
             Request {
@@ -153,7 +153,7 @@ impl Ledger {
     ///
     /// # Errors
     /// The number of charges differs from the number of charged orders.
-    pub fn check_charges(&self, look: &mut dyn Look) -> Result<(), String> {
+    pub fn check_charges(&self, look: &mut dyn Inspector) -> Result<(), String> {
         let totals = ask(look, "payment", "totals", json!([]))?;
         let paid = self.accounts.values().filter(|it| it.is_paid).count();
         match totals["committed"] == paid {
@@ -171,7 +171,7 @@ impl Ledger {
     /// Describes the violated invariant.
     pub fn settled(
         &self,
-        look: &mut dyn Look,
+        look: &mut dyn Inspector,
         stock: &BTreeMap<String, u64>,
     ) -> Result<(), String> {
         let mut sums = Sums::default();
@@ -242,7 +242,7 @@ impl Ledger {
 
 /// Queries a service and returns the payload of its `ok`.
 fn ask(
-    look: &mut dyn Look,
+    look: &mut dyn Inspector,
     service: &str,
     function: &str,
     arguments: Value,
@@ -254,7 +254,7 @@ fn ask(
     ok.ok_or_else(|| format!("{service}.{function}: {answer}"))
 }
 
-fn payments(look: &mut dyn Look, sums: Sums) -> Result<(), String> {
+fn payments(look: &mut dyn Inspector, sums: Sums) -> Result<(), String> {
     let totals = ask(look, "payment", "totals", json!([]))?;
     let number = |name: &str| totals[name].as_u64().unwrap_or_default();
     let kept = (
@@ -270,7 +270,7 @@ fn payments(look: &mut dyn Look, sums: Sums) -> Result<(), String> {
 }
 
 fn books(
-    look: &mut dyn Look,
+    look: &mut dyn Inspector,
     stock: &BTreeMap<String, u64>,
     sold: &BTreeMap<String, u64>,
 ) -> Result<(), String> {

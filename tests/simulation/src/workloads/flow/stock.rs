@@ -4,7 +4,7 @@
 //! other in a simulation. Its own code needs bindings that would compile wasmtime a second time, so
 //! this module implements its interface with the same transactions.
 
-use bookshop_simulator::Heard;
+use bookshop_simulator::ClientOutcome;
 use order_execution::{Answer, Call, Order, key};
 use serde_json::{Value, json};
 
@@ -125,10 +125,10 @@ impl StockCall {
     }
 
     /// Handles the database's result.
-    pub fn heard(&mut self, heard: &Heard) {
+    pub fn heard(&mut self, heard: &ClientOutcome) {
         let ok = match heard {
-            Heard::Result(result) => result.get("ok"),
-            Heard::Error(_) | Heard::Nothing => None,
+            ClientOutcome::Result(result) => result.get("ok"),
+            ClientOutcome::Error(_) | ClientOutcome::Nothing => None,
         };
         let Some(ok) = ok else {
             self.stage = Stage::Over(Answer::Failed(heard.to_string()));

@@ -1,6 +1,6 @@
 //! Converts the coordinator's calls to service calls, and their results back.
 
-use bookshop_simulator::Heard;
+use bookshop_simulator::ClientOutcome;
 use order_execution::{Answer, Call, Entry, Order, ShippingMethod, Standing, Status, key};
 use serde_json::{Value, json};
 
@@ -114,9 +114,9 @@ fn standing(found: &Value) -> Standing {
 
 /// Converts a client's outcome to a result for the coordinator. Anything unrecognized is a failure,
 /// as in the service that drives the coordinator.
-pub fn answer(call: &Call, heard: &Heard) -> Answer {
+pub fn answer(call: &Call, heard: &ClientOutcome) -> Answer {
     let failed = || Answer::Failed(heard.to_string());
-    let Heard::Result(result) = heard else {
+    let ClientOutcome::Result(result) = heard else {
         return failed();
     };
     let (ok, error) = (result.get("ok"), &result["err"]);

@@ -5,7 +5,7 @@ use super::mutant::{Mistakes, Mutant, Twist};
 use super::stock::{self, StockCall};
 use super::wire::{Wired, answer, wired};
 use crate::workloads::choose;
-use bookshop_simulator::{Heard, Random};
+use bookshop_simulator::{ClientOutcome, Random};
 use order_execution::{Answer, Call, Execution, Step};
 use std::collections::VecDeque;
 
@@ -114,7 +114,7 @@ impl Worker {
     }
 
     /// Handles the result of the last call.
-    pub fn heard(&mut self, now_ms: u64, heard: &Heard) {
+    pub fn heard(&mut self, now_ms: u64, heard: &ClientOutcome) {
         match self.open.take() {
             Some(Open::Own(asked, made)) => {
                 let answer = answer(&made, heard);

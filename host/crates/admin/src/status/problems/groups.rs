@@ -1,7 +1,7 @@
 //! Problems of replicated state: groups without a leader, and replicas that are missing or behind.
 
-use super::{Facts, Problem, critical, warning};
-use crate::groups::{GroupPart, Replica, unsettled};
+use super::{ClusterSnapshot, Problem, critical, warning};
+use crate::groups::{GroupSummary, Replica, unsettled};
 use bookshop_groups::discovery::LocalReplica;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ const LAG_MAX: u64 = 1_000;
 
 const CONFLICT: &str = "founding-conflict";
 
-pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
+pub(super) fn find(facts: &ClusterSnapshot<'_>) -> Vec<Problem> {
     let mut problems = conflicts(facts);
     for group in &facts.groups {
         if let Some(waiting) = unfounded(facts, group) {
@@ -37,7 +37,9 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
 }
 
 /// Returns the replicas of all hosts that responded.
-fn replicas<'a>(facts: &'a Facts<'_>) -> impl Iterator<Item = (&'a str, &'a LocalReplica)> {
+fn replicas<'a>(
+    facts: &'a ClusterSnapshot<'_>,
+) -> impl Iterator<Item = (&'a str, &'a LocalReplica)> {
     facts.parts.iter().flat_map(|part| {
         let replicas = part.replicas.iter().flatten();
         replicas.map(|replica| (part.host.name.as_str(), replica))
@@ -45,13 +47,13 @@ fn replicas<'a>(facts: &'a Facts<'_>) -> impl Iterator<Item = (&'a str, &'a Loca
 }
 
 /// Returns the reason why a replica of the group is not running yet.
-fn waiting_reason<'a>(facts: &'a Facts<'_>, group: &GroupPart) -> Option<&'a str> {
+fn waiting_reason<'a>(facts: &'a ClusterSnapshot<'_>, group: &GroupSummary) -> Option<&'a str> {
     let mut own = replicas(facts).filter(|(_, it)| it.group == group.service);
     own.find_map(|(_, it)| it.waiting.as_deref())
 }
 
 /// Finds groups whose replicas belong to different foundings.
-fn conflicts(facts: &Facts<'_>) -> Vec<Problem> {
+fn conflicts(facts: &ClusterSnapshot<'_>) -> Vec<Problem> {
     let mut involved: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (host, replica) in replicas(facts).filter(|(_, it)| !it.conflicts.is_empty()) {
         let others = replica.conflicts.iter().map(String::as_str);
@@ -82,7 +84,7 @@ fn conflicts(facts: &Facts<'_>) -> Vec<Problem> {
 }
 
 /// Reports a new group that is waiting for its hosts. It has no data yet, so none is at risk.
-fn unfounded(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
+fn unfounded(facts: &ClusterSnapshot<'_>, group: &GroupSummary) -> Option<Problem> {
     let waits = |host: &str| {
         let part = facts.part(host);
         part.is_some_and(|part| part.unfounded.contains(&group.service))
@@ -105,7 +107,7 @@ fn unfounded(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
     Some(warning("group-waiting", &group.service, message, remedy))
 }
 
-fn leaderless(facts: &Facts<'_>, group: &GroupPart) -> Option<Problem> {
+fn leaderless(facts: &ClusterSnapshot<'_>, group: &GroupSummary) -> Option<Problem> {
     let of = group.replicas.len();
     let here = group.replicas.iter().filter(|it| it.role != "unreachable");
     let here = here.count();

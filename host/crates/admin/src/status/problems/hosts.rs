@@ -1,9 +1,9 @@
 //! Problems of hosts and of the links between them.
 
-use super::{Facts, Problem, critical, warning};
-use crate::groups::ReplicaPart;
+use super::{ClusterSnapshot, Problem, critical, warning};
+use crate::groups::ReplicaStatus;
 use crate::parent::HostStatus;
-use crate::status::LinkPart;
+use crate::status::LinkStatus;
 use bookshop_config::duration;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use std::time::Duration;
 /// unreliable.
 const SKEW_MS_MAX: u64 = 1_000;
 
-pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
+pub(super) fn find(facts: &ClusterSnapshot<'_>) -> Vec<Problem> {
     let links = || facts.parts.iter().flat_map(|part| &part.links);
     let mut problems = Vec::new();
     for host in &facts.hosts {
@@ -31,7 +31,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
         }
     }
     for part in &facts.parts {
-        if part.groups.iter().any(ReplicaPart::is_disk_full) {
+        if part.groups.iter().any(ReplicaStatus::is_disk_full) {
             let message = "its disk is full, so it cannot store more data";
             let remedy = "free up disk space; the host resumes automatically";
             problems.push(critical("disk-full", &part.host.name, message, remedy));
@@ -49,7 +49,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
 }
 
 /// Reports a host that is not serving.
-fn absent(facts: &Facts<'_>, host: &HostStatus) -> Option<Problem> {
+fn absent(facts: &ClusterSnapshot<'_>, host: &HostStatus) -> Option<Problem> {
     let name = &host.name;
     let answers = facts.part(name).is_some() || facts.is_unreported(name);
     let (kind, remedy) = (
@@ -68,8 +68,8 @@ fn absent(facts: &Facts<'_>, host: &HostStatus) -> Option<Problem> {
     })
 }
 
-fn broken(link: &LinkPart) -> Option<String> {
-    let LinkPart { from, to, .. } = link;
+fn broken(link: &LinkStatus) -> Option<String> {
+    let LinkStatus { from, to, .. } = link;
     let reason = link.reason.as_ref()?;
     let since = span(link.since_s.unwrap_or_default());
     Some(format!(
@@ -77,8 +77,8 @@ fn broken(link: &LinkPart) -> Option<String> {
     ))
 }
 
-fn skewed(link: &LinkPart) -> Option<Problem> {
-    let LinkPart { from, to, .. } = link;
+fn skewed(link: &LinkStatus) -> Option<Problem> {
+    let LinkStatus { from, to, .. } = link;
     let skew_ms = link.skew_ms.filter(|it| it.unsigned_abs() > SKEW_MS_MAX)?;
     let side = if skew_ms > 0 { "ahead of" } else { "behind" };
     let amount = span((skew_ms.unsigned_abs() + 500) / 1_000);

@@ -1,13 +1,13 @@
 //! Problems with the cluster file: a revision that hosts do not run, or no revision at all.
 
-use super::{Facts, Problem, warning};
-use crate::status::HostPart;
+use super::{ClusterSnapshot, Problem, warning};
+use crate::status::HostStatusReport;
 
 /// Seconds that a host may take to switch to a revision before it is reported.
 const SWITCH_S_MAX: u64 = 30;
 const KIND: &str = "revision-not-running";
 
-pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
+pub(super) fn find(facts: &ClusterSnapshot<'_>) -> Vec<Problem> {
     let parts = || facts.parts.iter().copied();
     let active = parts().map(|it| it.rollout.active).max().unwrap_or(0);
     let stuck = parts().filter_map(|part| Some((&part.host.name, obstacle(part, active)?)));
@@ -39,7 +39,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
 
 /// Returns the reason why a host does not run the `active` revision, or `None` if it runs it or is
 /// switching normally.
-fn obstacle(part: &HostPart, active: u64) -> Option<&str> {
+fn obstacle(part: &HostStatusReport, active: u64) -> Option<&str> {
     let rollout = &part.rollout;
     if active > 0 && rollout.running >= active {
         return None;

@@ -1,7 +1,7 @@
 //! Problems of services: they do not run, their calls fail, or they run out of storage.
 
-use super::{Facts, Problem, critical, warning};
-use crate::status::{CallCounts, ServicePart};
+use super::{ClusterSnapshot, Problem, critical, warning};
+use crate::status::{CallCounts, ServiceStatus};
 
 /// Reporting threshold, as a percentage of `limits.storage`. Services that evict old data fill most
 /// of their limit on purpose and stay below this.
@@ -13,14 +13,14 @@ const ERRORS_MIN: u64 = 3;
 /// Seconds for which an abandoned message is reported. The log and the counter retain the record.
 const GIVEN_UP_S: u64 = 3_600;
 
-pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
+pub(super) fn find(facts: &ClusterSnapshot<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (name, hosts) in &facts.placements {
         let parts = facts.parts.iter().filter_map(|part| {
             let service = part.services.iter().find(|it| it.name == *name)?;
             Some((part.host.name.as_str(), service))
         });
-        let parts: Vec<(&str, &ServicePart)> = parts.collect();
+        let parts: Vec<(&str, &ServiceStatus)> = parts.collect();
         let runs = parts.iter().any(|(_, it)| it.state == "running")
             || hosts.iter().any(|host| facts.is_unreported(host));
         problems.extend(match runs {
@@ -42,7 +42,7 @@ pub(super) fn find(facts: &Facts<'_>) -> Vec<Problem> {
     problems
 }
 
-fn unavailable(name: &str, parts: &[(&str, &ServicePart)]) -> Problem {
+fn unavailable(name: &str, parts: &[(&str, &ServiceStatus)]) -> Problem {
     let (message, remedy) = match parts.iter().any(|(_, it)| it.state == "stopped") {
         true => (
             "it is stopped",
@@ -56,7 +56,7 @@ fn unavailable(name: &str, parts: &[(&str, &ServicePart)]) -> Problem {
     critical("service-unavailable", name, message, remedy)
 }
 
-fn failing(name: &str, parts: &[(&str, &ServicePart)]) -> Option<Problem> {
+fn failing(name: &str, parts: &[(&str, &ServiceStatus)]) -> Option<Problem> {
     let sum = |of: fn(&CallCounts) -> u64| parts.iter().map(|(_, it)| of(&it.latest)).sum::<u64>();
     let (calls, errors) = (sum(|it| it.calls), sum(|it| it.errors));
     let percent = errors.saturating_mul(100).checked_div(calls)?;
@@ -71,7 +71,7 @@ fn failing(name: &str, parts: &[(&str, &ServicePart)]) -> Option<Problem> {
 }
 
 /// Returns a service's problems on one host. `runs` is whether it runs on any host.
-fn on_host(service: &ServicePart, host: &str, runs: bool) -> Vec<Problem> {
+fn on_host(service: &ServiceStatus, host: &str, runs: bool) -> Vec<Problem> {
     let name = &service.name;
     let mut problems = Vec::new();
     let mut add = |kind, message: String, remedy: String| {

@@ -5,7 +5,7 @@ use expect_test::{Expect, expect};
 use serde_json::{Value, json};
 
 /// Returns the report of a host with one service, overriding the service's `fields`.
-fn part(host: &str, fields: Value) -> HostPart {
+fn part(host: &str, fields: Value) -> HostStatusReport {
     let mut service = json!({
         "name": "orders", "kind": "service", "state": "running", "reason": null, "version": null, "daemon": null, "running": 0, "waiting": 0,
         "figures": { "calls": 0, "errors": 0, "latency": {} },
@@ -18,25 +18,25 @@ fn part(host: &str, fields: Value) -> HostPart {
     serde_json::from_value(part).expect("a host")
 }
 
-fn group(leader: Option<&str>, copies: &[(&str, &str, Option<u64>)]) -> GroupPart {
+fn group(leader: Option<&str>, copies: &[(&str, &str, Option<u64>)]) -> GroupSummary {
     let copy = |(host, role, applied): &(&str, &str, Option<u64>)| json!({ "host": host, "role": role, "applied": applied });
     let copies: Vec<Value> = copies.iter().map(copy).collect();
     let group = json!({ "service": "orders", "partition": 0, "leader": leader, "term": 3, "replicas": copies });
     serde_json::from_value(group).expect("a group")
 }
 
-fn facts<'a>(parts: &'a [HostPart], groups: &[GroupPart]) -> Facts<'a> {
-    Facts {
+fn facts<'a>(parts: &'a [HostStatusReport], groups: &[GroupSummary]) -> ClusterSnapshot<'a> {
+    ClusterSnapshot {
         hosts: parts.iter().map(|part| part.host.clone()).collect(),
         parts: parts.iter().collect(),
         groups: groups.to_vec(),
         placements: vec![("orders", vec!["alpha", "beta", "gamma"])],
-        ..Facts::default()
+        ..ClusterSnapshot::default()
     }
 }
 
 #[track_caller]
-fn check(parts: &[HostPart], groups: &[GroupPart], expected: Expect) {
+fn check(parts: &[HostStatusReport], groups: &[GroupSummary], expected: Expect) {
     let said = facts(parts, groups).problems().into_iter();
     let said: Vec<String> = said
         .map(|it| format!("{}: {}", it.about, it.message))
@@ -146,7 +146,7 @@ fn hosts_come_first() {
     });
     full.groups = vec![serde_json::from_value(copy).expect("a copy")];
     let parts = [full];
-    let facts = Facts {
+    let facts = ClusterSnapshot {
         hosts: hosts.to_vec(),
         ..facts(&parts, &[])
     };
@@ -233,7 +233,7 @@ fn a_host_that_answers_only_probes_is_not_down() {
         alpha.links = vec![serde_json::from_value(link).expect("a link")];
         [alpha]
     };
-    let kinds = |parts: &[HostPart]| {
+    let kinds = |parts: &[HostStatusReport]| {
         let mut facts = facts(parts, &[]);
         facts.hosts.push(HostStatus {
             name: "beta".into(),

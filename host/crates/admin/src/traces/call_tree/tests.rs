@@ -39,7 +39,7 @@ fn span(text: &str) -> Span {
 
 #[track_caller]
 fn check(spans: &[&str], expected: Expect) {
-    let way = Way::new("id", spans.iter().map(|text| span(text)).collect(), vec![]);
+    let way = CallTree::new("id", spans.iter().map(|text| span(text)).collect(), vec![]);
     let line = |call: &Call| {
         let indent = "  ".repeat(call.depth as usize);
         let later = if call.is_later { " later" } else { "" };
@@ -104,7 +104,7 @@ fn one_that_was_sent_twice_is_shown_with_both() {
         .map(span)
         .into();
     spans[0].attempts = 2;
-    let way = Way::new("id", spans, vec![]);
+    let way = CallTree::new("id", spans, vec![]);
     let shown: Vec<(&str, u32)> = way.calls.iter().map(|it| (&*it.host, it.depth)).collect();
     assert_eq!(shown, [("c", 0), ("b", 1), ("c", 1)]);
 }
@@ -128,11 +128,11 @@ fn a_call_whose_caller_nobody_remembers_is_a_first_one() {
 fn very_many_are_cut_off() {
     let spans = (1..5_000).map(|it| span(&format!("{it} a {it}+1")));
     assert_eq!(
-        Way::new("id", spans.collect(), vec![]).calls.len(),
+        CallTree::new("id", spans.collect(), vec![]).calls.len(),
         CALLS_MAX
     );
     // Each call is the child of the previous one, as in a message cycle.
     let spans = (1..5_000).map(|it| span(&format!("{it}<{} a {it}+1", it - 1)));
-    let way = Way::new("id", spans.collect(), vec![]);
+    let way = CallTree::new("id", spans.collect(), vec![]);
     assert_eq!(way.calls.len(), DEPTH_MAX as usize);
 }

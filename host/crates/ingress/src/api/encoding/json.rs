@@ -1,15 +1,15 @@
 //! Arguments and results as JSON.
 
 use super::super::error::ApiError;
-use super::super::find::Found;
+use super::super::find::ResolvedFunction;
 use super::{shortened, wrong_count};
-use bookshop_values::json::{self, ArgumentsError, Written};
+use bookshop_values::json::{self, ArgumentsError, ShapedValue};
 use serde::Serialize;
 use wasmtime::component::Val;
 
 /// Parses an array in parameter order, or an object keyed by parameter name. An empty body means no
 /// arguments.
-pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
+pub fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
     let function = &found.function;
     let parameters = function.types.arguments.parts();
     let limit = found.slot.service.config.limits.arguments_bytes;
@@ -56,13 +56,13 @@ pub fn arguments(found: &Found<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
 /// A response body.
 #[derive(Serialize)]
 pub struct Outcome<'a> {
-    result: Option<Written<'a>>,
+    result: Option<ShapedValue<'a>>,
 }
 
 /// Returns the single result, or null.
-pub fn result<'a>(found: &'a Found<'_>, results: &'a [Val]) -> Outcome<'a> {
+pub fn result<'a>(found: &'a ResolvedFunction<'_>, results: &'a [Val]) -> Outcome<'a> {
     let result = found.function.types.results.parts().iter().zip(results);
-    let mut result = result.map(|((_, shape), value)| Written::new(value, shape));
+    let mut result = result.map(|((_, shape), value)| ShapedValue::new(value, shape));
     Outcome {
         result: result.next(),
     }

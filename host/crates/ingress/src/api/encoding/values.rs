@@ -2,7 +2,7 @@
 //! types.
 
 use super::super::error::ApiError;
-use super::super::find::Found;
+use super::super::find::ResolvedFunction;
 use bookshop_client::{TYPE_HEADER, VALUES};
 use bookshop_values::codec::{DecodeError, TypeHash};
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use wasmtime::component::Val;
 
 /// Decodes values that were encoded with the function's own types.
 pub fn arguments(
-    found: &Found<'_>,
+    found: &ResolvedFunction<'_>,
     headers: &HeaderMap,
     body: &[u8],
 ) -> Result<Vec<Val>, ApiError> {
@@ -46,7 +46,10 @@ pub fn arguments(
 }
 
 /// Builds the response with `results` and their type hash.
-pub fn response(found: &Found<'_>, results: &[Val]) -> Result<Response<Full<Bytes>>, ApiError> {
+pub fn response(
+    found: &ResolvedFunction<'_>,
+    results: &[Val],
+) -> Result<Response<Full<Bytes>>, ApiError> {
     let types = &found.function.types.results;
     let bytes = types.encode(results).map_err(|error| {
         found.incompatible(format!(

@@ -1,6 +1,6 @@
 use super::*;
 use bookshop_call::call_error::CallError;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation};
 use bookshop_client::{CallOptions, Client, ClientError};
 use bookshop_config::Config;
 use bookshop_os::Os;
@@ -16,7 +16,7 @@ use std::path::Path;
 struct Nothing;
 
 impl Dispatch for Nothing {
-    fn dispatch(self: Arc<Self>, _invocation: Invocation) -> Answer {
+    fn dispatch(self: Arc<Self>, _invocation: Invocation) -> CallFuture {
         Box::pin(async { Err(CallError::Cancelled) })
     }
 }

@@ -8,7 +8,7 @@ const STALL: Duration = Duration::from_secs(60);
 
 struct Scene {
     clock: Arc<ManualClock>,
-    course: Course,
+    course: ConnectionState,
     stream: Stream<DuplexStream>,
     client: DuplexStream,
 }
@@ -16,7 +16,7 @@ struct Scene {
 fn scene() -> Scene {
     let clock = Arc::new(ManualClock::default());
     let (stream, client) = duplex(64);
-    let course = Course::new(Duration::ZERO, STALL);
+    let course = ConnectionState::new(Duration::ZERO, STALL);
     let watched = Arc::clone(&clock) as Arc<dyn Clock>;
     let stream = Stream::new(stream, watched, course.clone(), IDLE);
     Scene {

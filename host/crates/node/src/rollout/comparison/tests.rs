@@ -1,9 +1,9 @@
 use super::*;
-use bookshop_telemetry::Figures;
+use bookshop_telemetry::CallStats;
 
 /// Builds statistics with `answered` calls of the given latency and `failed` failures.
-fn figures(answered: u64, failed: u64, latency_us: u64) -> FiguresSnapshot {
-    let figures = Figures::default();
+fn figures(answered: u64, failed: u64, latency_us: u64) -> CallStatsSnapshot {
+    let figures = CallStats::default();
     for _ in 0..answered {
         figures.completed(Duration::from_micros(latency_us));
     }
@@ -15,7 +15,7 @@ fn figures(answered: u64, failed: u64, latency_us: u64) -> FiguresSnapshot {
 }
 
 #[track_caller]
-fn check(before: FiguresSnapshot, since: FiguresSnapshot, expected: Verdict) {
+fn check(before: CallStatsSnapshot, since: CallStatsSnapshot, expected: Verdict) {
     let rules = Swap::default();
     let mut comparison = Comparison::with(before);
     comparison.look(since, None, &rules);
@@ -84,10 +84,10 @@ fn watch(beside: bool, windows: &[[u64; 4]], expected: &str) {
     let rules = Swap::default();
     let allowed = rules.latency_max_percent * if beside { 1 } else { CLEARLY };
     let mut comparison = Comparison {
-        beside: beside.then(FiguresSnapshot::default),
+        beside: beside.then(CallStatsSnapshot::default),
         ..Comparison::default()
     };
-    let pace = |quarter, half| Pace {
+    let pace = |quarter, half| WindowLatency {
         quarter: Duration::from_micros(quarter),
         half: Duration::from_micros(half),
     };

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::faults::{Faults, Injected};
+use super::faults::{FaultCounts, Faults};
 use crate::fake::random::Random;
 
 /// The unit that a disk writes atomically.
@@ -110,7 +110,12 @@ impl Content {
     }
 
     /// Makes the writes durable, except those hit by a fault.
-    pub(super) fn sync(&mut self, faults: &Faults, random: &mut Random, injected: &mut Injected) {
+    pub(super) fn sync(
+        &mut self,
+        faults: &Faults,
+        random: &mut Random,
+        injected: &mut FaultCounts,
+    ) {
         self.durable.resize(self.visible.len(), 0);
         for change in &self.changes {
             // The disk receives whole sectors, with their current in-memory content.
@@ -145,7 +150,7 @@ impl Content {
     /// Makes a random part of the writes durable: each change entirely, not at all, or some of its
     /// sectors. The visible content is unchanged, because after a failed sync the kernel treats its
     /// cached pages as clean.
-    pub(super) fn sync_partly(&mut self, random: &mut Random, injected: &mut Injected) {
+    pub(super) fn sync_partly(&mut self, random: &mut Random, injected: &mut FaultCounts) {
         if self.changes.is_empty() {
             return;
         }
@@ -204,7 +209,7 @@ impl Content {
     }
 
     /// Discards the in-memory content.
-    pub(super) fn crash(&mut self, random: &mut Random, injected: &mut Injected) {
+    pub(super) fn crash(&mut self, random: &mut Random, injected: &mut FaultCounts) {
         self.sync_partly(random, injected);
         self.visible.clone_from(&self.durable);
         let blocks = self.visible.len().div_ceil(BLOCK_BYTES);

@@ -17,7 +17,7 @@ pub struct Faults {
 
 /// The number of injected faults, by kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Injected {
+pub struct FaultCounts {
     /// Stored bits that flipped.
     pub bit_flips: u64,
     /// Writes that were lost.

@@ -1,7 +1,7 @@
 //! Tests of the exact entry size limit, which the log and Raft enforce.
 
 use super::*;
-use crate::work::TIMER_KEY_BYTES_MAX;
+use crate::transaction::TIMER_KEY_BYTES_MAX;
 
 /// Runs a command that writes a value of `value` bytes and returns a result of `reply` bytes.
 /// Returns the length of its entry, if one is proposed.
@@ -13,7 +13,7 @@ fn entry_of(value: usize, reply: usize) -> Option<usize> {
         writes: vec![("dk".into(), Some(vec![0; value].into()))],
         ..Effects::default()
     };
-    let answer = Recorded {
+    let answer = StoredResult {
         type_hash: [0; 16],
         reply: vec![0; reply].into(),
     };
@@ -42,7 +42,7 @@ fn an_entry_may_be_as_long_as_the_log_takes_and_not_one_byte_longer() {
 /// Runs a handler that fills its limits. The result must fit in an entry, or the handler would be
 /// rerun forever.
 #[track_caller]
-fn check_handler(fill: impl Fn(&mut Work, u32) -> bool) {
+fn check_handler(fill: impl Fn(&mut CallTransaction, u32) -> bool) {
     let mut host = Host::new();
     host.command(1, None);
     host.run("command 1", |work| {

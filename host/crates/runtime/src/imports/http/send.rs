@@ -1,6 +1,6 @@
 //! Sends a request that a grant allows, over the connection pool of its service.
 
-use super::{Answered, Io, port};
+use super::{Io, ResponseWithIo, port};
 use crate::imports::sockets::{closed, refused};
 use crate::service::Service;
 use bookshop_os::clock::{Elapsed, Sleep, sleep};
@@ -55,7 +55,7 @@ pub async fn send(
     service: &Arc<Service>,
     mut request: Request<WasiBody>,
     options: RequestOptions,
-) -> Answered {
+) -> ResponseWithIo {
     let uri = request.uri();
     let target = format!("{}:{}", uri.host().unwrap_or_default(), port(uri));
     // A proxy must see exactly the host and port that were checked, without user info or
@@ -90,7 +90,8 @@ pub async fn send(
         error
     })?;
     let within = options.between_bytes_timeout.unwrap_or(WAIT_MAX);
-    let response = response.map(|body| Answer::new(body, within, Arc::clone(clock)).boxed_unsync());
+    let response =
+        response.map(|body| TimeoutBody::new(body, within, Arc::clone(clock)).boxed_unsync());
     // The client drives the connection.
     let io: Io = Box::new(std::future::ready(Ok(())));
     Ok((response, io))
@@ -122,7 +123,7 @@ fn convert(service: &Service, error: &SendError) -> (String, Error) {
 
 pin_project_lite::pin_project! {
     /// A response body that fails if it stalls for longer than the component's timeout.
-    struct Answer {
+    struct TimeoutBody {
         #[pin]
         body: Incoming,
         within: Duration,
@@ -131,7 +132,7 @@ pin_project_lite::pin_project! {
     }
 }
 
-impl Answer {
+impl TimeoutBody {
     fn new(body: Incoming, within: Duration, clock: Arc<dyn Clock>) -> Self {
         let late = clock.sleep_until(clock.monotonic().saturating_add(within));
         Self {
@@ -143,7 +144,7 @@ impl Answer {
     }
 }
 
-impl Body for Answer {
+impl Body for TimeoutBody {
     type Data = Bytes;
     type Error = Error;
 

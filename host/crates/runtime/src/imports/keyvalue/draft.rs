@@ -1,8 +1,8 @@
 //! `wasi:keyvalue@0.2.0-draft`, whose cursors are numbers.
 
 use super::number::sum;
-use super::own::mark;
-use super::{Bucket, Fault, Place, only};
+use super::state_bucket::mark;
+use super::{Bucket, BucketBackend, Fault, only};
 use crate::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
@@ -80,8 +80,8 @@ impl store::HostBucket for CallState {
         cursor: Option<u64>,
     ) -> Result<store::KeyResponse, Fault> {
         let prefix = match self.place_of(&bucket)? {
-            Place::Own(prefix) => prefix,
-            Place::Store(id) => {
+            BucketBackend::Own(prefix) => prefix,
+            BucketBackend::Store(id) => {
                 let (keys, cursor) = self.marked_page(id, cursor).await?;
                 return Ok(store::KeyResponse { keys, cursor });
             }
@@ -120,12 +120,12 @@ impl atomics::Host for CallState {
         delta: u64,
     ) -> Result<u64, Fault> {
         match self.place_of(&bucket)? {
-            Place::Own(prefix) => {
+            BucketBackend::Own(prefix) => {
                 let sum = sum(self.get_own(&prefix, &key)?.as_deref(), delta)?;
                 self.set_own(&prefix, &key, sum.to_string().into_bytes())?;
                 Ok(sum)
             }
-            Place::Store(id) => Ok(self.store(id).increment(key, delta).await?),
+            BucketBackend::Store(id) => Ok(self.store(id).increment(key, delta).await?),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `wasi:keyvalue@0.2.0-draft2`, which has compare-and-swap, and whose cursors are keys.
 
 use super::number::sum;
-use super::{Bucket, Cas, Fault, Place, only};
+use super::{Bucket, BucketBackend, Cas, Fault, only};
 use crate::imports::{CallState, HasCallState, StoreData};
 use wasmtime::component::{HasSelf, Linker, Resource};
 
@@ -25,7 +25,7 @@ mod generated {
         },
         trappable_error_type: {
             "wasi:keyvalue/store.error" => super::Fault,
-            "wasi:keyvalue/atomics.cas-error" => super::NotSwapped,
+            "wasi:keyvalue/atomics.cas-error" => super::CasFailure,
         },
     });
 }
@@ -33,14 +33,14 @@ use generated::wasi::keyvalue::{atomics, batch, store};
 use store::Error;
 
 /// A failed compare-and-swap.
-pub enum NotSwapped {
+pub enum CasFailure {
     /// The store operation failed.
     Fault(Fault),
     /// The value has changed since it was read.
     Changed(Resource<Cas>),
 }
 
-impl From<Fault> for NotSwapped {
+impl From<Fault> for CasFailure {
     fn from(fault: Fault) -> Self {
         Self::Fault(fault)
     }
@@ -98,12 +98,12 @@ impl store::HostBucket for CallState {
         cursor: Option<String>,
     ) -> Result<store::KeyResponse, Fault> {
         let (keys, cursor) = match self.place_of(&bucket)? {
-            Place::Own(prefix) => {
+            BucketBackend::Own(prefix) => {
                 let page = self.page_after(&prefix, cursor.as_deref())?;
                 let last = page.next.and_then(|_| page.keys.last().cloned());
                 (page.keys, last)
             }
-            Place::Store(id) => {
+            BucketBackend::Store(id) => {
                 let page = self.page_of_store(id, cursor).await?;
                 (page.keys, page.next)
             }
@@ -125,28 +125,28 @@ impl atomics::Host for CallState {
         delta: i64,
     ) -> Result<i64, Fault> {
         match self.place_of(&bucket)? {
-            Place::Own(prefix) => {
+            BucketBackend::Own(prefix) => {
                 let sum = sum(self.get_own(&prefix, &key)?.as_deref(), delta)?;
                 self.set_own(&prefix, &key, sum.to_string().into_bytes())?;
                 Ok(sum)
             }
-            Place::Store(id) => Ok(self.store(id).add(key, delta).await?),
+            BucketBackend::Store(id) => Ok(self.store(id).add(key, delta).await?),
         }
     }
 
-    async fn swap(&mut self, cas: Resource<Cas>, value: Vec<u8>) -> Result<(), NotSwapped> {
+    async fn swap(&mut self, cas: Resource<Cas>, value: Vec<u8>) -> Result<(), CasFailure> {
         match self.swap_seen(cas, value).await? {
             None => Ok(()),
-            Some(cas) => Err(NotSwapped::Changed(cas)),
+            Some(cas) => Err(CasFailure::Changed(cas)),
         }
     }
 
-    fn convert_cas_error(&mut self, reason: NotSwapped) -> wasmtime::Result<atomics::CasError> {
+    fn convert_cas_error(&mut self, reason: CasFailure) -> wasmtime::Result<atomics::CasError> {
         match reason {
-            NotSwapped::Fault(fault) => {
+            CasFailure::Fault(fault) => {
                 store::Host::convert_error(self, fault).map(atomics::CasError::StoreError)
             }
-            NotSwapped::Changed(cas) => Ok(atomics::CasError::CasFailed(cas)),
+            CasFailure::Changed(cas) => Ok(atomics::CasError::CasFailed(cas)),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! `wasi:keyvalue`: buckets with string keys, backed by the service's state ([`own`]) or, if it has
-//! `stores`, by those stores ([`stored`]).
+//! `wasi:keyvalue`: buckets with string keys, backed by the service's state ([`state_bucket`]) or, if it has
+//! `stores`, by those stores ([`store_bucket`]).
 //!
 //! This module holds the shared bucket operations. [`draft`] and [`draft2`] adapt them to the two
 //! interface versions that components are built against. Rejections are returned as error values,
@@ -12,28 +12,28 @@ use wasmtime::component::{Linker, Resource, ResourceTableError};
 mod draft;
 mod draft2;
 mod number;
-mod own;
-mod stored;
+mod state_bucket;
+mod store_bucket;
 
 /// An open bucket.
 pub struct Bucket {
-    place: Place,
+    place: BucketBackend,
     /// The cursor returned with the last page, and the first key of the next page.
     listed: Option<(u64, Vec<u8>)>,
 }
 
 /// The backing storage of a bucket.
 #[derive(Debug, Clone)]
-enum Place {
+enum BucketBackend {
     /// The service's own state, under this key prefix.
-    Own(own::Prefix),
+    Own(state_bucket::Prefix),
     /// A store.
     Store(ServiceId),
 }
 
 /// A pending compare-and-swap, with the value that was read.
 pub struct Cas {
-    place: Place,
+    place: BucketBackend,
     key: String,
     seen: Option<Vec<u8>>,
 }
@@ -74,57 +74,59 @@ fn only<T>(mut values: Vec<Option<T>>) -> Option<T> {
 impl CallState {
     fn open_bucket(&mut self, name: &str) -> Result<Resource<Bucket>, Fault> {
         let place = match self.service.config.stores.is_empty() {
-            true => Place::Own(self.open_own(name)?),
-            false => Place::Store(self.open_store(name)?),
+            true => BucketBackend::Own(self.open_own(name)?),
+            false => BucketBackend::Store(self.open_store(name)?),
         };
         let listed = None;
         Ok(self.table.push(Bucket { place, listed })?)
     }
 
-    fn place_of(&self, bucket: &Resource<Bucket>) -> Result<Place, Fault> {
+    fn place_of(&self, bucket: &Resource<Bucket>) -> Result<BucketBackend, Fault> {
         Ok(self.table.get(bucket)?.place.clone())
     }
 
     /// Reads the value of each key.
     async fn values(
         &mut self,
-        place: &Place,
+        place: &BucketBackend,
         keys: &[String],
     ) -> Result<Vec<Option<Vec<u8>>>, Fault> {
         match place {
-            Place::Own(prefix) => {
+            BucketBackend::Own(prefix) => {
                 let get = |key: &String| self.get_own(prefix, key);
                 keys.iter().map(get).collect()
             }
-            Place::Store(id) => Ok(self.store(*id).get(keys).await?),
+            BucketBackend::Store(id) => Ok(self.store(*id).get(keys).await?),
         }
     }
 
-    async fn has_value(&mut self, place: &Place, key: String) -> Result<bool, Fault> {
+    async fn has_value(&mut self, place: &BucketBackend, key: String) -> Result<bool, Fault> {
         match place {
-            Place::Own(prefix) => Ok(self.get_own(prefix, &key)?.is_some()),
-            Place::Store(id) => Ok(self.store(*id).size(key).await?.is_some()),
+            BucketBackend::Own(prefix) => Ok(self.get_own(prefix, &key)?.is_some()),
+            BucketBackend::Store(id) => Ok(self.store(*id).size(key).await?.is_some()),
         }
     }
 
     async fn set_values(
         &mut self,
-        place: &Place,
+        place: &BucketBackend,
         pairs: Vec<(String, Vec<u8>)>,
     ) -> Result<(), Fault> {
         match place {
-            Place::Own(prefix) => {
+            BucketBackend::Own(prefix) => {
                 let mut pairs = pairs.into_iter();
                 pairs.try_for_each(|(key, value)| self.set_own(prefix, &key, value))
             }
-            Place::Store(id) => Ok(self.store(*id).set(pairs).await?),
+            BucketBackend::Store(id) => Ok(self.store(*id).set(pairs).await?),
         }
     }
 
-    async fn delete_keys(&mut self, place: &Place, keys: Vec<String>) -> Result<(), Fault> {
+    async fn delete_keys(&mut self, place: &BucketBackend, keys: Vec<String>) -> Result<(), Fault> {
         match place {
-            Place::Own(prefix) => keys.iter().try_for_each(|key| self.delete_own(prefix, key)),
-            Place::Store(id) => {
+            BucketBackend::Own(prefix) => {
+                keys.iter().try_for_each(|key| self.delete_own(prefix, key))
+            }
+            BucketBackend::Store(id) => {
                 self.store(*id).delete(keys).await?;
                 Ok(())
             }
@@ -132,7 +134,7 @@ impl CallState {
     }
 
     /// Reads the current value of a key to start a compare-and-swap.
-    async fn look(&mut self, place: Place, key: String) -> Result<Resource<Cas>, Fault> {
+    async fn look(&mut self, place: BucketBackend, key: String) -> Result<Resource<Cas>, Fault> {
         let seen = only(self.values(&place, std::slice::from_ref(&key)).await?);
         Ok(self.table.push(Cas { place, key, seen })?)
     }
@@ -146,14 +148,14 @@ impl CallState {
     ) -> Result<Option<Resource<Cas>>, Fault> {
         let Cas { place, key, seen } = self.table.delete(cas)?;
         let is_swapped = match &place {
-            Place::Own(prefix) => {
+            BucketBackend::Own(prefix) => {
                 let is_same = self.get_own(prefix, &key)? == seen;
                 if is_same {
                     self.set_own(prefix, &key, value)?;
                 }
                 is_same
             }
-            Place::Store(id) => {
+            BucketBackend::Store(id) => {
                 let mut store = self.store(*id);
                 store.swap(key.clone(), seen.as_deref(), &value).await?
             }

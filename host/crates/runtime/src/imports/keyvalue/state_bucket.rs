@@ -5,9 +5,9 @@
 
 use super::{Fault, other};
 use crate::imports::CallState;
-use crate::imports::storage::Refused;
+use crate::imports::storage::StorageRefusal;
 use bookshop_os::task;
-use bookshop_replica::work::WorkError;
+use bookshop_replica::transaction::TransactionError;
 use sha2::{Digest, Sha256};
 
 /// Maximum length of a bucket name, in bytes.
@@ -57,15 +57,17 @@ impl Prefix {
     }
 }
 
-impl From<Refused> for Fault {
-    fn from(refused: Refused) -> Self {
+impl From<StorageRefusal> for Fault {
+    fn from(refused: StorageRefusal) -> Self {
         match refused {
-            Refused::Work(WorkError::ReadOnly) => Self::AccessDenied,
+            StorageRefusal::Work(TransactionError::ReadOnly) => Self::AccessDenied,
             // The stored state is unreadable, which a component cannot recover from.
-            Refused::Work(WorkError::Read(_)) => Self::Trap(refused.trap()),
-            Refused::Full(_)
-            | Refused::Work(
-                WorkError::TooLong { .. } | WorkError::TooLarge { .. } | WorkError::Full(_),
+            StorageRefusal::Work(TransactionError::Read(_)) => Self::Trap(refused.trap()),
+            StorageRefusal::Full(_)
+            | StorageRefusal::Work(
+                TransactionError::TooLong { .. }
+                | TransactionError::TooLarge { .. }
+                | TransactionError::Full(_),
             ) => other(&refused.to_string()),
         }
     }

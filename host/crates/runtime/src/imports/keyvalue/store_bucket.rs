@@ -2,7 +2,7 @@
 //! immediately.
 
 use super::Fault;
-use super::own::mark;
+use super::state_bucket::mark;
 use crate::imports::CallState;
 use bookshop_call::dispatch::{Dispatch, ServiceId};
 use bookshop_call::envelope::Envelope;

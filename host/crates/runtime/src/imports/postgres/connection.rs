@@ -12,7 +12,7 @@ use super::value::{self, Description};
 use super::wire::{Fault, ROWS_BYTES_MAX, Status, Wire};
 use super::{Error, Outage, Outcome, Refusal, Value, login};
 use bookshop_config::postgres::Target;
-use bookshop_os::task::Lane;
+use bookshop_os::task::Spawner;
 use postgres_protocol::escape::escape_literal;
 use postgres_protocol::message::backend::Message;
 use postgres_protocol::message::frontend;
@@ -38,7 +38,7 @@ pub struct Connection {
     session: Option<Session>,
     database: Arc<Database>,
     /// The thread that cancels after a drop.
-    lane: Lane,
+    lane: Spawner,
     /// [`begin`](Self::begin) has already sent the next statement to be described.
     is_describing: bool,
     /// The session has been reset since its last statement.
@@ -56,7 +56,7 @@ impl Connection {
         Ok(Self {
             session: Some(database.connect().await?),
             database: Arc::clone(database),
-            lane: Lane::current(),
+            lane: Spawner::current(),
             is_describing: false,
             is_clean: true,
             is_ending: false,

@@ -46,7 +46,7 @@ use generated::bookshop::platform::postgres::{self, Error, Outage, Outcome, Refu
 
 /// Return type of the interface's functions. The outer error is a host bug or a misused handle, and
 /// traps the call.
-type Returned<T> = wasmtime::Result<Result<T, Error>>;
+type ImportResult<T> = wasmtime::Result<Result<T, Error>>;
 
 impl postgres::Host for CallState {
     async fn query(
@@ -54,7 +54,7 @@ impl postgres::Host for CallState {
         database: String,
         statement: String,
         parameters: Vec<Value>,
-    ) -> Returned<Outcome> {
+    ) -> ImportResult<Outcome> {
         Ok(query(&self.service, &database, &statement, &parameters).await)
     }
 }
@@ -65,7 +65,7 @@ async fn query(
     statement: &str,
     parameters: &[Value],
 ) -> Result<Outcome, Error> {
-    statement::check(statement, statement::Place::Alone)?;
+    statement::check(statement, statement::StatementContext::Alone)?;
     let mut connection = pool::begin(service, database, Some(statement)).await?;
     connection.run_alone(statement, parameters).await
 }
@@ -107,7 +107,7 @@ fn check_address(text: &str, service: &ServiceConfig, disk: &dyn Disk) -> Result
 }
 
 impl postgres::HostTransaction for CallState {
-    async fn begin(&mut self, database: String) -> Returned<Resource<Transaction>> {
+    async fn begin(&mut self, database: String) -> ImportResult<Resource<Transaction>> {
         Ok(match Transaction::begin(&self.service, &database).await {
             Ok(transaction) => Ok(self.table.push(transaction)?),
             Err(error) => Err(error),
@@ -119,16 +119,16 @@ impl postgres::HostTransaction for CallState {
         transaction: Resource<Transaction>,
         statement: String,
         parameters: Vec<Value>,
-    ) -> Returned<Outcome> {
+    ) -> ImportResult<Outcome> {
         let transaction = self.table.get_mut(&transaction)?;
         Ok(transaction.query(&statement, &parameters).await)
     }
 
-    async fn commit(&mut self, transaction: Resource<Transaction>) -> Returned<()> {
+    async fn commit(&mut self, transaction: Resource<Transaction>) -> ImportResult<()> {
         Ok(self.table.get_mut(&transaction)?.commit().await)
     }
 
-    async fn rollback(&mut self, transaction: Resource<Transaction>) -> Returned<()> {
+    async fn rollback(&mut self, transaction: Resource<Transaction>) -> ImportResult<()> {
         self.table.get_mut(&transaction)?.rollback().await;
         Ok(Ok(()))
     }

@@ -21,10 +21,10 @@ const CONNECT_MARGIN: Duration = Duration::from_secs(1);
 
 /// The pools of one service, by database name.
 #[derive(Default)]
-pub struct Pools(Mutex<BTreeMap<String, Known>>);
+pub struct Pools(Mutex<BTreeMap<String, PoolEntry>>);
 
 #[derive(Clone)]
-struct Known {
+struct PoolEntry {
     /// The currently configured address. A changed address gets a new pool.
     address: String,
     database: Arc<Database>,
@@ -52,9 +52,9 @@ impl Manager for Connector {
 
 /// A borrowed connection. On drop it returns to the pool if it is idle and reset, and is closed
 /// otherwise.
-pub struct Lent(Option<Object<Connector>>);
+pub struct PooledConnection(Option<Object<Connector>>);
 
-impl Deref for Lent {
+impl Deref for PooledConnection {
     type Target = Connection;
 
     fn deref(&self) -> &Connection {
@@ -64,7 +64,7 @@ impl Deref for Lent {
     }
 }
 
-impl DerefMut for Lent {
+impl DerefMut for PooledConnection {
     fn deref_mut(&mut self) -> &mut Connection {
         self.0
             .as_mut()
@@ -72,7 +72,7 @@ impl DerefMut for Lent {
     }
 }
 
-impl Drop for Lent {
+impl Drop for PooledConnection {
     fn drop(&mut self) {
         if let Some(connection) = self.0.take_if(|connection| !connection.is_free()) {
             // The idle connections probably lead to the same server.
@@ -90,8 +90,12 @@ impl Drop for Lent {
 /// # Errors
 /// The database is not configured, its server is not granted or does not respond, or all
 /// connections are in use.
-pub async fn begin(service: &Service, name: &str, first: Option<&str>) -> Result<Lent, Error> {
-    let Known { database, pool, .. } = known(service, name)?;
+pub async fn begin(
+    service: &Service,
+    name: &str,
+    first: Option<&str>,
+) -> Result<PooledConnection, Error> {
+    let PoolEntry { database, pool, .. } = known(service, name)?;
     check_grants(service, name, &database.address)?;
     let wait = WAIT_MAX.max(database.connect_max().saturating_add(CONNECT_MARGIN));
     let message = loop {
@@ -107,7 +111,7 @@ pub async fn begin(service: &Service, name: &str, first: Option<&str>) -> Result
             }
         };
         let is_new = Object::metrics(&connection).recycle_count == 0;
-        let mut connection = Lent(Some(connection));
+        let mut connection = PooledConnection(Some(connection));
         match connection.begin(first).await {
             Ok(()) => return Ok(connection),
             Err(fault) if is_new => break fault.to_string(),
@@ -147,7 +151,7 @@ fn unusable(service: &Service, name: &str, problem: &str) -> Error {
     Error::NotConfigured(line)
 }
 
-fn known(service: &Service, name: &str) -> Result<Known, Error> {
+fn known(service: &Service, name: &str) -> Result<PoolEntry, Error> {
     let secrets = service.secrets.databases();
     let in_file = &service.config.databases.addresses;
     let Some(address) = in_file.get(name).or_else(|| secrets.get(name)) else {
@@ -167,7 +171,7 @@ fn known(service: &Service, name: &str) -> Result<Known, Error> {
     let database = Arc::new(Database::new(parsed, closed, service.os.clone()));
     let most = service.config.limits.postgres_connections as usize;
     let pool = Pool::builder(Connector(Arc::clone(&database))).max_size(most);
-    let known = Known {
+    let known = PoolEntry {
         address: address.clone(),
         database,
         pool: pool.build().expect("the pool has no timeouts configured"),
@@ -177,7 +181,7 @@ fn known(service: &Service, name: &str) -> Result<Known, Error> {
 }
 
 impl Pools {
-    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, Known>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, PoolEntry>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -8,7 +8,7 @@ use super::Error;
 
 /// The context in which a statement runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum StatementContext {
     /// Outside an explicit transaction.
     Alone,
     /// In a transaction.
@@ -19,7 +19,7 @@ pub enum Place {
 ///
 /// # Errors
 /// [`Error::Invalid`], with a hint about the alternative.
-pub fn check(text: &str, place: Place) -> Result<(), Error> {
+pub fn check(text: &str, place: StatementContext) -> Result<(), Error> {
     if text.contains('\0') {
         return Err(Error::Invalid(
             "the statement contains a NUL byte; pass values as parameters".into(),
@@ -30,7 +30,7 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
     let is = |word: &str, others: &[&str]| others.iter().any(|it| word.eq_ignore_ascii_case(it));
     let third = words.next().unwrap_or("");
     let is_to = is(second, &["to"]) || (is(second, &["work", "transaction"]) && is(third, &["to"]));
-    let instead = if is(first, &["rollback"]) && is_to && place == Place::Transaction {
+    let instead = if is(first, &["rollback"]) && is_to && place == StatementContext::Transaction {
         return Ok(());
     } else if is(
         first,
@@ -38,7 +38,8 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
     ) {
         "use the transaction functions begin, commit and rollback"
     } else if is(first, &["set", "reset"])
-        && !(place == Place::Transaction && is(second, &["local", "transaction", "constraints"]))
+        && !(place == StatementContext::Transaction
+            && is(second, &["local", "transaction", "constraints"]))
     {
         "the session is reset after each transaction; begin a transaction and use SET LOCAL in it"
     } else if is(
@@ -46,7 +47,9 @@ pub fn check(text: &str, place: Place) -> Result<(), Error> {
         &["prepare", "deallocate", "discard", "listen", "unlisten"],
     ) {
         "the session is reset after each transaction, and the host prepares statements itself"
-    } else if place == Place::Alone && is(first, &["savepoint", "release", "lock", "declare"]) {
+    } else if place == StatementContext::Alone
+        && is(first, &["savepoint", "release", "lock", "declare"])
+    {
         "its effect ends with its transaction, so begin one first"
     } else if is(first, &["copy"]) {
         "use INSERT with several rows, or SELECT"
@@ -112,7 +115,7 @@ mod tests {
 
     #[track_caller]
     fn check_both(text: &str, alone: bool, in_transaction: bool) {
-        let places = [Place::Alone, Place::Transaction];
+        let places = [StatementContext::Alone, StatementContext::Transaction];
         let passes = places.map(|place| check(text, place).is_ok());
         assert_eq!(passes, [alone, in_transaction], "{text}");
     }

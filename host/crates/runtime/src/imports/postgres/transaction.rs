@@ -1,13 +1,13 @@
 //! Explicit database transactions.
 
-use super::pool::{self, Lent};
+use super::pool::{self, PooledConnection};
 use super::{Error, Outcome, Value, statement};
 use crate::service::Service;
 
 /// A transaction. Dropping an open transaction closes its connection, which rolls it back.
 pub struct Transaction {
     /// `None` once the transaction has ended.
-    connection: Option<Lent>,
+    connection: Option<PooledConnection>,
 }
 
 impl Transaction {
@@ -20,7 +20,7 @@ impl Transaction {
 
     /// Runs a statement in the transaction.
     pub async fn query(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
-        statement::check(text, statement::Place::Transaction)?;
+        statement::check(text, statement::StatementContext::Transaction)?;
         let connection = self.connection.as_mut().ok_or_else(over)?;
         let ran = connection.run(text, parameters).await;
         if matches!(ran, Err(Error::TooLarge(_))) {

@@ -3,7 +3,7 @@
 //! A `udp:` grant allows sending to and receiving from that address. A `listen-udp:` grant allows
 //! receiving from any sender on that address, and replying to recent senders.
 
-use super::{Granted, refused, resolves_to};
+use super::{GrantCheck, refused, resolves_to};
 use crate::imports::CallState;
 use crate::service::Service;
 use bookshop_config::Grant;
@@ -22,9 +22,9 @@ const STRANGERS_MAX: usize = 1_024;
 
 /// Recent senders to a service, most recent last.
 #[derive(Default)]
-pub struct Strangers(Mutex<VecDeque<SocketAddr>>);
+pub struct RecentSenders(Mutex<VecDeque<SocketAddr>>);
 
-impl Strangers {
+impl RecentSenders {
     fn wrote(&self, address: SocketAddr) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if known.back() == Some(&address) {
@@ -59,7 +59,7 @@ pub(super) fn check(
     service: &Arc<Service>,
     address: SocketAddr,
     purpose: SocketAddrUse,
-) -> Granted {
+) -> GrantCheck {
     let is_allowed = match purpose {
         // Client sockets bind to port 0.
         SocketAddrUse::UdpBind if address.port() == 0 => true,
@@ -83,7 +83,7 @@ pub(super) fn check(
 }
 
 /// Checks whether a `udp:` grant covers the address.
-fn corresponds(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> Granted {
+fn corresponds(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> GrantCheck {
     let names = service
         .config
         .grants
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn whoever_has_been_silent_for_longest_is_forgotten() {
-        let strangers = Strangers::default();
+        let strangers = RecentSenders::default();
         let stranger = |port: usize| {
             let port = u16::try_from(port).expect("a valid port number");
             SocketAddr::from(([127, 0, 0, 1], port))

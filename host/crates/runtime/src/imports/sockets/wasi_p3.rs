@@ -15,9 +15,9 @@ use wasmtime_wasi::sockets::WasiSocketsView;
 const TYPES: &str = "wasi:sockets/types@0.3.0";
 
 /// The result of socket creation, as the guest sees it.
-type Created<T> = wasmtime::Result<(Result<Resource<T>, ErrorCode>,)>;
+type CreateResult<T> = wasmtime::Result<(Result<Resource<T>, ErrorCode>,)>;
 
-fn told<T>(created: SocketResult<Resource<T>>) -> Created<T> {
+fn told<T>(created: SocketResult<Resource<T>>) -> CreateResult<T> {
     Ok((match created {
         Ok(socket) => Ok(socket),
         Err(error) => Err(error.downcast()?),
@@ -27,7 +27,7 @@ fn told<T>(created: SocketResult<Resource<T>>) -> Created<T> {
 fn tcp(
     mut store: StoreContextMut<'_, StoreData>,
     (family,): (IpAddressFamily,),
-) -> Created<TcpSocket> {
+) -> CreateResult<TcpSocket> {
     let state = store.data_mut().state_mut();
     if !is_tcp_granted(&state.service) {
         refused(&state.service, "a TCP socket", Some("tcp:HOST:PORT"));

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use expect_test::expect;
 
-use super::super::{AppendError, Dumped, Log, Options, ReadError, Stored, SyncError, check, dump};
+use super::super::{
+    AppendError, DumpItem, Log, Options, ReadError, StoredRecord, SyncError, check, dump,
+};
 use super::world::{FOLDER, SEGMENT_BYTES, World, check_damage, fill, restart, segment, world};
 use bookshop_os::BlockDisk;
 use bookshop_os::fake::disk::{Faults, SimDisk};
@@ -270,15 +272,15 @@ fn checking_and_dumping_change_nothing() {
     );
     let problems = dump(&disk, Path::new(FOLDER), &mut |piece| {
         text += &match piece {
-            Dumped::Batch {
+            DumpItem::Batch {
                 offset, sequence, ..
             } => format!("batch {sequence} at {offset}\n"),
-            Dumped::Record(Stored::Entry {
+            DumpItem::Record(StoredRecord::Entry {
                 group,
                 index,
                 payload,
             }) => format!("entry {index} of group {group}, {} bytes\n", payload.len()),
-            Dumped::Record(record) => format!("{record:?}\n"),
+            DumpItem::Record(record) => format!("{record:?}\n"),
         };
     });
     assert_eq!(problems.unwrap(), []);

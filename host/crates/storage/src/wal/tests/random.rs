@@ -3,7 +3,7 @@
 use super::super::{AppendError, Mutant, SyncError};
 use super::model::Change;
 use super::world::{GROUPS, Stop, World};
-use bookshop_os::fake::disk::{Faults, Injected};
+use bookshop_os::fake::disk::{FaultCounts, Faults};
 
 /// The faults injected in a run, in addition to crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Weather {
 #[derive(Debug, PartialEq, Eq)]
 struct Outcome {
     trace: u64,
-    injected: Injected,
+    injected: FaultCounts,
     damage: Option<String>,
     /// Number of appends refused because the disk was full.
     refused: u64,
@@ -79,7 +79,7 @@ fn run(seed: u64, weather: Weather, mutant: Option<Mutant>) -> Result<Outcome, S
     let mut world = World::new(seed, segment_bytes, mutant);
     let mut outcome = Outcome {
         trace: 0,
-        injected: Injected::default(),
+        injected: FaultCounts::default(),
         damage: None,
         refused: 0,
         appended: 0,
@@ -247,7 +247,7 @@ const SEEDS: u64 = 1000;
 #[test]
 fn what_was_acknowledged_survives_crashes_and_faults() {
     for weather in WEATHERS {
-        let mut total = Injected::default();
+        let mut total = FaultCounts::default();
         let (mut damaged, mut refused, mut appended) = (0, 0, 0);
         for seed in 0..SEEDS {
             let outcome = run(seed, weather, None).unwrap();

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::incoming;
-use crate::probe::Introducer;
-use bookshop_call::dispatch::{Answer, Dispatch, Invocation};
+use crate::probe::ProbeBuilder;
+use bookshop_call::dispatch::{CallFuture, Dispatch, Invocation};
 use bookshop_certificates::{Identity, Registrar, prepare};
 use bookshop_services::Services;
 use bookshop_types::interface::FunctionName;
@@ -80,7 +80,7 @@ impl Scene {
         let peers = Arc::new(Peers::new(&self.config, &name, log.clone(), os.clone()));
         let credentials = self.credentials(&name);
         let chaos = Chaos::new(&self.config, &name, log.clone(), os.clone());
-        let wire = Arc::new(Wire::new(
+        let wire = Arc::new(PeerConnections::new(
             Arc::clone(&peers),
             credentials.clone(),
             chaos.clone(),
@@ -99,7 +99,7 @@ impl Scene {
             }
         });
         let (incoming, arrived) = mpsc::unbounded_channel();
-        let parts = Parts {
+        let parts = ReplicasOptions {
             partners: peers
                 .indexes()
                 .map(|index| peers.get(index).name.clone())
@@ -166,7 +166,7 @@ impl Scene {
             peers: Arc::new(Peers::new(&self.config, &name, log.clone(), os.clone())),
             credentials: self.credentials(&name),
             chaos: Chaos::new(&self.config, &name, log.clone(), os.clone()),
-            introducer: Arc::new(Introducer {
+            introducer: Arc::new(ProbeBuilder {
                 host: name.to_string(),
                 peer: address,
                 services,
@@ -238,7 +238,7 @@ impl Drop for Scene {
 struct Nowhere;
 
 impl Dispatch for Nowhere {
-    fn dispatch(self: Arc<Self>, _: Invocation) -> Answer {
+    fn dispatch(self: Arc<Self>, _: Invocation) -> CallFuture {
         unreachable!("these tests make no calls")
     }
 }
